@@ -44,7 +44,7 @@ module.exports = tseslint.config(
       'no-restricted-globals': ['error', ...restrictedGlobals],
       'no-restricted-properties': [
         'error',
-        { object: 'Math', property: 'random', message: 'Inject a Random (base/random.ts).' },
+        { object: 'Math', property: 'random', message: 'Inject a Random (base/ports/random.ts).' },
       ],
     },
   },

@@ -6,10 +6,10 @@
  * Everything an API server keeps is rebuilt from the store (K25), so several run side by side and
  * any may die. `start` fills the caches and creates the bootstrap objects (K73).
  */
-import type { Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
 import { MetricsRegistry } from '../base/metrics';
-import type { Random } from '../base/random';
+import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import { AdmissionChain, type AdmissionParts, type AdmissionPlugin } from './admission';
 import {

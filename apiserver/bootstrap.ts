@@ -1,6 +1,6 @@
 /** Creates what every cluster begins with (K73), as a client of the server itself. */
-import { delay, type Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
+import { delay, type Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
 import { bootstrapRbac } from './bootstrap-rbac';
 import { keepObject } from './controllers';
 import type { Loopback } from './loopback';

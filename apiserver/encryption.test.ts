@@ -1,7 +1,7 @@
 /** Encryption at rest (K78, K81): the bytes in the store, keys that change, values nobody can read. */
 import { createDecipheriv } from 'node:crypto';
 import t from 'tap';
-import { fromUtf8, utf8 } from '../base/bytes';
+import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { aesGcm } from '../base/node';
 import { Encryption, parseEncryptionConfig } from './storage';
 import { startTestApi, type TestApi } from './testing/test-api';

@@ -1,6 +1,6 @@
 /** What `/healthz`, `/livez` and `/readyz` ask (K64). */
-import { delay, type Clock } from '../base/clock';
-import { utf8 } from '../base/bytes';
+import { delay, type Clock } from '../base/ports/clock';
+import { utf8 } from '../base/encoding/bytes';
 import type { Kv } from '../store/index';
 import type { HealthCheck } from './http';
 import type { Storages } from './served-resources';

@@ -3,7 +3,7 @@
  * else, as a user that may do everything. A request is known by its identity as a JavaScript
  * object, so no header and no socket can claim it.
  */
-import { childSignal } from '../base/child-signal';
+import { childSignal } from '../base/async/child-signal';
 import { WELL_KNOWN, type AuthenticationResult, type Authenticator, type UserInfo } from './auth';
 import type { ApiHandler, ApiRequest, ApiResponse } from './machinery/api-handler';
 import { encodeJson, parseTrustedJson } from './machinery/json';

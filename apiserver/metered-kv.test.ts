@@ -1,6 +1,6 @@
 /** For how long the store has answered nobody, by which requests that wait in vain end (K41). */
 import t from 'tap';
-import { utf8 } from '../base/bytes';
+import { utf8 } from '../base/encoding/bytes';
 import { MetricsRegistry } from '../base/metrics';
 import type { GetResult } from '../store/index';
 import { MeteredKv } from './metered-kv';

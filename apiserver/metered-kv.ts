@@ -2,7 +2,7 @@
  * Counts and times the calls of the store under the name that dashboards know (K65). By it one
  * sees what a request really cost: a list by label that the watch cache answers adds no `list`.
  */
-import type { Clock } from '../base/clock';
+import type { Clock } from '../base/ports/clock';
 import type { Histogram, MetricsRegistry } from '../base/metrics';
 import type { Kv, KvWatch } from '../store/index';
 

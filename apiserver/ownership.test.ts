@@ -1,6 +1,6 @@
 /** managedFields and server-side apply through `handle` (K54, K55). */
 import t from 'tap';
-import { utf8 } from '../base/bytes';
+import { utf8 } from '../base/encoding/bytes';
 import { startTestApi, type TestBody } from './testing/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';

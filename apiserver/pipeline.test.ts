@@ -1,7 +1,7 @@
 /** The stages of the pipeline through `handle`, in K66's order, and the paths beside the API. */
 import t from 'tap';
-import { fromUtf8 } from '../base/bytes';
-import type { Logger } from '../base/logger';
+import { fromUtf8 } from '../base/encoding/bytes';
+import type { Logger } from '../base/ports/logger';
 import { storeError } from '../store/index';
 import type { Authorizer } from './auth';
 import { ManualClock } from './storage/testing/manual-clock';

@@ -2,9 +2,9 @@
  * The built-in resources with their storage: each key segment has one storage (and one watch
  * cache), which all served versions of a resource share (K77, K78).
  */
-import type { Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
-import type { Random } from '../base/random';
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
+import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionChain } from './admission';
 import { MergeTypes, type MergeType } from './apply';

@@ -3,7 +3,7 @@
  * over a short time so that their clients do not all come back at once, and what is in flight is
  * waited for, within a grace.
  */
-import { delay, type Clock } from '../base/clock';
+import { delay, type Clock } from '../base/ports/clock';
 import type { OpenWatches } from './http';
 import type { ApiServerLimits } from './limits';
 import type { ApiResponse } from './machinery/api-handler';

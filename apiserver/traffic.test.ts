@@ -1,6 +1,6 @@
 /** Who is served when many ask at once, and what the server writes down about it (K65, K71). */
 import t from 'tap';
-import { nullLogger, type LogFields, type Logger } from '../base/logger';
+import { nullLogger, type LogFields, type Logger } from '../base/ports/logger';
 import { parseAuditPolicy } from './audit';
 import type { AuthorizationAttributes, Authorizer } from './auth';
 import type { AuditLog } from './http';

@@ -4,17 +4,17 @@ import fc from 'fast-check';
 import Protobuf from 'protobufjs';
 import t from 'tap';
 import { assert, InvariantError } from './assert';
-import { BoundedQueue } from './bounded-queue';
-import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './bytes';
-import { pureCrc32 } from './crc32';
-import { Heap } from './heap';
-import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './hex-id';
-import { ProtoWriter } from './proto-writer';
-import { ProtoReader } from './protobuf';
-import { SeededRandom } from './random';
-import { readU64, writeU64 } from './safe-integer';
-import { Serial } from './serial';
-import { VarintReader, varintLength, writeVarint } from './varint';
+import { BoundedQueue } from './async/bounded-queue';
+import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './encoding/bytes';
+import { pureCrc32 } from './encoding/crc32';
+import { Heap } from './collections/heap';
+import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './encoding/hex-id';
+import { ProtoWriter } from './encoding/proto-writer';
+import { ProtoReader } from './encoding/protobuf';
+import { SeededRandom } from './ports/random';
+import { readU64, writeU64 } from './encoding/safe-integer';
+import { Serial } from './async/serial';
+import { VarintReader, varintLength, writeVarint } from './encoding/varint';
 
 const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 127, 128, 2 ** 32, 2 ** 53 - 1));
 

@@ -8,9 +8,9 @@ import {
   type ClientHttp2Stream,
   type IncomingHttpHeaders,
 } from 'node:http2';
-import { prefixRangeEnd } from '../base/bytes';
-import { ProtoWriter } from '../base/proto-writer';
-import { ProtoReader } from '../base/protobuf';
+import { prefixRangeEnd } from '../base/encoding/bytes';
+import { ProtoWriter } from '../base/encoding/proto-writer';
+import { ProtoReader } from '../base/encoding/protobuf';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Listed, Pair, Watches } from './store-peer';
 

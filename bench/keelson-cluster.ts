@@ -5,8 +5,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { keyAfter, prefixRangeEnd } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
+import { keyAfter, prefixRangeEnd } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../base/node';
 import type { KeyValue, KvWatch } from '../store';
 import { createKvClient, type KvClient } from '../store/wire';

@@ -9,7 +9,7 @@ import t, { type Test } from 'tap';
 import { parse, stringify } from 'yaml';
 import { ManualClock } from '../apiserver/storage/testing/manual-clock';
 import { certificateFault, parseAddress, publicKeyOf, type HostPort } from '../base/node';
-import { SeededRandom } from '../base/random';
+import { SeededRandom } from '../base/ports/random';
 import {
   dataPaths,
   makePrivateDirectory,

@@ -22,9 +22,9 @@ import {
 } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
-import { isHexId, randomHexId } from '../base/hex-id';
+import { isHexId, randomHexId } from '../base/encoding/hex-id';
 import { formatAddress, systemCode } from '../base/node';
-import type { Random } from '../base/random';
+import type { Random } from '../base/ports/random';
 import { CommandError } from './failure';
 
 /** A member as `cluster.json` names it. */

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { Encryption, parseEncryptionConfig } from '../apiserver/storage';
-import type { Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
 import { aesGcm } from '../base/node';
 import { CommandError } from './failure';
 

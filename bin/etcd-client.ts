@@ -1,10 +1,10 @@
 /** A client of the etcd that flags name. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
 import { http2Client, type Http2ClientTls } from '../base/node';
-import type { Random } from '../base/random';
+import type { Random } from '../base/ports/random';
 import { EtcdKv } from '../store/etcd/client';
 import type { EtcdServers } from './etcd-flags';
 import { CommandError } from './failure';

@@ -4,10 +4,10 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '../base/clock';
+import type { Clock } from '../base/ports/clock';
 import { realCredentials, type WebHandler } from '../base/node';
-import type { Network } from '../base/network';
-import type { Random } from '../base/random';
+import type { Network } from '../base/ports/network';
+import type { Random } from '../base/ports/random';
 import type { EtcdServer, ServedMember, WebPages } from '../store/etcd';
 import type { Replica, ReplicaConfig } from '../store/replica';
 import { createKvClient, type KvClient, type RequestCount } from '../store/wire';

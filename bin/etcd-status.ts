@@ -1,6 +1,6 @@
 /** The members of the etcd behind a cluster, as `keelson status` shows members. */
-import { delay } from '../base/clock';
-import { nullLogger } from '../base/logger';
+import { delay } from '../base/ports/clock';
+import { nullLogger } from '../base/ports/logger';
 import { RealClock, systemRandom } from '../base/node';
 import type { EndpointStatus } from '../store/wire';
 import { openEtcd } from './etcd-client';

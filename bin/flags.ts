@@ -3,7 +3,7 @@
  * it was. Flags that several commands share are declared here, so that they read the same.
  */
 import { InvalidArgumentError, Option } from 'commander';
-import { isHexId } from '../base/hex-id';
+import { isHexId } from '../base/encoding/hex-id';
 import { LOG_LEVELS, parseAddress, type LogFormat, type LogLevel } from '../base/node';
 import type { SortTarget } from '../store';
 

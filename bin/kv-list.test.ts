@@ -1,7 +1,7 @@
 /** What `keelson kv list` prints, on a store in this process. */
 import t from 'tap';
-import { utf8 } from '../base/bytes';
-import { SeededRandom } from '../base/random';
+import { utf8 } from '../base/encoding/bytes';
+import { SeededRandom } from '../base/ports/random';
 import { Simulator } from '../cluster-test/sim';
 import type { Revision } from '../store';
 import { MemoryEngine } from '../store/engine';

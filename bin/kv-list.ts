@@ -2,8 +2,8 @@
  * What `keelson kv list` prints: keys and values of one revision, in key order or sorted, or only
  * their number; and how keys and values are shown by all `keelson kv` commands.
  */
-import { fromUtf8, keyAfter } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
+import { fromUtf8, keyAfter } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, ListResult, Revision, Selection } from '../store';
 import { CommandError } from './failure';
 

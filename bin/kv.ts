@@ -2,8 +2,8 @@
  * `keelson kv`: the store itself, below Kubernetes. Speaks to the replicas over their wire like an
  * API server does. Text output is for people and `grep`; `-o json` says everything.
  */
-import { keyAfter, prefixRangeEnd, utf8 } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
+import { keyAfter, prefixRangeEnd, utf8 } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../store';
 import { CommandError } from './failure';
 import type { StoreFlags } from './flags';

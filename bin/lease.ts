@@ -2,7 +2,7 @@
  * `keelson lease`: leases of the store, below Kubernetes. Keys that are put with a lease go when
  * nobody renews it. `-o json` says everything; text is one fact a line.
  */
-import { delay } from '../base/clock';
+import { delay } from '../base/ports/clock';
 import { RealClock } from '../base/node';
 import { CommandError } from './failure';
 import type { StoreFlags } from './flags';

@@ -1,7 +1,7 @@
 /** `member.json` in the directory of a member: whose data lies there. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DirectoryLock } from '../base/disk';
+import type { DirectoryLock } from '../base/ports/disk';
 import { systemCode, type RealDisk } from '../base/node';
 import { writePrivateFile } from './data-directory';
 import { CommandError } from './failure';

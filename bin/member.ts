@@ -3,9 +3,9 @@
  * of a cluster that `keelson up` runs, the file of its members and the certificates are kept in
  * step, and `keelson up` starts and stops processes as that file says.
  */
-import { delay } from '../base/clock';
+import { delay } from '../base/ports/clock';
 import { isStoreError } from '../store';
-import { randomHexId } from '../base/hex-id';
+import { randomHexId } from '../base/encoding/hex-id';
 import { RealClock, systemRandom } from '../base/node';
 import type { MemberInfo, MemberList } from '../store';
 import { createKvClient, type KvClient } from '../store/wire';

@@ -1,5 +1,5 @@
 /** `keelson migrate`: opens both stores, copies, and tells how far it is. */
-import { nullLogger } from '../base/logger';
+import { nullLogger } from '../base/ports/logger';
 import { RealClock, systemRandom } from '../base/node';
 import type { TxnKv } from '../store';
 import { createKvClient } from '../store/wire';

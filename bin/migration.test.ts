@@ -1,10 +1,10 @@
 /** Copying a cluster's objects from store to store, and the flags by which an etcd is one. */
 import t, { type Test } from 'tap';
-import { fromUtf8, utf8 } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
-import { nullLogger } from '../base/logger';
+import { fromUtf8, utf8 } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
+import { nullLogger } from '../base/ports/logger';
 import { RealClock, systemRandom } from '../base/node';
-import { SeededRandom } from '../base/random';
+import { SeededRandom } from '../base/ports/random';
 import type { Revision, TxnKv } from '../store';
 import { MemoryEngine } from '../store/engine';
 import { openLocalStore } from '../store/replica';

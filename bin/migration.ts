@@ -10,9 +10,9 @@
  *
  * Nobody may write to the source meanwhile, or what he writes could be lost.
  */
-import { equalBytes, fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
-import { inParallel } from '../apiserver/registry/in-parallel';
+import { equalBytes, fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
+import { inParallel } from '../base/async/in-parallel';
 import {
   isStoreError,
   type KeyValue,

@@ -11,7 +11,7 @@
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename, join } from 'node:path';
-import { utf8 } from '../base/bytes';
+import { utf8 } from '../base/encoding/bytes';
 import {
   certificateEndMs,
   certificateFault,

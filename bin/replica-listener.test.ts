@@ -1,7 +1,7 @@
 /** Health and metrics of a replica, by what the replica says of itself; when its port serves. */
 import t from 'tap';
 import { RealClock, WsNetwork } from '../base/node';
-import { SeededRandom } from '../base/random';
+import { SeededRandom } from '../base/ports/random';
 import type { MemberStatus, Revision } from '../store';
 import type { Replica, ReplicaFigures } from '../store/replica';
 import { EtcdFace } from './etcd-face';

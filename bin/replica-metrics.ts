@@ -3,7 +3,7 @@
  * alerts where the meaning is the same, and under keelson's own otherwise. Two durations are
  * observed as they happen, once for each batch; all else is read when somebody scrapes.
  */
-import type { Clock } from '../base/clock';
+import type { Clock } from '../base/ports/clock';
 import { MetricsRegistry, type Histogram } from '../base/metrics';
 import type { Traffic } from '../base/node';
 import type { AlarmKind } from '../store';

@@ -1,9 +1,9 @@
 /** `keelson replica`: one member of the store, Raft and all, on its own data directory. */
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Clock } from '../base/clock';
-import { delay } from '../base/clock';
-import type { DirectoryLock } from '../base/disk';
+import type { Clock } from '../base/ports/clock';
+import { delay } from '../base/ports/clock';
+import type { DirectoryLock } from '../base/ports/disk';
 import { hasCode } from '../base/error';
 import { RealDisk, WsNetwork } from '../base/node';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../raft';

@@ -3,9 +3,9 @@
  * channel to the supervisor, and an end. A failure to start or a bug reaches the supervisor as one
  * sentence and the log with its stack; the exit code says the rest.
  */
-import type { Clock } from '../base/clock';
-import type { Logger } from '../base/logger';
-import type { Random } from '../base/random';
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
+import type { Random } from '../base/ports/random';
 import {
   droppedLine,
   installNativeCrc32,

@@ -16,9 +16,9 @@
 import { createHash } from 'node:crypto';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { equalBytes, utf8 } from '../base/bytes';
-import { crc32 } from '../base/crc32';
-import { randomHexId } from '../base/hex-id';
+import { equalBytes, utf8 } from '../base/encoding/bytes';
+import { crc32 } from '../base/encoding/crc32';
+import { randomHexId } from '../base/encoding/hex-id';
 import { systemRandom } from '../base/node';
 import { isStoreError } from '../store/errors';
 import { SnapshotCheck } from '../store/state';

@@ -5,7 +5,7 @@
  */
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { nullLogger } from '../base/logger';
+import { nullLogger } from '../base/ports/logger';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../base/node';
 import { createLog, type SnapshotMeta } from '../raft';
 import { LevelHome } from '../store/engine/level-home';

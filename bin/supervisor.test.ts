@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import * as ts from 'typescript';
 import { RealClock } from '../base/node';
-import type { Cancel, Clock } from '../base/clock';
+import type { Cancel, Clock } from '../base/ports/clock';
 import { REMOVED_EXIT_CODE } from './child-channel';
 import type { ChildEvents, ChildSpec, RunningChild } from './child-process';
 import { Supervisor, type SupervisedProcess } from './supervisor';

@@ -9,7 +9,7 @@
  * twice as long each time, up to a limit, and is reported with its own last message: at the first
  * failure, whenever the message changes, and then at the 8th, 16th, 32nd … try, not at each.
  */
-import type { Cancel, Clock } from '../base/clock';
+import type { Cancel, Clock } from '../base/ports/clock';
 import type { ChildPlaces } from './child-channel';
 import {
   startChild,

@@ -4,7 +4,7 @@
  * kept aside under another name.
  */
 import { existsSync, renameSync, statSync } from 'node:fs';
-import type { Cancel, Clock } from '../base/clock';
+import type { Cancel, Clock } from '../base/ports/clock';
 import {
   readClusterFile,
   writeClusterFile,

@@ -3,8 +3,8 @@
  * fails here, in one sentence, with nothing started: a directory that is held or holds another
  * cluster, a port in use.
  */
-import { delay, type Clock } from '../base/clock';
-import type { DirectoryLock } from '../base/disk';
+import { delay, type Clock } from '../base/ports/clock';
+import type { DirectoryLock } from '../base/ports/disk';
 import { formatAddress, parseAddress, RealDisk, systemRandom } from '../base/node';
 import {
   newCluster,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../base/node';
-import { nullLogger } from '../base/logger';
+import { nullLogger } from '../base/ports/logger';
 import { entry, hardState } from '../cluster-test/sim';
 import {
   inspectLog,

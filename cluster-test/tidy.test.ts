@@ -95,7 +95,7 @@ t.test('there is no cycle of imports', (t) => {
 });
 
 t.test('floors 0 and 1 are pure: no await, no node: module', (t) => {
-  const excepted = new Set(['base/serial.ts', 'base/bounded-queue.ts']);
+  const excepted = new Set(['base/async/serial.ts', 'base/async/bounded-queue.ts']);
   const complaints: string[] = [];
   for (const file of product) {
     if (floorOf(file.path) > 1 || excepted.has(file.path)) continue;

@@ -1,5 +1,5 @@
 /** Keys as operations name them: one, or a range. */
-import { keyAfter } from '../base/bytes';
+import { keyAfter } from '../base/encoding/bytes';
 import type { KeyRange } from './kv';
 
 /** One key or a range, as transactions name them. */

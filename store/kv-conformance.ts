@@ -4,9 +4,9 @@
  * it. Rules shown: S20 to S25, S31, S32, S34 to S37, S44, S45, S50.
  */
 import type { Test } from 'tap';
-import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../base/bytes';
+import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../base/encoding/bytes';
 import { KeelsonError } from '../base/error';
-import { NO_ID } from '../base/hex-id';
+import { NO_ID } from '../base/encoding/hex-id';
 import type { KeyValue, Operation, Revision, TxnKv } from './kv';
 import { rangeConformance } from './kv-range-conformance';
 import { leaseConformance } from './lease-conformance';

@@ -4,9 +4,9 @@
  * as an operation of a transaction, which must give the same.
  */
 import type { Test } from 'tap';
-import { fromUtf8, utf8 } from '../base/bytes';
+import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { KeelsonError } from '../base/error';
-import { NO_ID } from '../base/hex-id';
+import { NO_ID } from '../base/encoding/hex-id';
 import type { KeyValue, Operation, Revision, Selection, Txn, TxnKv } from './kv';
 import { STORE_LIMITS } from './limits';
 import type { WithKv } from './testing/with-kv';

@@ -21,7 +21,7 @@ export interface KeyValue {
   readonly modRevision: Revision;
   /** Counts writes since creation, from 1. */
   readonly version: number;
-  /** 16 hex digits; `NO_ID` of `base/hex-id` for none. */
+  /** 16 hex digits; `NO_ID` of `base/encoding/hex-id` for none. */
   readonly leaseId: string;
 }
 

@@ -1,6 +1,6 @@
 /** What every `TxnKv` does with leases beyond granting and ending them (S44, S46). */
-import { fromUtf8, utf8 } from '../base/bytes';
-import { NO_ID } from '../base/hex-id';
+import { fromUtf8, utf8 } from '../base/encoding/bytes';
+import { NO_ID } from '../base/encoding/hex-id';
 import type { Revision, TxnKv } from './kv';
 import type { WithKv } from './testing/with-kv';
 

@@ -1,5 +1,5 @@
 /** What every `TxnKv` does with the filter of a watch, and with one that cannot be (S32, S37). */
-import { utf8 } from '../base/bytes';
+import { utf8 } from '../base/encoding/bytes';
 import type { Revision, TxnKv, WatchOptions } from './kv';
 import { readWatch } from './testing/watch-reader';
 import type { WithKv } from './testing/with-kv';

@@ -2,7 +2,7 @@
  * The admission stage (K66): every plugin may change the object, in order; then every plugin may
  * refuse what came out. Reads never come here. The time of each is measured (K65).
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
 import { groupResourceName, type KubernetesObject } from '../machinery/object';
 import type { AdmissionAttributes, AdmissionPlugin } from './plugin';

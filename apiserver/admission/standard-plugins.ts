@@ -1,5 +1,5 @@
 /** The plugins of a server in Kubernetes' order (K74); webhooks will come last. */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { Authorizer } from '../auth';
 import type { GroupResource } from '../machinery/object';
 import type { Storage } from '../storage';

@@ -2,8 +2,8 @@
  * Keeps a policy current by watching the four RBAC resources: no request reads the store or a
  * cache to be authorized. A watch that ends begins again with the state of then.
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { everything, type Storage } from '../storage';
 import { RbacAuthorizer } from './rbac';

@@ -3,7 +3,7 @@
  * time, audience, and whether the account and what the token is bound to still exist under their
  * uids. That is looked up in the watch caches, and in the store before anything counts as gone.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { ApiRequest } from '../machinery/api-handler';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { parseTimestamp } from '../machinery/time';

@@ -3,7 +3,7 @@
  * Each one first asks the store for its present revision, so that the watch of an idle resource
  * moves on too and does not find its place compacted away later.
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { LAST_BOOKMARK_MS } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';

@@ -4,8 +4,8 @@
  * a short grace to catch up, then its stream ends cleanly after what is queued (K20): the client
  * watches again from the last event it saw.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import { BoundedQueue } from '../../base/bounded-queue';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import { BoundedQueue } from '../../base/async/bounded-queue';
 import type { Revision } from '../../store/index';
 import type { ApiError } from '../machinery/status';
 import {

@@ -8,9 +8,9 @@
  * say that it is ready only when all are. Filling on first use would save little and make a first
  * `kubectl get` wait, or be refused (K21).
  */
-import type { Clock } from '../../base/clock';
-import { noFaults, type FaultPoint } from '../../base/fault-point';
-import { nullLogger, type Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import { nullLogger, type Logger } from '../../base/ports/logger';
 import type { Revision } from '../../store/index';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { tooManyRequests } from '../machinery/status';

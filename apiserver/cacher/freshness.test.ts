@@ -1,6 +1,6 @@
 /** How fresh the cache is, and what happens when it is not: K5, K7, K8, K21, K25, on its clock. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { storeError, type Revision } from '../../store/index';
 import { isApiError } from '../machinery/status';
 import {

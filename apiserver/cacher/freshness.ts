@@ -4,7 +4,7 @@
  * answers that the present revision is R. The second asks for progress every 100 ms while it
  * waits, since N may be a write that this resource's watch never sees.
  */
-import { delay, type Clock } from '../../base/clock';
+import { delay, type Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { resourceVersionTooLarge } from '../machinery/status';
 import { resourceVersionOf, revisionOf } from '../storage/index';

@@ -3,8 +3,8 @@
  * first guesses of writes, and the cache's way back to the store.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { SeededRandom } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { SeededRandom } from '../../base/ports/random';
 import { storeError, type Revision } from '../../store/index';
 import {
   at,

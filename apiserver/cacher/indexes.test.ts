@@ -1,6 +1,6 @@
 /** Indexes for lists and for dispatch (K23), and watchers that are slow (K20). */
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import {
   createPods,
   deletePod,

@@ -4,12 +4,12 @@
  * ends all the same, the reflector watches again from the last revision it knows, and only when
  * that is compacted away it lists anew (the cache is not ready meanwhile, K21).
  */
-import { delay, type Cancel, type Clock } from '../../base/clock';
+import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
 import { hasCode } from '../../base/error';
-import type { FaultPoint } from '../../base/fault-point';
-import { keyAfter } from '../../base/bytes';
-import type { Logger } from '../../base/logger';
+import type { FaultPoint } from '../../base/ports/fault-point';
+import { keyAfter } from '../../base/encoding/bytes';
+import type { Logger } from '../../base/ports/logger';
 import { storeError, type KvWatch, type ListResult, type Revision } from '../../store/index';
 import { groupResourceName } from '../machinery/object';
 import { revisionAfter, type KvResource } from '../storage/index';

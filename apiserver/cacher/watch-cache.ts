@@ -4,7 +4,7 @@
  * that what a reader sees between two batches is one state of the store.
  */
 import { assert } from '../../base/assert';
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { KeyValue, Revision, WatchEvent as KvEvent } from '../../store/index';
 import { isApiError, type ApiError } from '../machinery/status';
 import {

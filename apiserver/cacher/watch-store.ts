@@ -6,7 +6,7 @@
  * Negative terms (`!a`, `a!=b`) select nearly everything, so no index makes them cheaper than a
  * walk over the labels kept beside the objects, except when the index shows that nothing is left.
  */
-import { OrderedMap } from '../../base/ordered-map';
+import { OrderedMap } from '../../base/collections/ordered-map';
 import {
   comparePaths,
   isInScope,

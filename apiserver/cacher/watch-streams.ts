@@ -3,7 +3,7 @@
  * of the past, then what dispatch queues. Between taking the first and joining the second nothing
  * is awaited, so no change falls between them and none comes twice.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { expired, timeout, type ApiError } from '../machinery/status';
 import {

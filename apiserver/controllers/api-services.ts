@@ -2,8 +2,8 @@
  * Custom resources have APIServices too: one comes with the first definition that serves a group's
  * version, and goes with the last (k8s: crdregistration). Those that others made are left alone.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isTrueAt, objectsAt, textAt } from '../machinery/fields';
 import type { KubernetesObject } from '../machinery/object';

@@ -2,8 +2,8 @@
  * Fills ClusterRoles that have an `aggregationRule` with the rules of those it selects by label
  * (K72): `admin`, `edit` and `view` grow with each role that is labelled for them.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonObject, sameJson } from '../machinery/json';
 import { labelsSatisfy } from '../machinery/label-selector';

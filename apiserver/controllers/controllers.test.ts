@@ -1,6 +1,6 @@
 /** What happens by itself (K72, K73, K87), seen from outside, on a clock that the tests move. */
 import t from 'tap';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { readApiFile } from '../../base/node';
 import type { Authorizer } from '../auth';
 import { Loopback } from '../loopback';

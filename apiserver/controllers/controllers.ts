@@ -3,9 +3,9 @@
  * would hang otherwise. They are ordinary clients of the API, hold nothing that is not in the
  * store, and run on one API server at a time; each term begins from what is there.
  */
-import { childSignal } from '../../base/child-signal';
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { childSignal } from '../../base/async/child-signal';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import { ApiServices } from './api-services';

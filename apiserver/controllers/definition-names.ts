@@ -2,8 +2,8 @@
  * Gives custom resources their names and establishes them (K89). It alone decides, on one API
  * server at a time, so two definitions never get the same name, whatever was created where.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { readNames, withNamesJudged, type ResourceNames } from '../crd';
 import type { Loopback } from '../loopback';
 import { objectAt, textAt } from '../machinery/fields';

@@ -7,8 +7,8 @@
  *                              ▲                  │ yes, with finalizers of their own
  *                              └── one is gone ◄──┘
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { hasCondition } from '../crd';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';

@@ -10,9 +10,9 @@
  * For a moment two may lead, if one of them is slow. That does no harm: every write of a controller
  * says which state it was decided from.
  */
-import { childSignal } from '../../base/child-signal';
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { childSignal } from '../../base/async/child-signal';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';

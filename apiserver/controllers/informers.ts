@@ -3,9 +3,9 @@
  * resource that any of them wants to hear of, through the API like any client (k8s: shared
  * informers). Objects are handed on and not kept: a controller remembers what it needs of them.
  */
-import { childSignal } from '../../base/child-signal';
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { childSignal } from '../../base/async/child-signal';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../machinery/object';

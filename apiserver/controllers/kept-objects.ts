@@ -3,8 +3,8 @@
  * where they are missing, and get their content back when somebody changes it (K73, K87). An
  * object of each namespace comes at once with a new one (T23).
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import {

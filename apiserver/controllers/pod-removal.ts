@@ -7,8 +7,8 @@
  *   - when its grace is over, if the node has no Lease in `kube-node-lease`: a kubelet, real or
  *     simulated, keeps one, and then it is its business.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';

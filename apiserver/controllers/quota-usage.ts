@@ -6,8 +6,8 @@
  * What was charged a moment ago may not be stored yet. So nothing is counted while a quota is being
  * charged, unless that goes on for long.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { isInScope, usageOf, usersOf } from '../admission';
 import type { Loopback } from '../loopback';
 import { amountsAt, amountsJson, pieces, sumOf, type Amounts } from '../machinery/amounts';

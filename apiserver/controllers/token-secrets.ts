@@ -3,8 +3,8 @@
  * they name, and removes those whose account is gone (k8s: the tokens controller). The token counts
  * as long as both the Secret and the account exist.
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { objectAt, textAt } from '../machinery/fields';
 import type { KubernetesObject } from '../machinery/object';

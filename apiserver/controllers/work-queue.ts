@@ -3,8 +3,8 @@
  * worked on once, and never twice at the same time; one that is added while it is worked on is
  * taken up again. Work that fails is tried again in growing intervals. An idle queue has no timer.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { isApiError } from '../machinery/status';
 
 /** What a queue is made of. */

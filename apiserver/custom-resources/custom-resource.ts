@@ -3,7 +3,7 @@
  * its served versions are answered with. A change of the definition replaces what it must and
  * leaves the rest alone: a watch of a version that did not change goes on (K89).
  */
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import { Cacher } from '../cacher';
 import { defaultsOnTheWay, readDefinition, type CustomResourceDefinition } from '../crd';
 import type { ServedResource } from '../http';

@@ -6,8 +6,8 @@
  *
  * A definition that cannot be served is logged and left out; nothing else suffers.
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { compareVersions, hasCondition } from '../crd';
 import type { ServedResource } from '../http';
 import { apiVersionOf, type GroupVersionResource } from '../machinery/object';

@@ -3,8 +3,8 @@
  * when a client asks for it; its hash is that of the definitions it is made from, which is the same
  * on all API servers.
  */
-import { utf8 } from '../../base/bytes';
-import { emptyHash128, hash128, hash128ToHex } from '../../base/hash128';
+import { utf8 } from '../../base/encoding/bytes';
+import { emptyHash128, hash128, hash128ToHex } from '../../base/encoding/hash128';
 import { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from '../crd';
 import type { CustomOpenapiDocument } from '../http';
 import { objectAt, withoutFields } from '../machinery/fields';

@@ -1,6 +1,6 @@
 /** Custom resources wired into one API server: where their objects are, and who hears of them. */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { ResourceTable } from '../controllers';
 import type { DiscoveryEndpoint, OpenapiEndpoint } from '../http';
 import { objectAt } from '../machinery/fields';

@@ -4,7 +4,7 @@
  * known from whoever read its body; an answer is kept only at the level that shows it, and only up
  * to the size of a request.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import { auditEventLine, type AuditDecision, type AuditPolicy, type AuditStage } from '../audit';
 import type { AuthorizationAttributes } from '../auth';
 import type { ApiServerLimits } from '../limits';

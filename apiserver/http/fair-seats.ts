@@ -12,7 +12,7 @@
  * Invariant: while anybody waits, every seat is taken.
  */
 import { assert } from '../../base/assert';
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 
 /** Why a request gets no seat, in the words of Kubernetes' metrics. */
 export type SeatRefusal = 'queue-full' | 'time-out' | 'cancelled';

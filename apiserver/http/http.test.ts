@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
 import { loadBuiltinTypes } from '../schema';

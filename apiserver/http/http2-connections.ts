@@ -4,10 +4,10 @@
  * (`docs/performance.md`).
  */
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock';
-import type { CommonDeadline } from '../../base/common-deadline';
+import type { Clock } from '../../base/ports/clock';
+import type { CommonDeadline } from '../../base/async/common-deadline';
 import { Http2Connection, type Http2Headers, type Http2Stream } from '../../base/http2';
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler } from '../machinery/api-handler';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';

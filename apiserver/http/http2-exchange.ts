@@ -1,12 +1,12 @@
 /** One request over HTTP/2: its body as it comes, and the answer as fast as the client takes it. */
-import type { CommonDeadline } from '../../base/common-deadline';
+import type { CommonDeadline } from '../../base/async/common-deadline';
 import {
   encodeHeaders,
   type Http2Headers,
   type Http2Stream,
   type StreamReader,
 } from '../../base/http2';
-import { LightAbortController } from '../../base/light-abort';
+import { LightAbortController } from '../../base/async/light-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../machinery/status';
 import type { Peer } from './client-certificate';

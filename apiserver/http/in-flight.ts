@@ -4,7 +4,7 @@
  * ever, `system:masters`, who must get through to mend things, and probes, which would have a busy
  * server restarted.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { Gauge } from '../../base/metrics';
 import { WELL_KNOWN } from '../auth';
 import type { ApiServerLimits } from '../limits';

@@ -1,6 +1,6 @@
 /** The outermost stage: every answer is counted, timed and logged, whatever stage gave it (K65). */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { CounterSeries, HistogramSeries } from '../../base/metrics';
 import type { ApiResponse } from '../machinery/api-handler';
 import type { ApiMetrics } from './metrics';

@@ -4,8 +4,8 @@
  * was made at build time of their v3 documents; that of custom resources is made when it is asked
  * for, one group version after the other, and put behind it. Clients keep all of it by its ETag.
  */
-import { crc32 } from '../../base/crc32';
-import { delay, type Clock } from '../../base/clock';
+import { crc32 } from '../../base/encoding/crc32';
+import { delay, type Clock } from '../../base/ports/clock';
 import { encodeJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { methodNotAllowed, notAcceptable } from '../machinery/status';

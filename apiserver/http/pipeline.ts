@@ -6,11 +6,11 @@
  *   → authentication → audit → impersonation → rate limiting → authorization → router (decoding,
  *   admission, store)
  */
-import type { Clock } from '../../base/clock';
-import { CommonDeadline } from '../../base/common-deadline';
-import { LightAbortController } from '../../base/light-abort';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import { CommonDeadline } from '../../base/async/common-deadline';
+import { LightAbortController } from '../../base/async/light-abort';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import { authenticate, impersonationOf, type Authenticator, type Authorizer } from '../auth';
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';

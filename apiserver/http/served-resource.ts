@@ -2,9 +2,9 @@
  * One resource in one served version, with everything the handlers of its verbs need, and the way
  * between the served and the stored form (K78).
  */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import type { AdmissionChain } from '../admission';
 import type { Review } from '../auth';
 import type { ApiServerLimits } from '../limits';

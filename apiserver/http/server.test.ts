@@ -4,7 +4,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import t from 'tap';
 import { WebSocket } from 'ws';
 import { issueCertificate, RealClock, sendMessages } from '../../base/node';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { DEFAULT_API_SERVER_LIMITS } from '../limits';
 import { echo, startServer, Stream, testPki, type TestPki } from '../testing/test-server';
 import { get1, open1, open2, session2, textOf } from '../testing/tls-client';

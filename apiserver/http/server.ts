@@ -8,10 +8,10 @@ import { ServerResponse, type IncomingMessage, type OutgoingHttpHeaders } from '
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Clock } from '../../base/clock';
-import { CommonDeadline } from '../../base/common-deadline';
-import { LightAbortController } from '../../base/light-abort';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import { CommonDeadline } from '../../base/async/common-deadline';
+import { LightAbortController } from '../../base/async/light-abort';
+import type { Logger } from '../../base/ports/logger';
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../machinery/status';

@@ -4,8 +4,8 @@
  * be waited for in vain, while another API server may still reach one: clients go there as soon as
  * this one has answered.
  */
-import type { Clock } from '../../base/clock';
-import { CommonDeadline, type Due } from '../../base/common-deadline';
+import type { Clock } from '../../base/ports/clock';
+import { CommonDeadline, type Due } from '../../base/async/common-deadline';
 
 /** A store that has been silent for less may only be slow. */
 const SILENT_MS = 2_000;

@@ -3,7 +3,7 @@
  * Every complaint names the field and what it holds. A field that nobody reads is refused: one that
  * is misspelt would else be without effect, and with it whatever it was to protect.
  */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import {
   fieldErrorsText,
   invalidField,

@@ -2,7 +2,7 @@
 import { isApiError } from '../machinery/status';
 import type { ListRequest, StoredList, StoredObject } from '../storage';
 import { deleteObject, type DeletionRequest } from './delete-object';
-import { inParallel } from './in-parallel';
+import { inParallel } from '../../base/async/in-parallel';
 import type { StoreParts, WriteContext } from './store-parts';
 
 /** The store writes what comes together in one go: one after the other costs a sync each. */

@@ -1,5 +1,5 @@
 /** What the server invents for a new object: the end of its name and its uid (K42). */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 
 /** No vowels, and nothing that looks like something else: no accidental words (k8s: util/rand). */
 const SUFFIX_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';

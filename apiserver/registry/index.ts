@@ -31,7 +31,7 @@ export {
   type PropagationPolicy,
 } from './finalizers';
 export { newUid } from './generate-name';
-export { inParallel } from './in-parallel';
+export { inParallel } from '../../base/async/in-parallel';
 export { withMetadata, type MetaChanges } from './object-meta';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import type { KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { beforeUpdate } from './before-update';

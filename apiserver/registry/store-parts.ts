@@ -1,6 +1,6 @@
 /** What the verbs of one resource are made of, and what a write knows about its request. */
-import type { Clock } from '../../base/clock';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import type { AdmissionAttributes, AdmissionChain } from '../admission';
 import type { UserInfo } from '../auth';
 import type { Storage } from '../storage';

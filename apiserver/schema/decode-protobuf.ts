@@ -5,8 +5,8 @@
  *
  *   6b 38 73 00 | Unknown { 1: TypeMeta { 1: apiVersion, 2: kind }, 2: raw message }
  */
-import { equalBytes } from '../../base/bytes';
-import { ProtoReader } from '../../base/protobuf';
+import { equalBytes } from '../../base/encoding/bytes';
+import { ProtoReader } from '../../base/encoding/protobuf';
 import { setField } from '../machinery/json-parser';
 import {
   apiVersionOf,

@@ -2,7 +2,7 @@
  * OpenAPI v2 as protobuf, in which kubectl asks for it: `openapi.v2.Document` of
  * google/gnostic-models. `openapi-v2.proto` beside this file has the part that is written here.
  */
-import { ProtoWriter } from '../../base/proto-writer';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
 import type { Json, JsonObject } from '../machinery/object';
 

@@ -3,7 +3,7 @@
  * be one thing or another. Each reads its message and gives the JSON that Go prints for it;
  * undefined is Go's null, which is as good as absent.
  */
-import type { ProtoReader } from '../../base/protobuf';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import { parseJson } from '../machinery/json';
 import { JsonNumber, type Json } from '../machinery/object';
 import { formatMicroTime, formatTime } from '../machinery/time';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { Root } from 'protobufjs';
 import t from 'tap';
-import { EMPTY_BYTES } from '../../base/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { readApiFile } from '../../base/node';
-import { ProtoWriter } from '../../base/proto-writer';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
 import {
   apiVersionOf,
   JsonNumber,

@@ -3,7 +3,7 @@
  * No server state: any API server over the same store goes on with it. `start` is relative to the
  * list's own prefix, and a token that would leave it is refused.
  */
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import { badRequest, type ApiError } from '../machinery/status';
 
 const VERSION = 'meta.k8s.io/v1';

@@ -11,7 +11,7 @@
  *
  * The first key of the first provider encrypts what is written, all of them decrypt what is read.
  */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
 import { duplicateField, invalidField, requiredField } from '../machinery/field-error';
 

@@ -7,7 +7,7 @@
  * Keys change while the server runs: a value under an old one is read as before, and the next
  * update of its object stores it under the new one.
  */
-import { concatBytes } from '../../base/bytes';
+import { concatBytes } from '../../base/encoding/bytes';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 import type { EncryptionRule, StoredForm } from './encryption-config';
 import { UndecodableValue } from './object-codec';

@@ -8,7 +8,7 @@
  * a write that the guess shows to be needless is believed only of a fresh read (K44).
  */
 import { hasCode } from '../../base/error';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { OptimisticResult } from '../../store/index';
 import {
   notFound,

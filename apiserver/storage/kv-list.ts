@@ -2,7 +2,7 @@
  * LIST straight from the store (K5, K11 to K13): pages over `Kv.list`, all at one revision. A page
  * of the API is cut after `limit` matching items; with a selector the reads grow until it is full.
  */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import {
   isStoreError,
   type KeyRange,

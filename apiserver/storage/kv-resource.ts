@@ -1,5 +1,5 @@
 /** What the parts of `KvStorage` share about one resource: names, keys and how to decode. */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Kv } from '../../store/index';
 import type { SelectableField } from '../machinery/field-selector';
 import type { GroupResource } from '../machinery/object';

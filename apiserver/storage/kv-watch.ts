@@ -2,7 +2,7 @@
  * WATCH straight from the store, for a server without a watch cache, and the rule by which a
  * change of a key becomes an event for a selection (K17), which the watch cache shares.
  */
-import type { Cancel } from '../../base/clock';
+import type { Cancel } from '../../base/ports/clock';
 import {
   isStoreError,
   type KvWatch,

@@ -8,7 +8,7 @@
  *   served   {"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"a"},…
  */
 import { assert, InvariantError } from '../../base/assert';
-import { equalBytes, utf8 } from '../../base/bytes';
+import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
 import { canonicalJson, isJsonObject, parseTrustedJson } from '../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../machinery/object';

@@ -3,7 +3,7 @@
  * ends its prefix in `/`, so that namespace `default` does not match `default2`.
  */
 import { assert } from '../../base/assert';
-import { prefixRangeEnd, utf8 } from '../../base/bytes';
+import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import type { KeyRange } from '../../store/index';
 import type { Scope } from './storage';
 

@@ -3,7 +3,7 @@
  * (at most a minute) of each other hang on one lease, up to a thousand of them. So an event lives
  * a little longer than asked for, never shorter, and a flood of events grants few leases.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { Kv } from '../../store/index';
 
 /** How far leases are shared. */

@@ -7,7 +7,7 @@
  *   {…"managedFields":[{…"fieldsV1":{…},"manager":…}]…}
  *   own                              ^ shared, then own again
  */
-import { equalBytes } from '../../base/bytes';
+import { equalBytes } from '../../base/encoding/bytes';
 
 /** Bytes in two parts, the second of which others may have too. */
 export interface SplitBytes {

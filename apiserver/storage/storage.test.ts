@@ -1,6 +1,6 @@
 /** `KvStorage` on a model of the store: the suite, and what is special without a cache. */
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { conformReads, conformWatches, conformWrites } from './conformance/index';
 import { listing, pathsOf, pod, POD_FIELDS, selecting, type Subject } from './conformance/harness';
 import { KvStorage } from './kv-storage';

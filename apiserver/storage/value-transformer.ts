@@ -3,7 +3,7 @@
  * plain bytes; a value is decrypted once, when it comes from the store, and the watch cache keeps
  * it so.
  */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { UndecodableValue } from './object-codec';
 
 /** A value as it was read. */

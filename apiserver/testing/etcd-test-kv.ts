@@ -3,12 +3,12 @@
  * tests run on either. All tests of a process share one etcd; each has its keys below a prefix of
  * its own, and its leases end by its own clock.
  */
-import { concatBytes, prefixRangeEnd, utf8 } from '../../base/bytes';
-import type { Clock } from '../../base/clock';
-import { NO_ID } from '../../base/hex-id';
-import { nullLogger } from '../../base/logger';
+import { concatBytes, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import type { Clock } from '../../base/ports/clock';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { nullLogger } from '../../base/ports/logger';
 import { http2Client, RealClock } from '../../base/node';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { startEtcd, type EtcdProcess } from '../../cluster-test/etcd/etcd-process';
 import { EtcdKv } from '../../store/etcd/client';
 import type {

@@ -2,7 +2,7 @@
  * A server with RBAC as `keelson apiserver` assembles it, but for certificates, and short ways to
  * ask it as different users.
  */
-import { delay } from '../../base/clock';
+import { delay } from '../../base/ports/clock';
 import {
   createSigningKey,
   isCertificate,

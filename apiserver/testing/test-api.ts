@@ -5,10 +5,10 @@
  */
 import { createRequire } from 'node:module';
 import { createSigningKey, readApiFile } from '../../base/node';
-import { prefixRangeEnd, utf8 } from '../../base/bytes';
-import { childSignal } from '../../base/child-signal';
-import { nullLogger } from '../../base/logger';
-import { SeededRandom } from '../../base/random';
+import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { childSignal } from '../../base/async/child-signal';
+import { nullLogger } from '../../base/ports/logger';
+import { SeededRandom } from '../../base/ports/random';
 import { NamespaceLifecycle, type AdmissionPlugin } from '../admission';
 import {
   createApiServer,

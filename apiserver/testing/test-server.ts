@@ -6,7 +6,7 @@ import {
   sendMessages,
   type CertifiedKey,
 } from '../../base/node';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { ApiHttpServer } from '../http';
 import { errorResponse } from '../http/respond';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from '../limits';

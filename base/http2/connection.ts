@@ -5,8 +5,8 @@
  * its streams admit.
  */
 import type { Socket } from 'node:net';
-import { concatBytes, EMPTY_BYTES } from '../bytes';
-import type { Clock } from '../clock';
+import { concatBytes, EMPTY_BYTES } from '../encoding/bytes';
+import type { Clock } from '../ports/clock';
 import {
   ERROR,
   FLAG,

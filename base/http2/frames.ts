@@ -1,6 +1,6 @@
 /** Numbers of HTTP/2 (RFC 9113), and frames on their way out. */
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../clock';
+import type { Clock } from '../ports/clock';
 
 /** Before the payload of each frame: length (3), type, flags, stream (4). */
 export const HEAD_BYTES = 9;

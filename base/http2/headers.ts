@@ -1,5 +1,5 @@
 /** Headers as HTTP/2 packs them (HPACK, RFC 7541). */
-import { bytesId } from '../bytes';
+import { bytesId } from '../encoding/bytes';
 import { Http2Error } from './frames';
 import { decodeHuffman } from './huffman';
 

@@ -4,7 +4,7 @@ import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { RealClock } from '../node';
-import { SeededRandom } from '../random';
+import { SeededRandom } from '../ports/random';
 import { encodeHeaders, Http2Connection, StreamDuplex, type Http2Headers } from '.';
 
 /** Sends each body back, and its headers as the body where there is none. */

@@ -2,7 +2,7 @@
  * One request and its answer. What the server sends waits here until the client has room for it;
  * what the client sends is given on at once, and no more comes than its reader has asked for.
  */
-import { EMPTY_BYTES } from '../bytes';
+import { EMPTY_BYTES } from '../encoding/bytes';
 import { ERROR, FLAG, FRAME, Http2Error, WINDOW_BYTES_MAX } from './frames';
 import { SendQueue } from './send-queue';
 

@@ -15,7 +15,7 @@ import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { DirectoryLock } from '../disk';
+import type { DirectoryLock } from '../ports/disk';
 import { systemCode } from './errors';
 
 /** Where the guard lives: `abstract` needs Linux. */

@@ -10,7 +10,7 @@ import type {
   Http2Connection,
   Http2Headers,
   Http2Request,
-} from '../http2-client';
+} from '../ports/http2-client';
 
 /** Certificates for `https`, PEM. */
 export interface Http2ClientTls {

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { crc32, pureCrc32, useNativeCrc32 } from '../crc32';
+import { crc32, pureCrc32, useNativeCrc32 } from '../encoding/crc32';
 import { type KeelsonError } from '../error';
 import { formatAddress, listenError, parseAddress } from './address';
 import {

@@ -1,5 +1,5 @@
 /** The process's own clock: `performance.now` for durations, `Date.now` for people. */
-import type { Cancel, Clock } from '../clock';
+import type { Cancel, Clock } from '../ports/clock';
 
 /** Node's timers keep their delay in 31 bits and run at once beyond it. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

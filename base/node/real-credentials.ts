@@ -1,6 +1,6 @@
 /** Passwords by bcrypt, on the threads that node has for such work, and signatures by HMAC. */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import type { Credentials } from '../credentials';
+import type { Credentials } from '../ports/credentials';
 
 /** As etcd's: some 60 ms. Each step more doubles it. */
 const COST = 10;

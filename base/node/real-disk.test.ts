@@ -16,7 +16,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { fromUtf8, utf8 } from '../bytes';
+import { fromUtf8, utf8 } from '../encoding/bytes';
 import { lockDirectory, type LockGuard } from './directory-lock';
 import { DiskWorker } from './disk-worker';
 import { RealDisk } from './real-disk';

@@ -9,8 +9,8 @@ import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../assert';
-import { compareBytes, utf8 } from '../bytes';
-import type { DirectoryLock, Disk, DiskFile } from '../disk';
+import { compareBytes, utf8 } from '../encoding/bytes';
+import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { lockDirectory } from './directory-lock';
 import { DiskWorker } from './disk-worker';
 import { systemCode } from './errors';

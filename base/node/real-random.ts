@@ -1,6 +1,6 @@
 /** Chance for a real process: a seeded stream whose seed comes from the system and is logged. */
 import { randomBytes } from 'node:crypto';
-import { SeededRandom, type Random } from '../random';
+import { SeededRandom, type Random } from '../ports/random';
 
 /** A stream and the seed that replays it. */
 export interface SystemRandom {

@@ -2,7 +2,7 @@
  * Log lines on standard error: JSON for machines, or one readable line each. Never blocks and
  * never decides (R69): see `line-writer.ts`. Values of secrets are never passed to a logger.
  */
-import type { LogFields, Logger } from '../logger';
+import type { LogFields, Logger } from '../ports/logger';
 import type { LineWriter } from './line-writer';
 
 /** How much is said. */

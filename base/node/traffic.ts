@@ -1,5 +1,5 @@
 /** Bytes of frames by protocol and peer, over all links that there were. */
-import type { Protocol } from '../network';
+import type { Protocol } from '../ports/network';
 
 /** What went to and came from one peer by one protocol. Its links add to it. */
 export interface Traffic {

@@ -1,5 +1,5 @@
 /** The link to an address that cannot even be dialled. */
-import type { Link, LinkHandler } from '../network';
+import type { Link, LinkHandler } from '../ports/network';
 
 /** Ends at once: the handler hears of it as of any dial that failed, in a turn of its own. */
 export function unusableLink(address: string, handler: LinkHandler, why: string): Link {

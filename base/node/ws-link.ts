@@ -12,7 +12,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { WebSocket, type RawData } from 'ws';
 import { assert } from '../assert';
-import type { CloseReason, Link, LinkHandler } from '../network';
+import type { CloseReason, Link, LinkHandler } from '../ports/network';
 import type { Traffic } from './traffic';
 
 /** Limits and times of a network; all have defaults. */

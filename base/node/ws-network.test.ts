@@ -1,8 +1,8 @@
 /** WebSockets as a `Network`: the shared suite over TLS and plain, and what is special to TLS. */
 import { connect, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { networkConformance, type NetworkUnderTest } from '../network-conformance';
-import type { CloseReason, Link } from '../network';
+import { networkConformance, type NetworkUnderTest } from '../ports/network-conformance';
+import type { CloseReason, Link } from '../ports/network';
 import { createAuthority, issueCertificate, type CertifiedKey } from './certificates';
 import { parseAddress } from './address';
 import type { TlsIdentity, WebHandler } from './http-listener';

@@ -20,7 +20,7 @@ import type {
   Listener,
   Network,
   Protocol,
-} from '../network';
+} from '../ports/network';
 import {
   closerOf,
   createUpgradeServer,

@@ -2,7 +2,7 @@
  * A small load: each writer counts in a key of its own, conditional on its last count. So it also
  * sees whether a count that was acknowledged is gone.
  */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store';
 import type { KvClient } from '../../store/wire';
 

@@ -3,7 +3,7 @@
  * from few ranges that begin at different keys: etcd keeps a second permission for a key from which
  * another one begins, instead of changing it.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { Json } from '../../store/etcd/proto';
 import type { AuthStep, KeysStep, OperationStep } from './step';
 

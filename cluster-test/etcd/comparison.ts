@@ -1,5 +1,5 @@
 /** Takes steps one after the other to a keelson store and to etcd, and compares the answers. */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import type { Operation, Revision, Txn, WatchEvent } from '../../store';
 import { COMMON_KEY, SET_UP } from './auth-steps';
 import type { Difference } from './known-differences';

@@ -2,8 +2,8 @@
  * The store's operations and answers in the JSON of etcd's gateway: bytes are base64, 64-bit
  * numbers are strings, and what is zero or empty is left out.
  */
-import { EMPTY_BYTES } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type {
   Compare,
   KeyRange,

@@ -1,7 +1,7 @@
 /** The `etcd3` package of npm does with keelson what it does with etcd. */
 import { Etcd3, type IKeyValue } from 'etcd3';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { startOracle, whyUnusable } from './etcd-oracle';
 import { startServedStore } from './keelson-store';
 

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { startOracle, whyUnusable } from './etcd-oracle';
 import { ETCDCTL_CASES, NOT_COMPARED, type EtcdctlCase } from './etcdctl-cases';
 import { compared } from './etcdctl-differences';

@@ -3,7 +3,7 @@
  * order; now and then what must be refused. A new option of the store is one more draw here, a
  * field in `step.ts` and its lines in `request.ts` and `etcd-codec.ts`.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { drawAuth, hasEmptyRange, USERS } from './auth-steps';
 import type {
   BoundName,

@@ -6,10 +6,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { keyAfter } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
+import { keyAfter } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
 import { RealClock, WsNetwork } from '../../base/node';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type {
   KeyRange,
   KeyValue,

@@ -1,5 +1,5 @@
 /** Turns a step into what the stores are asked, given what is there at that moment. */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, KeyRange, KeyValue, Operation, Revision, Selection } from '../../store';
 import type { CompareStep, KeysStep, OperationStep, SelectionStep } from './step';
 

@@ -6,8 +6,8 @@
  */
 import { finished } from 'node:stream/promises';
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { SeededRandom } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { SeededRandom } from '../../base/ports/random';
 import {
   ALARM_ACTIONS,
   Auth,

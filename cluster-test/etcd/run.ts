@@ -1,5 +1,5 @@
 /** Runs lists of steps on fresh stores, and makes a list that fails short. */
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { minimise } from '../sim/delta-debugging';
 import { Comparison } from './comparison';
 import { etcdVersion, startOracle } from './etcd-oracle';

@@ -2,7 +2,7 @@
  * Answers as text that can be compared and read: what both stores must agree about, and nothing of
  * ids, members and hashes. A refusal is etcd's code and text, whoever refused.
  */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import {
   isStoreError,
   type KeyValue,

@@ -1,7 +1,7 @@
 /** Disks that are slow, full or broken, and data that rots or is gone, of a minority always. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import {
   empty,
   fill,

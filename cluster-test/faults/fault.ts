@@ -1,5 +1,5 @@
 /** What a fault is: it begins, it is healed, and in between the cluster has to cope. */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultGroup } from '../harness/time-line';

@@ -1,5 +1,5 @@
 /** Plays a schedule on a cluster: each fault begins and is healed in its time, which is noted. */
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';

@@ -1,5 +1,5 @@
 /** Which faults a run will have, as data: drawn from a seed, printed, and so replayed. */
-import { SeededRandom, type Random } from '../../base/random';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import type { Fault } from './fault';
 
 /** A fault to come. Whom it hits is decided when it begins: nobody knows now who will lead then. */

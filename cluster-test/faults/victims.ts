@@ -1,5 +1,5 @@
 /** Who is hit. Roles are those of the last look: the cluster may have moved on a moment ago. */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { Scene } from './fault';
 
 /** The leader, or any replica if there is none just now. */

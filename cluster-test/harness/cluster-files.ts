@@ -1,7 +1,7 @@
 /** The files of a new cluster, as `keelson up` makes them before it starts a process. */
 import { join } from 'node:path';
-import type { Clock } from '../../base/clock';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import {
   dataPaths,
   makePrivateDirectory,

@@ -4,7 +4,7 @@
  * through the harness to each other. All commands of keelson work on its directory.
  */
 import { join } from 'node:path';
-import { delay } from '../../base/clock';
+import { delay } from '../../base/ports/clock';
 import { installNativeCrc32, RealClock, systemRandom } from '../../base/node';
 import type { ChildSpec } from '../../bin/child-process';
 import { freeAddress, type ClusterMember, type DataPaths } from '../../bin/data-directory';

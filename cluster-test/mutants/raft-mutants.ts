@@ -290,7 +290,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     rule: 'R90',
     patches: [
       {
-        file: 'base/hex-id.ts',
+        file: 'base/encoding/hex-id.ts',
         old: `  return hexSlice.call(bytes, offset, offset + 8);`,
         new:
           `  const rounded = Number(\`0x\${hexSlice.call(bytes, offset, offset + 8)}\`);\n` +

@@ -3,10 +3,10 @@
  * for `check/revision-order` to judge afterwards. Half of the writes are unconditional: nothing but
  * the store keeps those from being applied twice.
  */
-import { fromUtf8, keyAfter, utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { RealClock, systemRandom } from '../../base/node';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { openStoreAccess } from '../../bin/store-access';
 import { isStoreError, type KeyRange, type KeyValue, type Revision } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';

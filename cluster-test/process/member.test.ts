@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import type { MemberRow } from '../../bin/member';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from './kv-load';

@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import type { SnapshotSummary } from '../../bin/snapshot';
 import { KvLoad } from './kv-load';
 import { eventually, keelson, ProcessCluster } from './process-cluster';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import type { MemberSighting } from '../harness/time-line';
 import { PLANTED } from '../self-check/planted';

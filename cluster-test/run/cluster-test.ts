@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import type { Breach, Verdict } from '../check/verdict';
 import { stateSyncsObstacle } from '../faults/disk-faults';

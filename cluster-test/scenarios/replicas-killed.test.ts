@@ -7,7 +7,7 @@
  */
 import t from 'tap';
 import { systemRandom } from '../../base/node';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, ProcessCluster } from '../process/process-cluster';

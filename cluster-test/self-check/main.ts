@@ -6,7 +6,7 @@
  *   npm run cluster-test:self-check -- --planted         the first half alone
  *   npm run cluster-test:self-check -- --only=watch      builds whose bug has the word in its name
  */
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import { kill } from '../mutants/kill-all';
 import { mutantsForCluster } from '../mutants/mutants';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, truncateSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import { HistoryWriter, readHistory } from '../history/history-file';
 import type { HistoryRecord, WriteRecord } from '../history/record';

@@ -2,7 +2,7 @@
  * A legal history of any length, made by a model in which every request takes effect at one moment.
  * The judge must find nothing in it; `planted.ts` then breaks one promise at a time.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { timeOf } from '../check/breaches';
 import { BANK, LISTS } from '../history/places';
 import {

@@ -3,7 +3,7 @@
  * Everything it does is an event of the simulator; draws come from a stream of their own. What was
  * drawn is remembered, so that a run can be repeated from the list.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { drawDelay, drawFault, pairs, sayFault, type Fault, type LinkFault } from './fault';
 import type { ObservedCluster } from './observed-cluster';
 import type { ObservedMember } from './observed-member';

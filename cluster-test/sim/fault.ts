@@ -2,7 +2,7 @@
  * Faults as plain data: a seed draws them one after the other, a kept schedule lists them. All
  * that a fault decides is in it, so that one can be left out without another becoming different.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { LinkDeed } from './broken-links';
 import { drawRot, type Rot } from './rot';
 import type { SimNetworkConditions } from './network-conditions';

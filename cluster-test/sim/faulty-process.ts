@@ -2,7 +2,7 @@
  * A simulated process that can also stand still, as under SIGSTOP or a long collection, or be slow,
  * as on a machine that does something else.
  */
-import type { Cancel } from '../../base/clock';
+import type { Cancel } from '../../base/ports/clock';
 import { SimProcess } from './simulator';
 
 /** While it is paused or busy nothing of it runs; what was due runs afterwards, in its order. */

@@ -1,6 +1,6 @@
 /** One machine with a Raft log on it, for tests of the log. */
-import { nullLogger } from '../../base/logger';
-import { SeededRandom } from '../../base/random';
+import { nullLogger } from '../../base/ports/logger';
+import { SeededRandom } from '../../base/ports/random';
 import {
   openWal,
   type Entry,

@@ -4,7 +4,7 @@
  * asked for again a few times and then left: the next change finds whatever there is. Whoever was
  * not let in is switched off, and whoever got no vote gets it later or is removed.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { isRaftError, type MemberId } from '../../raft';
 import { encodeCommand } from '../../store/command';
 import { isStoreError } from '../../store/errors';

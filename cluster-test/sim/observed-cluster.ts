@@ -3,8 +3,8 @@
  * observers of `cluster-test/check`. Starts and ends members in the middle of anything; nothing
  * here waits for one.
  */
-import { fromUtf8 } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
+import { fromUtf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
 import type { Message, RaftNode, RaftStatus } from '../../raft';
 import { MemoryHome, type KvEngine } from '../../store/engine';
 import { Replica } from '../../store/replica';

@@ -1,5 +1,5 @@
 /** A disk that tells what was synced into the log: what an observer takes for the truth. */
-import type { Disk, DiskFile } from '../../base/disk';
+import type { Disk, DiskFile } from '../../base/ports/disk';
 
 /** Segments begin with a header of this size; batches follow it. */
 const HEADER_BYTES = 4096;

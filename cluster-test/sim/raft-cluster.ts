@@ -1,8 +1,8 @@
 /** Members of a Raft group with lists as state machines, on simulated edges: for tests of raft. */
 import { assert } from '../../base/assert';
-import { concatBytes, fromUtf8, utf8 } from '../../base/bytes';
-import { delay } from '../../base/clock';
-import { nullLogger } from '../../base/logger';
+import { concatBytes, fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { delay } from '../../base/ports/clock';
+import { nullLogger } from '../../base/ports/logger';
 import {
   membersOf,
   openWal,

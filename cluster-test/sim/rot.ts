@@ -3,7 +3,7 @@
  * raft 4.5): nothing tells a lost write of the newest batch from one that a power cut tore, so only
  * what a later write proves is ever lost; a bit may flip anywhere.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { SimDisk } from './sim-disk';
 import { SECTOR_BYTES, type Inode } from './sim-inode';
 

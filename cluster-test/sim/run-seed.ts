@@ -4,10 +4,10 @@
  * within 20 election timeouts it must have one leader, answer, and agree. At the end the whole
  * history is judged.
  */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { mark, observeMarks } from '../../base/mark';
 import { isStoreError } from '../../store/errors';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { judgeRevisionOrder } from '../check';
 import type { Violation } from '../check/complaints';
 import type { Invariant } from '../check/invariants';

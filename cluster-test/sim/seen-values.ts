@@ -1,5 +1,5 @@
 /** The store's answers in the words of the checkers. */
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import type { KeyValue, WatchEvent } from '../../store/kv';
 import type { KeyState, WatchedEvent } from '../check/revision-order';
 

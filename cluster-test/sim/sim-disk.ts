@@ -4,8 +4,8 @@
  * some first part of the unsynced changes of names. Also: rot, failing syncs, no space.
  */
 import { assert } from '../../base/assert';
-import type { DirectoryLock, Disk, DiskFile } from '../../base/disk';
-import type { Random } from '../../base/random';
+import type { DirectoryLock, Disk, DiskFile } from '../../base/ports/disk';
+import type { Random } from '../../base/ports/random';
 import { Inode, SECTOR_BYTES } from './sim-inode';
 import type { SimProcess, Simulator } from './simulator';
 

@@ -1,5 +1,5 @@
 /** The content of a file by any name: what is read, and what a power cut leaves of it. */
-import { copyBytes } from '../../base/bytes';
+import { copyBytes } from '../../base/encoding/bytes';
 
 /** What a disk writes at once. */
 export const SECTOR_BYTES = 512;

@@ -1,6 +1,6 @@
 /** The simulated network does what every `Network` must do: the suite that WebSockets run too. */
 import t from 'tap';
-import { networkConformance } from '../../base/network-conformance';
+import { networkConformance } from '../../base/ports/network-conformance';
 import { SimNetwork } from './sim-network';
 import { Simulator } from './simulator';
 

@@ -4,7 +4,7 @@
  * frames (its first one each way excepted, so that links come about), since Raft must stand it; any
  * other one breaks instead, as TCP would.
  */
-import { copyBytes } from '../../base/bytes';
+import { copyBytes } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import type {
   Acceptor,
@@ -14,8 +14,8 @@ import type {
   Listener,
   Network,
   Protocol,
-} from '../../base/network';
-import type { Random } from '../../base/random';
+} from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import { BrokenLinks } from './broken-links';
 import { GOOD_NETWORK, type SimNetworkConditions } from './network-conditions';
 import type { SimProcess, Simulator } from './simulator';

@@ -1,6 +1,6 @@
 /** How the engines of a simulated member behave: slow, failing, or the last thing that happens. */
 import { hasCode } from '../../base/error';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { MemoryEngineOptions } from '../../store/engine';
 import type { StateStore } from '../../store/state';
 import type { ObservedMember } from './observed-member';

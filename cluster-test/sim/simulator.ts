@@ -5,9 +5,9 @@
  * chance, so a seed replays a run.
  */
 import { assert } from '../../base/assert';
-import type { Cancel } from '../../base/clock';
-import { Heap } from '../../base/heap';
-import { SeededRandom, type Random } from '../../base/random';
+import type { Cancel } from '../../base/ports/clock';
+import { Heap } from '../../base/collections/heap';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import { SimClock } from './sim-clock';
 
 interface SimEvent {

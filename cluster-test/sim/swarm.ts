@@ -3,7 +3,7 @@
  * concern has a stream of its own, so that switching one off does not reshuffle the others. Limits
  * are only those that a configuration may set.
  */
-import { SeededRandom, type Random } from '../../base/random';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import {
   DEFAULT_LOG_RETENTION,
   RAFT_DEFAULTS,

@@ -1,7 +1,7 @@
 /** Clients that watch for the whole length of a run, each a range of its own, fast or slow. */
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { KvWatch, Revision, TxnKv } from '../../store/kv';
 import { isStoreError } from '../../store/errors';
 import type { WatchCheck } from '../check/true-history';

@@ -3,9 +3,9 @@
  * reads of all kinds, leases that are renewed and then forgotten, compactions. Every answer goes
  * into a history; failures must be of the closed table and keep their word about the outcome.
  */
-import { fromUtf8, utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import type { Random } from '../../base/random';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { Random } from '../../base/ports/random';
 import { isStoreError } from '../../store/errors';
 import type { KeyValue, Revision, TxnKv } from '../../store/kv';
 import type { ReadCall, WriteCall } from '../check/revision-order';

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { SILENCE } from '../history/record';
 

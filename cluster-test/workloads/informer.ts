@@ -3,7 +3,7 @@
  * watches, goes on from the last revision when its watch ends, and lists anew only if that is
  * forgotten (410). At the end its copy must be what is stored.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { Found } from '../history/record';
 import type { Followed } from './api-connection';
 import type { ApiObject } from './api-resources';

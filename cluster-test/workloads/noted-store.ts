@@ -1,6 +1,6 @@
 /** A client of the store that notes every request, and bears whatever a cluster may answer. */
-import { keyAfter, prefixRangeEnd, utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { isStoreError, type KeyRange, type Operation, type Revision, type Txn } from '../../store';
 import type { KvClient } from '../../store/wire';
 import { ANY, type Change, type Found, type ReadRecord, type WriteRecord } from '../history/record';

@@ -1,5 +1,5 @@
 /** Makes the clients of a run, remembers them, and reads the final state when the load is over. */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { TIMELINE } from '../history/record';
 import { ApiConnection } from './api-connection';

@@ -1,5 +1,5 @@
 /** What a harness sees of the clients that work on its cluster. */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 
 /** What the clients work on. */

@@ -1,5 +1,5 @@
 /** Follows a range of the store from a revision on and notes all that is delivered. */
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import { isStoreError, type KvWatch, type Revision, type WatchBatch } from '../../store';
 import type { KvClient } from '../../store/wire';
 import { nowMs, pause, type Notebook } from './notebook';

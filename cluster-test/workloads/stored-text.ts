@@ -1,5 +1,5 @@
 /** The store's pairs in the words of the history. */
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { KeyValue } from '../../store';
 import { digestOf } from '../check/complaints';
 import { LONG } from '../history/places';

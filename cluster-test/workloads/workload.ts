@@ -1,5 +1,5 @@
 /** What a workload is: some clients, each of which does its next thing when it is asked to. */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { ApiResource } from './api-resources';
 import type { Informer } from './informer';
 import type { Notebook } from './notebook';

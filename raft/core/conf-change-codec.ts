@@ -2,9 +2,9 @@
  * The bytes of a {@link ConfChange} in an entry (conf-change.proto says the same). Every member
  * must read the same from them, so what this version does not know is an error and not skipped.
  */
-import { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
-import { NO_ID } from '../../base/hex-id';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { RAFT_LIMITS } from '../limits';
 import type { ConfChange, ConfChangeKind, ConfChangeTransition, MemberChange } from './conf-change';
 import type { MemberId } from './types';

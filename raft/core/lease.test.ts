@@ -3,7 +3,7 @@
  * The last test is the point of it all: clocks that drift and stall, and never two who may answer.
  */
 import t from 'tap';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { CoreNetwork, marksOf, memberIds, ofKind, testRandom } from '../testing';
 import { leaseTicks } from './config';
 import type { Message, RequestVote } from './message';

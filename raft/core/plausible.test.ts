@@ -5,7 +5,7 @@
  */
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import {
   CoreNetwork,
   type CoreMember,

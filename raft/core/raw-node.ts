@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { RAFT_LIMITS } from '../limits';
 import { collect, hasWork } from './collect';
 import { applyConfChange } from './apply-conf-change';

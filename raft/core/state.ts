@@ -3,7 +3,7 @@
  * file per subject; `step.ts` holds the control flow and `collect.ts` takes the work out.
  */
 import { assert } from '../../base/assert';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { RaftConfig } from './config';
 import { Inflights } from './inflights';
 import type { LogReader } from './log-reader';

@@ -1,7 +1,7 @@
 /** A member whose disk is full (R67), stuck (R68) or failing (R61), among members that are well. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
+import { utf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
 import { RaftCluster as Cluster, type MemberLife } from '../../cluster-test/sim';
 import type { Index, MemberId, Message, Term } from '../core';
 import type { Save } from '../wal';

@@ -14,7 +14,7 @@
  *
  * Where nobody has space, handing over only moves the problem: it is tried less and less often.
  */
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Message, RaftStatus } from '../core';
 import { raftError, type RaftError } from '../errors';

@@ -1,6 +1,6 @@
 /** Reads by lease against the clock: a leader that is stopped between question and answer (R84). */
 import t from 'tap';
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { CoreNetwork, marksOf, memberIds } from '../testing';
 import { RAFT_DEFAULTS, type MemberId } from '../core';
 import { LeaseReads } from './lease-reads';

@@ -8,7 +8,7 @@
  * however long the process sleeps between the look and the answer, the read took place at the look,
  * which was after the question. Whoever produces an answer from it may look again with `holds`.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import { leaseTicks, type Index, type RaftSettings, type RawNode } from '../core';
 

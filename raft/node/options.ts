@@ -1,8 +1,8 @@
 /** What a member is made of, and what it tells about itself. */
-import type { Clock } from '../../base/clock';
-import type { FaultPoint } from '../../base/fault-point';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { FaultPoint } from '../../base/ports/fault-point';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import type { Index, MemberId, RaftSettings, RaftStatus } from '../core';
 import type { Transport } from '../transport';
 import type { Wal } from '../wal';

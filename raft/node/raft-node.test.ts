@@ -3,7 +3,7 @@
  * their leader and their power; one member loses its power around each put (R1, R2, R32, R33).
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import { ListStorage, RaftCluster as Cluster } from '../../cluster-test/sim';
 import type { Index, MemberId } from '../core';

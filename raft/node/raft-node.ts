@@ -13,7 +13,7 @@
  * Anything that throws or rejects here ends the node, and its owner must end the process (R61,
  * R95): silent continuation is divergence.
  */
-import { noFaults } from '../../base/fault-point';
+import { noFaults } from '../../base/ports/fault-point';
 import {
   RawNode,
   type ConfChange,

@@ -1,6 +1,6 @@
 /** What is released of the log, and what a power cut may take after that (R40). */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { RaftCluster as Cluster } from '../../cluster-test/sim';
 import type { Index } from '../core';
 import { releasableIndex, type LogRetention } from './retention';

@@ -12,7 +12,7 @@
  * are counted and messages read, only promises wait.
  */
 import { assert } from '../../base/assert';
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { MemberId, RawNode, Ready, SnapshotMeta } from '../core';
 import type { SnapshotOffer, SnapshotReceiver, SnapshotSink, SnapshotVerdict } from '../transport';

@@ -6,8 +6,8 @@
  *        -> delivered: the member's answer reaches the core as a message
  *        -> failed: after a pause, core.reportSnapshot, which searches the member again (R45)
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Index, MemberId, Term } from '../core';
 import type { SnapshotSendResult, StateSnapshot, Transport } from '../transport';

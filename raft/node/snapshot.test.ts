@@ -3,7 +3,7 @@
  * time, with crashes at every step (R40, R43 to R46), and members that come and go (R51, R52, R54).
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { observeMarks } from '../../base/mark';
 import { RaftCluster as Cluster, type MemberLife } from '../../cluster-test/sim';
 import type { ConfChange, MemberChange, MemberId } from '../core';

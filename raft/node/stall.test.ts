@@ -1,8 +1,8 @@
 /** A member whose event loop stands still: time that passed counts once, nothing old is told. */
 import t from 'tap';
 import { RaftCluster } from '../../cluster-test/sim';
-import type { Cancel, Clock } from '../../base/clock';
-import { nullLogger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import { nullLogger } from '../../base/ports/logger';
 import { Ticker } from './ticker';
 
 /** A clock of which the test moves the time; timers run when it says so. */

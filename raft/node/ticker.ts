@@ -17,8 +17,8 @@
  * fail-over on a starved machine, where an election would cost more.
  */
 import { assert } from '../../base/assert';
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 
 /** How a ticker runs. */

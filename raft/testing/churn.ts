@@ -3,7 +3,7 @@
  * too), replacement of several voters in one joint step, left by itself or on request. Asked of
  * anybody, so they are refused, forwarded, raced and lost as well.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import {
   isJoint,
   LEAVE_JOINT,

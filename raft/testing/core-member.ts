@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
-import { SeededRandom, type Random } from '../../base/random';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import {
   decodeConfChange,
   MemoryLog,

@@ -9,7 +9,7 @@
  * like a message. The checker watches each. At the end everything is healed and the cluster has to
  * elect, commit and apply on all its members.
  */
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { membersOf, type MemberId, type Message, type RaftSettings } from '../core';
 import { Churn } from './churn';
 import { testRandom, type CoreMember } from './core-member';

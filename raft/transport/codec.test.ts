@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import t from 'tap';
-import { copyBytes } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
-import { SeededRandom, type Random } from '../../base/random';
+import { copyBytes } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import { MESSAGE_KINDS, simpleConfState, type Entry, type Index, type MemberId } from '../core';
 import type { Message, MessageKind, Term } from '../core';
 import { RAFT_LIMITS } from '../limits';

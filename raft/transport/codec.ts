@@ -4,8 +4,8 @@
  * are capped and everything malformed throws a `RangeError`, upon which the link closes (R93).
  */
 import { assert } from '../../base/assert';
-import { utf8 } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
+import { utf8 } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import { bodyBytes, BODY_FIELD, readBody, writeBody } from './message-codec';

@@ -1,5 +1,5 @@
 /** Entries and proposals inside of messages: the bulk of what members send (`raft.proto`). */
-import { copyBytes, EMPTY_BYTES } from '../../base/bytes';
+import { copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { Entry, EntryKind, Index, Proposal, Term } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import { counterBytes, nestedBytes, WireReader, type WireWriter } from './wire-bytes';

@@ -1,6 +1,6 @@
 /** The bodies of messages, one `case` a kind for size, writing and reading (`raft.proto`). */
 import { assertNever } from '../../base/assert';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type {
   AppendResult,
   Index,

@@ -7,11 +7,11 @@
  *
  * A frame is delivered only while its link is the current one (T9).
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import type { CloseReason, Link, LinkHandler, Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { CloseReason, Link, LinkHandler, Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import { decodeBatch, decodeHello, encodeApplication, encodeBatch, encodeHello } from './codec';

@@ -1,7 +1,7 @@
 /** A line on which one chunk of a snapshot takes longer than silence is allowed to last (T7, T11). */
 import t from 'tap';
-import { crc32 } from '../../base/crc32';
-import type { Link } from '../../base/network';
+import { crc32 } from '../../base/encoding/crc32';
+import type { Link } from '../../base/ports/network';
 import { Simulator } from '../../cluster-test/sim';
 import { simpleConfState, type Index, type MemberId, type Term } from '../core';
 import { decodeSnapshotFrame } from './snapshot-codec';

@@ -4,8 +4,8 @@
  * `RangeError`, upon which the link closes (R93).
  */
 import { assertNever } from '../../base/assert';
-import { utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { SnapshotMeta, Term } from '../core';
 import { openFrame, plainText, sealFrame } from './codec';
 import { readSnapshot, snapshotBytes, writeSnapshot } from './message-codec';

@@ -7,11 +7,11 @@
  * was. A newer one that is wanted replaces it. Whatever a link says against the rules closes it
  * with a `RangeError` (R93), and costs nothing that was written.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import { copyBytes } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import { copyBytes } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
 import { mark } from '../../base/mark';
-import type { Link } from '../../base/network';
+import type { Link } from '../../base/ports/network';
 import type { MemberId } from '../core';
 import { CLOSE_CODES } from './hello';
 import {

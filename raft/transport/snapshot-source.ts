@@ -8,11 +8,11 @@
  * on where the receiver stands. The view they come from is read once and never goes back.
  */
 import { assert } from '../../base/assert';
-import type { Cancel, Clock } from '../../base/clock';
-import { crc32 } from '../../base/crc32';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import { crc32 } from '../../base/encoding/crc32';
 import { mark } from '../../base/mark';
-import type { CloseReason, Link, LinkHandler, Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { CloseReason, Link, LinkHandler, Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import type { Term } from '../core';
 import { decodeHello, encodeHello } from './codec';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';

@@ -3,11 +3,11 @@
  * that go (T7, T11; R45, R46, R93).
  */
 import t from 'tap';
-import { concatBytes, copyBytes } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
+import { concatBytes, copyBytes } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
 import { observeMarks } from '../../base/mark';
-import type { Link, Network } from '../../base/network';
-import { SeededRandom } from '../../base/random';
+import type { Link, Network } from '../../base/ports/network';
+import { SeededRandom } from '../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
 import { simpleConfState, type Index, type MemberId, type SnapshotMeta, type Term } from '../core';
 import { PeerTransport } from './peer-transport';

@@ -2,10 +2,10 @@
  * Snapshots on links of their own (T7): heartbeats never wait behind them. The source dials, both
  * ends say hello as on any other link between members, and the stream of T11 follows.
  */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
-import type { Link, LinkHandler, Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { Link, LinkHandler, Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import type { MemberId, Term } from '../core';
 import { decodeHello, encodeHello } from './codec';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';

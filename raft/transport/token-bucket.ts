@@ -1,5 +1,5 @@
 /** A rate that is kept on average (T7): what is sent beyond it is paid back by waiting. */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 
 /** Allows so many bytes a second, and a burst of what a tenth of a second allows. */
 export class TokenBucket {

@@ -3,7 +3,7 @@
  * links that end (T9).
  */
 import t from 'tap';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { observeMarks } from '../../base/mark';
 import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
 import type { Index, MemberId, Message, Term } from '../core';

@@ -4,11 +4,11 @@
  * nested message is read without a reader of its own. The bytes are the same as protobufjs's: the
  * codec's test compares them.
  */
-import { EMPTY_BYTES } from '../../base/bytes';
-import { hexIdFromReversed, reverse8, writeHexId } from '../../base/hex-id';
-import { isCounter } from '../../base/safe-integer';
-import { VARINT_BYTES_MAX, varintLength, writeVarint } from '../../base/varint';
-import { WIRE } from '../../base/protobuf';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { hexIdFromReversed, reverse8, writeHexId } from '../../base/encoding/hex-id';
+import { isCounter } from '../../base/encoding/safe-integer';
+import { VARINT_BYTES_MAX, varintLength, writeVarint } from '../../base/encoding/varint';
+import { WIRE } from '../../base/encoding/protobuf';
 
 /** Bytes of a counter field with a field number below 16; nothing for 0, as proto3 has it. */
 export function counterBytes(value: number): number {

@@ -3,7 +3,7 @@
  * segment, the entries, then the seal in another block than the hard state (spec: raft 4.3).
  */
 import { assert } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { Entry, EntryKind, HardState, Index, SnapshotMeta, Term } from '../core';
 import { simpleConfState } from '../core';
 import {

@@ -3,9 +3,9 @@
  * batch, bits flipped everywhere, a power cut at every change of the disk.
  */
 import t from 'tap';
-import { viewOf } from '../../base/bytes';
+import { viewOf } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import {
   entry,
   hardState,

@@ -10,7 +10,7 @@
  * A batch is not written before the sync of the one before has returned, and a whole batch contains
  * no sector of zeros (record.ts masks them): the two facts that this rests on.
  */
-import { viewOf } from '../../base/bytes';
+import { viewOf } from '../../base/encoding/bytes';
 import {
   alignSector,
   isZero,

@@ -2,8 +2,8 @@
  * What a log directory holds, read as it lies: each segment with its batches, and the first damage.
  * For people, and for a repair that accepts a loss. It changes nothing and refuses nothing.
  */
-import { viewOf } from '../../base/bytes';
-import type { Disk } from '../../base/disk';
+import { viewOf } from '../../base/encoding/bytes';
+import type { Disk } from '../../base/ports/disk';
 import type { HardState } from '../core';
 import { raftError } from '../errors';
 import { judgeTail, type TailVerdict } from './damage';

@@ -3,9 +3,9 @@
  * segments, and decides who may take the space that is left (R67).
  */
 import { assert } from '../../base/assert';
-import type { DiskFile } from '../../base/disk';
-import { noFaults, type FaultPoint } from '../../base/fault-point';
-import type { Random } from '../../base/random';
+import type { DiskFile } from '../../base/ports/disk';
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import type { Random } from '../../base/ports/random';
 import type { HardState, Index } from '../core';
 import { batchBytes, encodeBatch, type LogEnd } from './batch';
 import { BatchBuffer, BLOCK_BYTES, SECTOR_BYTES } from './record';

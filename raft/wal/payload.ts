@@ -9,9 +9,9 @@
  * | snapshotMark | u32 autoLeave, then four lists (voters, outgoing, learners, learnersNext),  |
  * |              | each u32 count and 8 bytes a member; no voters: a mark of position only     |
  */
-import { viewOf } from '../../base/bytes';
-import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/hex-id';
-import { readU64, writeU64 } from '../../base/safe-integer';
+import { viewOf } from '../../base/encoding/bytes';
+import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
+import { readU64, writeU64 } from '../../base/encoding/safe-integer';
 import type { ConfState, HardState, Index, MemberId, Term } from '../core';
 
 /** Bytes of a hard state's payload. */

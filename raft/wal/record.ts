@@ -22,8 +22,8 @@
  * so that a sector of zeros always means "never written" (R63).
  */
 import { assert } from '../../base/assert';
-import { crc32 } from '../../base/crc32';
-import { readU64 } from '../../base/safe-integer';
+import { crc32 } from '../../base/encoding/crc32';
+import { readU64 } from '../../base/encoding/safe-integer';
 
 /** Bytes of a record before its payload. */
 export const RECORD_HEADER_BYTES = 48;

@@ -4,8 +4,8 @@
  * starts a new segment (step 6). Damage that may hide acknowledged data is refused with
  * `RAFT_LOG_DAMAGED` (R63, R65, R66).
  */
-import type { Disk } from '../../base/disk';
-import type { Logger } from '../../base/logger';
+import type { Disk } from '../../base/ports/disk';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { HardState, Index, LogReader, SnapshotMeta } from '../core';
 import { raftError, type RaftError } from '../errors';

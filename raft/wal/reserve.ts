@@ -8,8 +8,8 @@
  *       ok                       noSpace
  *        └──── the spare stands ────┘
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { isNoSpace, type SegmentFiles } from './segment-files';
 

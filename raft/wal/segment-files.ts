@@ -4,8 +4,8 @@
  * `spare.new` -> zeros, sync -> `spare` -> header, sync -> `<sequence>-<nextIndex>.wal`; each name
  * is made durable by a sync of the directory (R62).
  */
-import type { Disk, DiskFile } from '../../base/disk';
-import { noFaults, type FaultPoint } from '../../base/fault-point';
+import type { Disk, DiskFile } from '../../base/ports/disk';
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { cutName, encodeSegmentHeader, segmentName, type SegmentHeader } from './segment';
 
 const FILL_BYTES = 1024 * 1024;

@@ -22,10 +22,10 @@
  * All other bytes are zero. A batch is a row of records that ends with a seal; it begins on a
  * sector boundary. It counts as a whole or not at all.
  */
-import { utf8, viewOf } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
-import { hexIdFromBytes, writeHexId } from '../../base/hex-id';
-import { readU64, writeU64 } from '../../base/safe-integer';
+import { utf8, viewOf } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { hexIdFromBytes, writeHexId } from '../../base/encoding/hex-id';
+import { readU64, writeU64 } from '../../base/encoding/safe-integer';
 import { decodeSeal, type Seal } from './payload';
 import {
   alignSector,

@@ -1,7 +1,7 @@
 /** The log on disk: what it gives back, group commit, release, a failing disk (R40, R61). */
 import t from 'tap';
-import { viewOf } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
+import { viewOf } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
 import { KeelsonError } from '../../base/error';
 import {
   entry,

@@ -8,14 +8,14 @@
  * end the process (R61). Without space entries wait and votes go on (R67, `reserve.ts`).
  */
 import { assert } from '../../base/assert';
-import type { Clock } from '../../base/clock';
-import type { Disk } from '../../base/disk';
-import type { FaultPoint } from '../../base/fault-point';
-import { randomHexId } from '../../base/hex-id';
-import type { Logger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import type { Disk } from '../../base/ports/disk';
+import type { FaultPoint } from '../../base/ports/fault-point';
+import { randomHexId } from '../../base/encoding/hex-id';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import type { Random } from '../../base/random';
-import { Serial } from '../../base/serial';
+import type { Random } from '../../base/ports/random';
+import { Serial } from '../../base/async/serial';
 import type { HardState, Index, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';

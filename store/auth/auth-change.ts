@@ -1,6 +1,6 @@
 /** What changes users and roles, with etcd's rules: pure, and the same on every member (S2). */
 import { assertNever } from '../../base/assert';
-import { compareBytes, equalBytes, utf8 } from '../../base/bytes';
+import { compareBytes, equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
 import type { AuthRefusal } from './auth-refusal';
 import { ROOT, type AuthTable, type Permission, type Role, type User } from './auth-table';

@@ -1,6 +1,6 @@
 /** Users and roles with etcd's rules, and what the roles of a user let it do. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
 import { changeAuth, EMPTY_AUTH_TABLE, rightsOf, type AuthChange, type AuthTable } from '.';
 

@@ -1,5 +1,5 @@
 /** A set of keys made of ranges: answers whether it has all keys of another range. */
-import { compareBytes } from '../../base/bytes';
+import { compareBytes } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
 
 /** Ranges that overlap or touch count as one. */

@@ -1,7 +1,7 @@
 /** The command about alarms as bytes of the log (`store.proto`), by hand as in `codec.ts`. */
-import { NO_ID } from '../../base/hex-id';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { CommandBody } from './command';
 
 type AlarmBody = Extract<CommandBody, { kind: 'alarm' }>;

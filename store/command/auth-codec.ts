@@ -1,7 +1,7 @@
 /** Users, roles and callers as bytes of the log (`store.proto`), by hand as in `codec.ts`. */
-import { copyBytes } from '../../base/bytes';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { copyBytes } from '../../base/encoding/bytes';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import { NOBODY, type AuthChange, type Caller, type PermissionKind } from '../auth';
 import type { RangeOrKey } from '../key-range';
 import { readRange, writeRange } from './txn-codec';

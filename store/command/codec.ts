@@ -3,9 +3,9 @@
  * Unknown fields are an error here, never skipped (spec: store 3.2). Byte strings of a decoded
  * command are views on the input.
  */
-import { hexIdFromBytes, hexIdToBytes, NO_ID } from '../../base/hex-id';
-import { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
+import { hexIdFromBytes, hexIdToBytes, NO_ID } from '../../base/encoding/hex-id';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
 import type { Caller } from '../auth';
 import type { Revision } from '../kv';
 import { ALARM_FIELD, readAlarm, writeAlarm } from './alarm-codec';

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { NOBODY, type AuthChange } from '../auth';
 import type { Compare, Operation, Revision, Txn } from '../kv';
 import {

@@ -2,7 +2,7 @@
  * The compare-and-set forms that an API server needs, as general transactions and back: shapes 1
  * to 3 of spec: store 8. A failed expectation is a value that carries what was found instead.
  */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, OptimisticResult, Revision, Txn, TxnResult } from '../kv';
 
 /** Puts if the key's modRevision is `expectedModRevision` (0: if the key does not exist). */

@@ -4,7 +4,7 @@
  * of both branches, of nested transactions, of what was there before, and of keys that go or stay
  * with a lease.
  */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import {
   authRefused,
   refusedAsAdmin,

@@ -3,8 +3,8 @@
  * log and by the wire. What this version does not know is refused in both: without it the answer
  * would be another one.
  */
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { Revision, Selection } from '../kv';
 
 const TARGETS = [

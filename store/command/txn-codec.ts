@@ -1,8 +1,8 @@
 /** Transactions and their parts as protobuf (`store.proto`); used by commands and by the wire. */
-import { EMPTY_BYTES } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { RangeOrKey } from '../key-range';
 import type { Compare, Operation, Revision, Selection, Txn } from '../kv';
 import { readSelection, writeSelection } from './selection-codec';

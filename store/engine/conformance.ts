@@ -1,7 +1,7 @@
 /** What every engine must pass (`engine.ts`): run on a factory of fresh, empty engines. */
 import type { Test } from 'tap';
-import { utf8, fromUtf8 } from '../../base/bytes';
-import { SeededRandom } from '../../base/random';
+import { utf8, fromUtf8 } from '../../base/encoding/bytes';
+import { SeededRandom } from '../../base/ports/random';
 import { readAll, type EngineEntry, type KvEngine } from './engine';
 
 /** Makes engines for the suite. */

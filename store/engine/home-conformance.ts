@@ -1,6 +1,6 @@
 /** What every home of engines must pass (`engine-home.ts`, R43, R46). */
 import type { Test } from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { KvEngine } from './engine';
 import type { EngineHome } from './engine-home';
 

@@ -12,7 +12,7 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { damagedState, storeError, type StoreError } from '../errors';
 import type {
   EngineBatch,

@@ -5,8 +5,8 @@
  *
  * What is missing from its logs, the journal shows (S3).
  */
-import { bytesId } from '../../base/bytes';
-import type { Disk, DiskFile } from '../../base/disk';
+import { bytesId } from '../../base/encoding/bytes';
+import type { Disk, DiskFile } from '../../base/ports/disk';
 import { damagedState } from '../errors';
 import { LevelManifest, MANIFEST_BLOCK_BYTES } from './level-manifest';
 import { checkTable } from './level-table';

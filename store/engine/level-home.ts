@@ -11,9 +11,9 @@
  */
 import { join } from 'node:path';
 import { assert } from '../../base/assert';
-import { bytesId, utf8 } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
-import type { Disk } from '../../base/disk';
+import { bytesId, utf8 } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
 import type { EngineHome } from './engine-home';

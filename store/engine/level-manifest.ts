@@ -7,8 +7,8 @@
  *            3 middle, 4 last part), part of a change; none begins in a block's last 6 bytes
  *   change   fields, each after its tag
  */
-import { concatBytes, EMPTY_BYTES, viewOf } from '../../base/bytes';
-import { VarintReader } from '../../base/varint';
+import { concatBytes, EMPTY_BYTES, viewOf } from '../../base/encoding/bytes';
+import { VarintReader } from '../../base/encoding/varint';
 import { levelChecksum } from './level-checksum';
 
 /** How much of a manifest is read at a time. */

@@ -12,8 +12,8 @@
  *
  * So each byte is covered: by the checksum of its block, or by being the only one that fits.
  */
-import { viewOf } from '../../base/bytes';
-import { VarintReader } from '../../base/varint';
+import { viewOf } from '../../base/encoding/bytes';
+import { VarintReader } from '../../base/encoding/varint';
 import { levelChecksum } from './level-checksum';
 import { uncompressSnappy } from './snappy';
 

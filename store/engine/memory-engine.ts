@@ -4,8 +4,8 @@
  * (S3, S4). `crash` gives what a process would find after one, `fork` a copy in O(1).
  */
 import { assert } from '../../base/assert';
-import { copyBytes, EMPTY_BYTES } from '../../base/bytes';
-import { OrderedMap, type ReadonlyOrderedMap } from '../../base/ordered-map';
+import { copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { OrderedMap, type ReadonlyOrderedMap } from '../../base/collections/ordered-map';
 import type {
   EngineBatch,
   EngineEntry,

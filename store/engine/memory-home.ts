@@ -6,7 +6,7 @@
  * process finds; the one they are called on is dead from then on.
  */
 import { assert } from '../../base/assert';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import type { KvEngine } from './engine';
 import type { EngineHome } from './engine-home';
 import { MemoryEngine, type MemoryEngineOptions } from './memory-engine';

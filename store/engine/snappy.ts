@@ -6,7 +6,7 @@
  *   yyyxxx01  copy of x + 4 bytes from `y ‖ next byte` back
  *   xxxxxx10  copy of x + 1 bytes from u16 back; xxxxxx11 the same from u32 back
  */
-import { VarintReader } from '../../base/varint';
+import { VarintReader } from '../../base/encoding/varint';
 
 const LONG_LITERAL = 60;
 

@@ -1,5 +1,5 @@
 /** The service `Auth`: users, their roles, and what these may do. */
-import { EMPTY_BYTES } from '../../base/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import {
   ROOT,
   sortedNames,

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { credentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
-import type { Clock } from '../../base/clock';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import type { Clock } from '../../base/ports/clock';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { createAuthority, issueCertificate, realCredentials, RealClock } from '../../base/node';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../testing/etcd-member';

@@ -1,5 +1,5 @@
 /** The service `Cluster`: who belongs to it. Peers and clients find a member at one address. */
-import { randomHexId } from '../../base/hex-id';
+import { randomHexId } from '../../base/encoding/hex-id';
 import { isStoreError } from '../errors';
 import type { Revision } from '../kv';
 import type { MemberInfo, MemberList } from '../membership';

@@ -1,5 +1,5 @@
 /** The services `Lock` and `Election`: turns that the server takes for its clients. */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import type { KeyValue, Revision } from '../kv';
 import type { Access } from './access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from './grpc';

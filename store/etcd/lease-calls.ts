@@ -1,5 +1,5 @@
 /** The service `Lease`. */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { STORE_LIMITS } from '../limits';
 import type { Access } from './access';
 import { onDuplex, onUnary, type Call, type Implementation, type Receiver } from './grpc';

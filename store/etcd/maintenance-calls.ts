@@ -1,5 +1,5 @@
 /** The service `Maintenance`: what each member says and does about itself. */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Alarm, AlarmKind } from '../alarm';
 import type { MemberStatus, Revision, TransferReason } from '../kv';
 import type { Access } from './access';

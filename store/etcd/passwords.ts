@@ -2,7 +2,7 @@
  * Passwords of users. A hash takes a processor for some 60 ms, on one of the threads that read for
  * LevelDB: so one is worked out at a time, and only so many may wait.
  */
-import type { Credentials } from '../../base/credentials';
+import type { Credentials } from '../../base/ports/credentials';
 import { refusal } from './refusals';
 
 const WAITING_MAX = 64;

@@ -1,8 +1,8 @@
 /** Ranges that a store gives in pieces, while others write, compact and read. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { ALL_KEYS, withEtcd } from '../testing/etcd-member';

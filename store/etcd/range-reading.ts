@@ -2,7 +2,7 @@
  * Reads a range as etcd answers it: whole. The store cuts a list at some megabytes, so the rest is
  * read at the same revision. Who sorts by something else than the key gets all pairs sorted here.
  */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import { pairBytes, txnAnswerBytes } from '../answer-size';
 import type { KeyRange, KeyValue, ListOptions, ListResult, Revision, TxnResult } from '../kv';

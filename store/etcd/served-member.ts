@@ -1,7 +1,7 @@
 /** What the services of this face need of the replica that they speak for. */
-import type { Clock } from '../../base/clock';
-import type { Credentials } from '../../base/credentials';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Credentials } from '../../base/ports/credentials';
+import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
 import type { LeaderHealth, ServedStore } from '../wire';

@@ -1,10 +1,10 @@
 /** The services of etcd's API as gRPC's own library sees them, on a real port. */
 import { EventEmitter, once } from 'node:events';
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { RealClock } from '../../base/node';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { storeError } from '../errors';

@@ -4,7 +4,7 @@ import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
 import { connect } from 'node:net';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { installNativeCrc32 } from '../../base/node';
 import type { Revision } from '../kv';
 import { ALL_KEYS, EtcdCaller, idOf, SERVED, withEtcd } from '../testing/etcd-member';

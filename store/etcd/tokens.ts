@@ -8,8 +8,8 @@
  *
  * It is good for 300 s, and on a member that sees it for 300 s after each use there, as in etcd.
  */
-import type { Clock } from '../../base/clock';
-import type { Credentials } from '../../base/credentials';
+import type { Clock } from '../../base/ports/clock';
+import type { Credentials } from '../../base/ports/credentials';
 import type { AuthTable } from '../auth';
 
 const LIFETIME_MS = 300_000;

@@ -10,9 +10,9 @@ import {
   keyAfter,
   prefixRangeEnd,
   utf8,
-} from '../../base/bytes';
-import { delay, type Clock } from '../../base/clock';
-import { NO_ID } from '../../base/hex-id';
+} from '../../base/encoding/bytes';
+import { delay, type Clock } from '../../base/ports/clock';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Operation, Revision } from '../kv';
 import { GrpcError } from './grpc';
 import { toGrpcError } from './refusals';

@@ -1,6 +1,6 @@
 /** The service `Watch`: any number of watches on one stream. */
-import { keyAfter } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { keyAfter } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, Revision } from '../kv';
 import type { Access } from './access';
 import { onDuplex, type Call, type Implementation, type Receiver } from './grpc';

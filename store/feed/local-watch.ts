@@ -1,5 +1,5 @@
 /** A watch of a store in the same process: what is pushed to it can be iterated. */
-import { BoundedQueue } from '../../base/bounded-queue';
+import { BoundedQueue } from '../../base/async/bounded-queue';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, KvWatch, Revision, WatchBatch, WatchOptions } from '../kv';
 import { STORE_LIMITS } from '../limits';

@@ -3,8 +3,8 @@
  * replica the applier), and a reader of the old ones. One loop reads history for all who are
  * behind; dispatch never waits for anybody (S38).
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Random } from '../../base/random';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
 import type { ApplyOutcome, EventReader } from '../state';

@@ -1,5 +1,5 @@
 /** What a lease may be asked for; without any state, so whoever asks can check it too. */
-import { isHexId } from '../../base/hex-id';
+import { isHexId } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { STORE_LIMITS } from '../limits';
 

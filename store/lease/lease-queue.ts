@@ -3,7 +3,7 @@
  * makes it, costs no place of its own in the heap: the old place is looked at when its time comes,
  * and put where it belongs by then. So a lease that is renewed every second for a year has one.
  */
-import { Heap } from '../../base/heap';
+import { Heap } from '../../base/collections/heap';
 
 interface Place {
   readonly leaseId: string;

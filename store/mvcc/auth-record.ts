@@ -9,7 +9,7 @@
  * Texts and bytes have their length before them, lists their count. Form 1 is one key, 2 a range, 3
  * a range to the end of all keys.
  */
-import { copyBytes, utf8 } from '../../base/bytes';
+import { copyBytes, utf8 } from '../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, type AuthTable, type Permission, type Role, type User } from '../auth';
 import { corrupt, decodeBody, type BodyReader, type RecordWriter } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';

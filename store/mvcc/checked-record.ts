@@ -4,11 +4,11 @@
  * of this: with classic-level a flipped byte in a table file is returned as a good value.
  */
 import { assert } from '../../base/assert';
-import { bytesId } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
-import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/hex-id';
-import { writeU64 } from '../../base/safe-integer';
-import { VarintReader, writeVarint } from '../../base/varint';
+import { bytesId } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
+import { writeU64 } from '../../base/encoding/safe-integer';
+import { VarintReader, writeVarint } from '../../base/encoding/varint';
 import { DAMAGED_STATE_REMEDY, storeError, type StoreError } from '../errors';
 
 const CRC_BYTES = 4;

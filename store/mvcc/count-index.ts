@@ -15,7 +15,7 @@
  * wants them cut.
  */
 import { assert } from '../../base/assert';
-import { bytesId } from '../../base/bytes';
+import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
 
 /** A block with more keys is due to be cut. */

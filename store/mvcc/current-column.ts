@@ -6,10 +6,10 @@
  *   body   varint create · varint mod · varint modSub · varint version · lease · value
  */
 import { assert } from '../../base/assert';
-import { crc32 } from '../../base/crc32';
-import { addHash128, hash128, subtractHash128, type Hash128 } from '../../base/hash128';
-import { NO_ID, writeHexId } from '../../base/hex-id';
-import { writeVarint } from '../../base/varint';
+import { crc32 } from '../../base/encoding/crc32';
+import { addHash128, hash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
+import { NO_ID, writeHexId } from '../../base/encoding/hex-id';
+import { writeVarint } from '../../base/encoding/varint';
 import type { KeyValue, Revision } from '../kv';
 import { decodeBody } from './checked-record';
 import { NAMESPACE } from './keyspace';

@@ -9,8 +9,8 @@
  *
  * link = crc32 over prevLink and all that stands before it, key included.
  */
-import { crc32 } from '../../base/crc32';
-import { readU64 } from '../../base/safe-integer';
+import { crc32 } from '../../base/encoding/crc32';
+import { readU64 } from '../../base/encoding/safe-integer';
 import type { Revision } from '../kv';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { NAMESPACE } from './keyspace';

@@ -14,9 +14,9 @@
  *   78 u8(kind) u64(memberId)                 alarms
  */
 import { assert } from '../../base/assert';
-import { prefixRangeEnd, utf8 } from '../../base/bytes';
-import { hexIdFromBytes, writeHexId } from '../../base/hex-id';
-import { isCounter } from '../../base/safe-integer';
+import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { hexIdFromBytes, writeHexId } from '../../base/encoding/hex-id';
+import { isCounter } from '../../base/encoding/safe-integer';
 import type { KeyRange, Revision } from '../kv';
 
 /** First bytes of engine keys. */

@@ -9,7 +9,7 @@
  *   key    71 ‖ u64(memberId)        removed: the id is never used again (R56)
  *   body   varint length ‖ name
  */
-import { utf8, fromUtf8 } from '../../base/bytes';
+import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { memberIdOfKey, NAMESPACE } from './keyspace';
 

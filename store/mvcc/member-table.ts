@@ -3,7 +3,7 @@
  * every function here depends on its arguments alone (S2).
  */
 import { assert } from '../../base/assert';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { MemberRecord, RemovedMember } from './member-record';
 import type { Configuration } from './meta';
 

@@ -17,8 +17,8 @@
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
  *                  learners, learnersNext; then u8 autoLeave
  */
-import { fromUtf8, utf8 } from '../../base/bytes';
-import { emptyHash128, type Hash128 } from '../../base/hash128';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { emptyHash128, type Hash128 } from '../../base/encoding/hash128';
 import type { Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { metaKey, NAMESPACE } from './keyspace';

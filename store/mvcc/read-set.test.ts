@@ -1,7 +1,7 @@
 /** What a batch reads of ranges: each key once, however many of its operations name it. */
 import t from 'tap';
 import fc from 'fast-check';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Revision } from '../kv';
 import { isInRange, joinRanges, ReadSet } from './read-set';
 

@@ -3,7 +3,7 @@
  * evaluation never waits (style: async, rule 2). Single keys at the latest revision are not listed;
  * they are looked up at once during evaluation.
  */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import { asRange } from '../key-range';
 import type { KeyRange, KeyValue, Operation, Revision, Txn } from '../kv';
 import type { CurrentRecord } from './current-column';

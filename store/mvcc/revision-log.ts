@@ -13,7 +13,7 @@
  * without its fold: equal on two members exactly if their logs are.
  */
 import { assert } from '../../base/assert';
-import { crc32 } from '../../base/crc32';
+import { crc32 } from '../../base/encoding/crc32';
 import type { Revision } from '../kv';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { NAMESPACE, revisionOfKey } from './keyspace';

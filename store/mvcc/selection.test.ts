@@ -1,8 +1,8 @@
 /** Picking pairs against a model that holds and sorts all of them. */
 import { deepStrictEqual } from 'node:assert';
 import t from 'tap';
-import { NO_ID } from '../../base/hex-id';
-import { SeededRandom, type Random } from '../../base/random';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import type { KeyValue, Revision, Selection } from '../kv';
 import { pairPicker, type WantedPairs } from './selection';
 

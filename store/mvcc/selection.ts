@@ -7,8 +7,8 @@
  * soon as those before it fill the answer; what comes later in the order could never enter it.
  */
 import { assertNever } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/bytes';
-import { Heap } from '../../base/heap';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { Heap } from '../../base/collections/heap';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
 

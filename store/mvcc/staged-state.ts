@@ -5,8 +5,8 @@
  * Pure and synchronous: the engine comes in as a look-up, changes go out through a sink.
  */
 import { assert } from '../../base/assert';
-import { bytesId, equalBytes } from '../../base/bytes';
-import type { Hash128 } from '../../base/hash128';
+import { bytesId, equalBytes } from '../../base/encoding/bytes';
+import type { Hash128 } from '../../base/encoding/hash128';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KeyRange, KeyValue, Revision } from '../kv';

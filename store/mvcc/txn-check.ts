@@ -3,8 +3,8 @@
  * twice (S21, S25). The front checks before proposing, apply checks again (S20).
  */
 import { assert } from '../../base/assert';
-import { bytesId } from '../../base/bytes';
-import { isHexId, NO_ID } from '../../base/hex-id';
+import { bytesId } from '../../base/encoding/bytes';
+import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { asRange, type RangeOrKey } from '../key-range';
 import type { Operation, Txn } from '../kv';

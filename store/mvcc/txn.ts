@@ -3,7 +3,7 @@
  * check is made (S20), then the operations run in order and cannot fail any more.
  */
 import { assert, assertNever } from '../../base/assert';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { asRange, type RangeOrKey } from '../key-range';
 import type {

@@ -4,9 +4,9 @@
  * nothing, and the revision does not move (S23). A key changes at most once (S21).
  */
 import { assert } from '../../base/assert';
-import { bytesId, EMPTY_BYTES } from '../../base/bytes';
-import { crc32 } from '../../base/crc32';
-import { NO_ID } from '../../base/hex-id';
+import { bytesId, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Revision, WatchEvent } from '../kv';
 import type { CurrentRecord } from './current-column';
 import { putSuperseded } from './history';

@@ -1,5 +1,5 @@
 /** Raises and clears the alarms that one member is responsible for, through the log. */
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import { hasAlarm, type Alarm, type Alarms } from '../alarm';
 import type { CommandBody } from '../command';
 import { isStoreError } from '../errors';

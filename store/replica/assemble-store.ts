@@ -1,7 +1,7 @@
 /** The parts of a store over some `Proposer`, joined: the same for a replica and without a log. */
-import type { Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import { hasAlarm } from '../alarm';
 import type { CommandBody, CommandResult } from '../command';
 import type { StoreError } from '../errors';

@@ -4,9 +4,9 @@
  * Every member notes which revision was current when, so that a new leader can go on at once; the
  * leader alone proposes. Time decides only what is proposed, never what applying it does (S2).
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { hasCode } from '../../base/error';
-import type { Logger } from '../../base/logger';
+import type { Logger } from '../../base/ports/logger';
 import { isStoreError } from '../errors';
 import type { Revision } from '../kv';
 

@@ -8,7 +8,7 @@
  * seed replays a run.
  */
 import t, { type Test } from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import { currentKey } from '../mvcc';
 import type { KeyValue, KvWatch, Revision, TransferResult, TxnKv, WatchEvent } from '../kv';

@@ -2,7 +2,7 @@
  * Has the index of counts completed while the store serves: at a leisurely pace after a start and
  * while keys come in, at once where a count has met what is missing.
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { KeyCounter } from '../state';
 
 /** What a keeper is made of. */

@@ -10,10 +10,10 @@
  * may be offered again without a doubt (S26), which is why a change of leader costs waiting and
  * not errors.
  */
-import { ProtoWriter } from '../../base/proto-writer';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
 import type { Caller } from '../auth';
 import { writeCommand, type CommandBody, type RequestId } from '../command';
-import { VarintReader, varintLength, writeVarint } from '../../base/varint';
+import { VarintReader, varintLength, writeVarint } from '../../base/encoding/varint';
 
 /** What an entry's data holds. */
 export interface FencedProposal {

@@ -1,6 +1,6 @@
 /** The parts of a replica, joined around its opened log and state. */
-import type { Clock } from '../../base/clock';
-import { nullLogger } from '../../base/logger';
+import type { Clock } from '../../base/ports/clock';
+import { nullLogger } from '../../base/ports/logger';
 import {
   PeerTransport,
   RAFT_DEFAULTS,

@@ -3,7 +3,7 @@
  * on the memory engine, on virtual time that passes while the test waits.
  */
 import t from 'tap';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { Simulator, SimNetwork } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { kvConformance, type KvUnderTest } from '../kv-conformance';

@@ -3,7 +3,7 @@
  * is no news; after three election timeouts without a leader clients are told, and look for a
  * member that has one.
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { LeaderHealth } from '../wire';
 import type { Leadership, Proposer } from './proposer';
 

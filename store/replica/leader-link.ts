@@ -2,9 +2,9 @@
  * Asks the leader for what only it can answer: about leases, whose clocks run there alone. It goes
  * over the wire that clients use, marked so that it is not passed on again.
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError } from '../errors';
 import { createKvClient, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';

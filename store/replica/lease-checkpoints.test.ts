@@ -3,7 +3,7 @@
  * second instead of every five minutes (S41).
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { observeMarks } from '../../base/mark';
 import type { ConfState, Term } from '../../raft';
 import type { CommandBody } from '../command';

@@ -4,8 +4,8 @@
  * with its term (S40); it answers a renewal only after its leadership was confirmed by a round
  * begun after the request (S42).
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Command, CommandBody, CommandResult } from '../command';
 import { isStoreError, storeError } from '../errors';

@@ -1,6 +1,6 @@
 /** Reads by the lease of a leader, which looks again when it has the answer (R84, Raft §6.4.1). */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { Simulator } from '../../cluster-test/sim';
 import { LinearizableRead } from './linearizable-read';
 import type { Leadership, LeaseUse, Proposer } from './proposer';

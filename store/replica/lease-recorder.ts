@@ -3,8 +3,8 @@
  * giving them their full time again (S41). Proposed by the leader with its term; an entry of
  * another term has no effect.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { CommandBody, CommandResult, LeaseCheckpoint } from '../command';
 import { isStoreError } from '../errors';
 import type { Lessor } from '../lease';

@@ -1,7 +1,7 @@
 /** Every limit of `store/limits.ts`: what is taken at its value, and what is said one above (S25). */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { SeededRandom } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { openLocalWatch } from '../feed';

@@ -8,7 +8,7 @@
  * as long as it takes to elect another leader, and go on with an answer from before. So whoever has
  * produced an answer looks again whether the confirmation stands, and else begins anew (R84).
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { Proposer } from './proposer';
 

@@ -2,9 +2,9 @@
  * A store without a log, in one process: the embedded mode, and what tests of other layers stand
  * on. The same code as a replica's, with `LocalProposer` in place of Raft.
  */
-import type { Clock } from '../../base/clock';
-import { nullLogger, type Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import { nullLogger, type Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import type { KvEngine } from '../engine';
 import { StateStore } from '../state';
 import type { ServedStore } from '../wire';

@@ -2,7 +2,7 @@
  * What a replica does as its members change: it hears the table after every batch, and after a
  * snapshot. Who counts comes from there and from nowhere else (R59).
  */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { MemberId, PeerOptions, Transport } from '../../raft';
 import type { CommandBody, CommandResult } from '../command';
 import { isStoreError } from '../errors';

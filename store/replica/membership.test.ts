@@ -3,7 +3,7 @@
  * the leader, refusals in words, ids that never come back (R54, R56, R57, R58, R59, R66).
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import type { MemberList } from '../membership';
 import type { Revision } from '../kv';

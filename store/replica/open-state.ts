@@ -1,5 +1,5 @@
 /** Opens the state of a replica, or has it built anew if it is damaged (S7). */
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import type { KvEngine } from '../engine';
 import { corrupt } from '../mvcc';
 import type { Parts } from './join-parts';

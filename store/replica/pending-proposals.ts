@@ -12,7 +12,7 @@
  * of leader costs waiting. What may be applied is never offered twice (see `fenced-proposal.ts`).
  */
 import { assert } from '../../base/assert';
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import type { Caller } from '../auth';
 import type { CommandBody, CommandResult } from '../command';

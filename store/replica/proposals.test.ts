@@ -4,9 +4,9 @@
  * R83), when leases run (S41, S43), what a compactor proposes.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { Simulator } from '../../cluster-test/sim';
 import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../../raft';
 import {

@@ -1,6 +1,6 @@
 /** `rebuilt.json` in a member's directory: when its state was last built anew, and why (S7). */
-import { fromUtf8, utf8 } from '../../base/bytes';
-import type { Disk } from '../../base/disk';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import type { Disk } from '../../base/ports/disk';
 
 const FILE = 'rebuilt.json';
 

@@ -1,6 +1,6 @@
 /** What replicas say of their own work, in virtual time. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../kv';
 import { SimReplicas } from '../testing/sim-replicas';
 import type { ReplicaFigures } from './replica-figures';

@@ -1,10 +1,10 @@
 /** Who a replica is, how it behaves, and what it is made of. */
-import type { Clock } from '../../base/clock';
-import type { Disk } from '../../base/disk';
-import type { FaultPoint } from '../../base/fault-point';
-import type { Logger } from '../../base/logger';
-import type { Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import type { Disk } from '../../base/ports/disk';
+import type { FaultPoint } from '../../base/ports/fault-point';
+import type { Logger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
 import type { EngineHome } from '../engine';
 

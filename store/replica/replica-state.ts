@@ -9,9 +9,9 @@
  * and the new one names its snapshot until the mark is known to be there (R44).
  */
 import { assert } from '../../base/assert';
-import { noFaults } from '../../base/fault-point';
-import { randomHexId } from '../../base/hex-id';
-import type { Random } from '../../base/random';
+import { noFaults } from '../../base/ports/fault-point';
+import { randomHexId } from '../../base/encoding/hex-id';
+import type { Random } from '../../base/ports/random';
 import type { SnapshotMeta, SnapshotSink, StateSnapshot } from '../../raft';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';

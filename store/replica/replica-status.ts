@@ -1,5 +1,5 @@
 /** What a replica tells about itself, from Raft and from its state. */
-import type { Clock } from '../../base/clock';
+import type { Clock } from '../../base/ports/clock';
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { ReplicaConfig } from './replica-options';

@@ -6,10 +6,10 @@
  *            ├─ one address ──┤                     │          │
  *   clients ─┘                └─ KvServer ── ReplicatedStore ──┘
  */
-import { delay } from '../../base/clock';
-import type { Disk } from '../../base/disk';
-import { nullLogger } from '../../base/logger';
-import type { Listener } from '../../base/network';
+import { delay } from '../../base/ports/clock';
+import type { Disk } from '../../base/ports/disk';
+import { nullLogger } from '../../base/ports/logger';
+import type { Listener } from '../../base/ports/network';
 import { openWal, type Index, type Wal } from '../../raft';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';

@@ -4,9 +4,9 @@
  * the `Proposer`.
  */
 import { assert } from '../../base/assert';
-import { NO_ID, randomHexId } from '../../base/hex-id';
+import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
-import type { Random } from '../../base/random';
+import type { Random } from '../../base/ports/random';
 import { hasAlarm, type Alarm } from '../alarm';
 import type { AuthChange, AuthTable, Caller } from '../auth';
 import {

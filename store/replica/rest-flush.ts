@@ -2,7 +2,7 @@
  * Flushes a state that nobody writes to any more. A start checks all that came after the last flush
  * (S7): with 16 MiB of it, three members on two CPUs take a second longer to be there.
  */
-import { delay, type Clock } from '../../base/clock';
+import { delay, type Clock } from '../../base/ports/clock';
 import type { StateUpkeep } from '../state';
 
 /** What of a state it needs. */

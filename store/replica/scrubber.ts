@@ -2,10 +2,10 @@
  * Reads the whole state again and again (spec: store 6), slowly enough that nobody notices: damage
  * at rest is found within a period and a pass, whether anybody reads what is damaged or not.
  */
-import { delay, type Clock } from '../../base/clock';
+import { delay, type Clock } from '../../base/ports/clock';
 import { hasCode } from '../../base/error';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../errors';
 
 /** What a scrubber is made of. */

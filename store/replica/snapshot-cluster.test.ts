@@ -4,8 +4,8 @@
  * R46).
  */
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
-import { hash128ToHex } from '../../base/hash128';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { hash128ToHex } from '../../base/encoding/hash128';
 import { observeMarks } from '../../base/mark';
 import type { Revision, TxnKv, WatchEvent } from '../kv';
 import { decodeApplied, META_KEYS } from '../mvcc';

@@ -1,6 +1,6 @@
 /** A crash at any step of receiving and installing a snapshot (R43, R44, R46). */
 import t from 'tap';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { MemoryHome } from '../engine';
 import { hashOf, put, SnapshotMember, snapshotWorld } from '../testing/snapshot-member';
 

@@ -1,6 +1,6 @@
 /** Snapshots over the wire (spec: store 7): whole, of one moment, and bounded in what they cost. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import { Simulator } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';

@@ -3,7 +3,7 @@
  * meanwhile, so there are few at once, and each ends: when its reader is silent for long, and after
  * an hour at the latest.
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
 import type { SnapshotReading } from '../wire';

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert';
 import type { SnapshotSink } from '../../raft';
-import { Serial } from '../../base/serial';
+import { Serial } from '../../base/async/serial';
 import type { EngineHome, KvEngine } from '../engine';
 import { storeError } from '../errors';
 import { StateImport } from '../state';

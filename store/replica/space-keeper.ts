@@ -3,7 +3,7 @@
  * refuse what grows, and clears it when there is room. LevelDB returns the space of removed records
  * only when it happens to rewrite their files, so this has it do that when it is worth it.
  */
-import type { Cancel, Clock } from '../../base/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import { hasAlarm } from '../alarm';
 import type { Revision } from '../kv';

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { MemoryHome, readAll } from '../engine';
 import type { Revision } from '../kv';
 import { CurrentRecordMaker, decodeCurrent, currentKey } from '../mvcc';

@@ -12,8 +12,8 @@
  * The alarm is cleared by a leader that finds a quorum with its own hash. Frames may be lost: what
  * matters is said again a second later.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { isQuorum, type MemberId } from '../../raft';
 import { hasAlarm } from '../alarm';

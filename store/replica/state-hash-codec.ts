@@ -1,6 +1,6 @@
 /** What members say to each other about their states (`state-hash.proto`), by hand. */
-import { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
 import type { HashPoint } from '../state';
 
 /** Hashes of the sender's state. */

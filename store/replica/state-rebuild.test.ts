@@ -3,7 +3,7 @@
  * replicas on simulated edges; the damage is in the engine, the log is whole.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import { isStoreError } from '../errors';
 import type { MemberStatus, Revision } from '../kv';

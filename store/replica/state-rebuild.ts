@@ -8,9 +8,9 @@
  * in doubt, so all that it promised stands: what its snapshot lacks is in the log, or comes from
  * the leader. A crash on the way leaves the damaged state in use, and the next start begins anew.
  */
-import { delay } from '../../base/clock';
+import { delay } from '../../base/ports/clock';
 import { hasCode } from '../../base/error';
-import { nullLogger, type Logger } from '../../base/logger';
+import { nullLogger, type Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { readLogExtent, type LogExtent } from '../../raft';
 import type { KvEngine } from '../engine';

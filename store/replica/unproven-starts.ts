@@ -10,8 +10,8 @@
  * Whoever reads may also have been killed. So a state that is only in doubt is never given up for
  * good: if nobody has another one soon, the next start reads it again.
  */
-import { fromUtf8, utf8 } from '../../base/bytes';
-import type { Disk } from '../../base/disk';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import type { Disk } from '../../base/ports/disk';
 
 const FILE = 'unproven.json';
 const CHECKED_START = 5;

@@ -1,9 +1,9 @@
 /** What members do of their own accord: the quota with its alarm (S27), and the scrubber. */
 import t, { type Test } from 'tap';
-import { utf8 } from '../../base/bytes';
-import { delay } from '../../base/clock';
-import { NO_ID } from '../../base/hex-id';
-import { nullLogger } from '../../base/logger';
+import { utf8 } from '../../base/encoding/bytes';
+import { delay } from '../../base/ports/clock';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { nullLogger } from '../../base/ports/logger';
 import { Simulator } from '../../cluster-test/sim';
 import { storeError } from '../errors';
 import type { Revision } from '../kv';

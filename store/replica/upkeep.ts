@@ -3,9 +3,9 @@
  * reads it again, flushes it, and keeps it small. Damage ends the member, and its next start knows
  * of it (S7).
  */
-import { delay, type Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
-import type { Random } from '../../base/random';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { Random } from '../../base/ports/random';
 import type { CommandBody } from '../command';
 import { isStoreError, type StoreError } from '../errors';
 import { corrupt } from '../mvcc';

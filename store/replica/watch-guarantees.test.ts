@@ -9,9 +9,9 @@
 import t from 'tap';
 import { observeMarks } from '../../base/mark';
 import type { MarkName } from '../../base/mark-names';
-import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/bytes';
+import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Operation, Revision, TxnKv, WatchFilter } from '../kv';
 import type { ReplicaConfig } from '../replica';
 import { SimReplicas, type SimMember } from '../testing/sim-replicas';

@@ -1,6 +1,6 @@
 /** Alarms: replicated state, asked by apply alone (S27), kept over restarts and in snapshots. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult } from '../command';
 import type { Txn } from '../kv';

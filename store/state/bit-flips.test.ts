@@ -11,9 +11,9 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealDisk } from '../../base/node';
-import { SeededRandom } from '../../base/random';
+import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine, type EngineHome } from '../engine';
 import { LevelHome } from '../engine/level-home';
 import { isStoreError } from '../errors';

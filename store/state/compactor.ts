@@ -3,7 +3,7 @@
  * records of the revision log with the versions they superseded, then `meta.compactDone` says so.
  * Never changes an answer: reads look at the compact revision, not at what is still there (S20).
  */
-import type { FaultPoint } from '../../base/fault-point';
+import type { FaultPoint } from '../../base/ports/fault-point';
 import type { EngineEntry, KvEngine } from '../engine';
 import type { Revision } from '../kv';
 import {

@@ -2,7 +2,7 @@
  * Applies one command to the staged state: the exhaustive switch over the union of commands. A
  * command that is refused has changed nothing (S20); nothing here depends on the member (S2).
  */
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../alarm';
 import { authRefused, changeAuth, type AuthChange, type Caller } from '../auth';
 import { refusedByAlarms, refusedByRights, type CommandBody, type CommandResult } from '../command';

@@ -1,5 +1,5 @@
 /** Fetches what the commands of a batch read beyond single keys: the waits before evaluation. */
-import { bytesId } from '../../base/bytes';
+import { bytesId } from '../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, type AuthTable, type Caller } from '../auth';
 import { leasesOfRights, type CommandBody } from '../command';
 import { readAll, type EngineSnapshot, type KvEngine } from '../engine';

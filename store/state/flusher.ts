@@ -4,7 +4,7 @@
  * The open check starts at `meta.flushed`, so the journal is kept from the flush before it.
  */
 import { assert } from '../../base/assert';
-import type { FaultPoint } from '../../base/fault-point';
+import type { FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import {
   journalKey,

@@ -6,8 +6,8 @@
  * keys of every revision.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { SeededRandom, type Random } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import type { CommandBody } from '../command';
 import { MemoryEngine } from '../engine';
 import type { KeyRange, Operation } from '../kv';

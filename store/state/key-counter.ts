@@ -3,8 +3,8 @@
  * the blocks that are still unknown or have grown too large. The index lives in memory, as long as
  * the state that it counts; after a start its owner has it built, slice by slice.
  */
-import { bytesId } from '../../base/bytes';
-import type { Serial } from '../../base/serial';
+import { bytesId } from '../../base/encoding/bytes';
+import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import type { KeyRange, Revision } from '../kv';
 import {

@@ -7,9 +7,9 @@
  * revision, and `<=` in place of `<` in either bound of the compaction plan.
  */
 import t from 'tap';
-import { bytesId } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import { SeededRandom, type Random } from '../../base/random';
+import { bytesId } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import type { CommandBody } from '../command';
 import { MemoryEngine, readAll } from '../engine';
 import type { KeyValue, Operation, Revision, WatchEvent } from '../kv';

@@ -1,7 +1,7 @@
 /** The members table: written by apply alone, kept over restarts, ids never used again. */
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { CommandBody, OfferedMember } from '../command';
 import { MemoryEngine } from '../engine';
 import type { Configuration } from '../mvcc';

@@ -2,7 +2,7 @@
  * Gets, lists and counts at the latest or an older revision, each of one moment of the state and
  * beside writes (spec: store 2.3).
  */
-import { keyAfter } from '../../base/bytes';
+import { keyAfter } from '../../base/encoding/bytes';
 import type { KvEngine } from '../engine';
 import type { CountResult, GetResult, KeyRange, KeyValue, ListResult, Revision } from '../kv';
 import { STORE_LIMITS } from '../limits';

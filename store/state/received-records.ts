@@ -3,9 +3,9 @@
  * every record by itself (its checksum, its place), and all of them together (the folds, the state
  * hash, what belongs together). It only looks.
  */
-import { compareBytes, copyBytes, equalBytes } from '../../base/bytes';
-import { emptyHash128, type Hash128 } from '../../base/hash128';
-import { NO_ID } from '../../base/hex-id';
+import { compareBytes, copyBytes, equalBytes } from '../../base/encoding/bytes';
+import { emptyHash128, type Hash128 } from '../../base/encoding/hash128';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { StoreError } from '../errors';
 import type { Revision } from '../kv';
 import {

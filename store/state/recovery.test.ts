@@ -3,7 +3,7 @@
  * or not ours, and damage of any stored byte.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { CommandBody } from '../command';
 import { MemoryEngine, readAll, type EngineGate } from '../engine';
 import { journalKey, META_KEYS, NAMESPACE, namespaceBounds } from '../mvcc';

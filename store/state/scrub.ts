@@ -3,7 +3,7 @@
  * never covered by it, shows here, keys too that a damaged block of LevelDB hides without an error.
  * It is a snapshot that nobody receives: the same stream, and the same check as at its receiver.
  */
-import { hash128ToHex } from '../../base/hash128';
+import { hash128ToHex } from '../../base/encoding/hash128';
 import type { StoreError } from '../errors';
 import { corrupt } from '../mvcc';
 import { ReceivedRecords } from './received-records';

@@ -3,8 +3,8 @@
  * that all of them together are what the header says. What becomes of the records is up to the
  * reader, who must not trust them before {@link SnapshotCheck.finish}.
  */
-import { bytesId, equalBytes } from '../../base/bytes';
-import { hash128ToHex } from '../../base/hash128';
+import { bytesId, equalBytes } from '../../base/encoding/bytes';
+import { hash128ToHex } from '../../base/encoding/hash128';
 import type { EngineEntry } from '../engine';
 import { isStoreError } from '../errors';
 import { META_KEYS, NAMESPACE } from '../mvcc';

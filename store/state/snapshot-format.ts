@@ -10,8 +10,8 @@
  *
  * The end names how many records of each namespace there were, so that none is missing unseen.
  */
-import { copyBytes } from '../../base/bytes';
-import { varintLength, VarintReader, writeVarint } from '../../base/varint';
+import { copyBytes } from '../../base/encoding/bytes';
+import { varintLength, VarintReader, writeVarint } from '../../base/encoding/varint';
 import type { EngineEntry } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord } from '../mvcc';

@@ -1,8 +1,8 @@
 /** Export and import of a state (spec: store 7): nothing is missing, nothing damaged gets in. */
 import t from 'tap';
-import { copyBytes, equalBytes, utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import { SeededRandom, type Random } from '../../base/random';
+import { copyBytes, equalBytes, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import { hasCode } from '../../base/error';
 import type { AuthChange } from '../auth';
 import { MemoryEngine, readAll, type EngineEntry, type EngineIterator } from '../engine';

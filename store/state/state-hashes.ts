@@ -3,7 +3,7 @@
  * each member keeps the one behind every 256th entry, so that all have the same ones to compare,
  * however they cut the log into batches.
  */
-import { hash128ToHex, type Hash128 } from '../../base/hash128';
+import { hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
 import type { AppliedRecord } from '../mvcc';
 
 /** The state behind the entry `index` has this hash, 32 hex digits, on every sound member. */

@@ -3,7 +3,7 @@
  * all of them together are what the header says. Nothing here is visible to anybody; a failure is
  * final, and its owner throws the engine away.
  */
-import { bytesId, copyBytes } from '../../base/bytes';
+import { bytesId, copyBytes } from '../../base/encoding/bytes';
 import type { KvEngine } from '../engine';
 import { storeError } from '../errors';
 import {

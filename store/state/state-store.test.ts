@@ -1,7 +1,7 @@
 /** The state store on the memory engine: transactions (S20 to S25), compaction, leases, lists. */
 import t from 'tap';
-import { utf8, fromUtf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { utf8, fromUtf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from '../command';
 import type { CommandBody, CommandResult } from '../command';
 import type { Compare, KeyValue, Operation, Txn, TxnResult } from '../kv';

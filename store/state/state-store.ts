@@ -5,10 +5,10 @@
  * take turns with it.
  */
 import { assert } from '../../base/assert';
-import { noFaults, type FaultPoint } from '../../base/fault-point';
-import { hash128ToHex } from '../../base/hash128';
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import { hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
-import { Serial } from '../../base/serial';
+import { Serial } from '../../base/async/serial';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';

@@ -1,5 +1,5 @@
 /** What keeps a state sound and small: scrubbing, returned space, the note of damage. */
-import type { Serial } from '../../base/serial';
+import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';

@@ -1,6 +1,6 @@
 /** A state store on a memory engine with a counter of entries, for the tests of this folder. */
-import { utf8, fromUtf8, keyAfter } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { utf8, fromUtf8, keyAfter } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';

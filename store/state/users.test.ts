@@ -1,6 +1,6 @@
 /** Rights of users where commands are applied (S51): by replicated state, and in every corner. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
+import { utf8 } from '../../base/encoding/bytes';
 import type { AuthChange, Caller } from '../auth';
 import type { CommandBody } from '../command';
 import type { Operation, Txn } from '../kv';

@@ -7,8 +7,8 @@ import {
   type ClientDuplexStream,
 } from '@grpc/grpc-js';
 import type { Test } from 'tap';
-import { utf8 } from '../../base/bytes';
-import { SeededRandom, type Random } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import { realCredentials, RealClock, WsNetwork, type WsNetworkOptions } from '../../base/node';
 import { MemoryEngine, type KvEngine } from '../engine';
 import { EtcdServer, HeldMemory, type ServedMember } from '../etcd';

@@ -3,7 +3,7 @@
  * replica that dies keeps what a crash leaves of it, its disk what a power cut leaves.
  */
 import { Simulator, SimDisk, SimNetwork, type SimProcess } from '../../cluster-test/sim';
-import { nullLogger } from '../../base/logger';
+import { nullLogger } from '../../base/ports/logger';
 import { RAFT_UP } from '../../raft';
 import { MemoryHome } from '../engine';
 import type { MemberStatus } from '../kv';

@@ -2,9 +2,9 @@
  * One member without Raft: its state, its applier and its store, to which a test gives entries and
  * snapshots by hand. The homes of its engines outlive it.
  */
-import { utf8 } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
-import { SeededRandom } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
+import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';

@@ -1,6 +1,6 @@
 /** A watch hub with all its history behind it, and sinks that take as much as a test says. */
-import { utf8, fromUtf8, prefixRangeEnd, keyAfter } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { utf8, fromUtf8, prefixRangeEnd, keyAfter } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Revision, WatchBatch, WatchEvent, WatchFilter } from '../kv';
 import { WatchHub, type RevisionEvents, type WatchSink } from '../watch';
 

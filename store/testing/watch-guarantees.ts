@@ -2,7 +2,7 @@
  * The guarantees of a watch (S32) as judgements: what a reader got against what the one writer was
  * told. Nothing here uses the code that is judged.
  */
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import type { WatchBatch, WatchEvent, WatchFilter } from '../kv';
 
 /** A change as the writer knows it. */

@@ -1,5 +1,5 @@
 /** A watch as tests read it. */
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import type { KvWatch, Revision, WatchBatch, WatchEvent } from '../kv';
 
 /** All events of one revision, as text. */

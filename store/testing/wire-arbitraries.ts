@@ -1,6 +1,6 @@
 /** Random messages of the wire, of every kind, for tests of its codec. */
 import fc from 'fast-check';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type {
   Compare,
   KeyValue,

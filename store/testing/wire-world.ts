@@ -1,7 +1,7 @@
 /** Replicas' servers with a local store or a double behind them, on a simulated network. */
-import { nullLogger } from '../../base/logger';
-import type { Link, Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import { nullLogger } from '../../base/ports/logger';
+import type { Link, Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { openLocalStore, type LocalStore } from '../replica';

@@ -1,6 +1,6 @@
 /** Who shares what: filters, batches of the same range, slices of history for many (S32, S39). */
 import t from 'tap';
-import { fromUtf8 } from '../../base/bytes';
+import { fromUtf8 } from '../../base/encoding/bytes';
 import type { WatchFilter } from '../kv';
 import { all, Bench, prefix, TestSink } from '../testing/watch-bench';
 

@@ -1,8 +1,8 @@
 /** The guarantees of a watch (S32), each by its name, and the rules around them (S33 to S39). */
 import t from 'tap';
-import { utf8, fromUtf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import { SeededRandom } from '../../base/random';
+import { utf8, fromUtf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { SeededRandom } from '../../base/ports/random';
 import type { Revision, KeyRange } from '../kv';
 import { all, Bench, one, prefix, TestSink } from '../testing/watch-bench';
 import { checkWatch, type RevisionEvents } from '.';

@@ -1,6 +1,6 @@
 /** Ranges of keys as watches use them. */
-import { bytesId } from '../../base/bytes';
-import { isCounter } from '../../base/safe-integer';
+import { bytesId } from '../../base/encoding/bytes';
+import { isCounter } from '../../base/encoding/safe-integer';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision } from '../kv';
 

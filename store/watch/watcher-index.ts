@@ -6,7 +6,7 @@
  * entries.
  */
 import { assert } from '../../base/assert';
-import { bytesId } from '../../base/bytes';
+import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
 import { rangeId, singleKey } from './watch-range';
 import type { WatcherState } from './watcher';

@@ -1,15 +1,15 @@
 /** What clients say, as frames (`kv-wire.proto`, `ClientFrame`). */
 import { assertNever } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { readSelection, writeSelection } from '../command';
 import type { KeyRange, Revision, Selection } from '../kv';
 import { readGrant, writeGrant } from './lease-codec';
 import type { ClientBody, ClientMessage, WireRead } from './messages';
 import { readRange, readTxn, writeRange, writeTxn } from './value-codec';
 import { readWatch, writeWatch } from './watch-codec';
-import type { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
 
 const FIELDS = {
   get: 2,

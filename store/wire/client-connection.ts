@@ -1,5 +1,5 @@
 /** One link of a client to a replica: it is of use once the replica has said who it is. */
-import type { CloseReason, Link, LinkHandler, Network } from '../../base/network';
+import type { CloseReason, Link, LinkHandler, Network } from '../../base/ports/network';
 import { writeClientMessage } from './client-codec';
 import { WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';

@@ -3,8 +3,8 @@
  * where that is safe, and ended in time. The rule of S26 is here: a write whose frame may have left
  * is never sent again; it ends with an unknown outcome.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Random } from '../../base/random';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import { storeError, type StoreError, type StoreErrorCode } from '../errors';
 import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from './flow-control';

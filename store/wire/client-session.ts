@@ -6,10 +6,10 @@
  *   none --want--> dialling --hello--> current --gone--> none (and dials on while needed)
  *                                      current --leave--> draining (answers still come) --> gone
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Logger } from '../../base/logger';
-import type { Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
 import type { ServerMessage } from './messages';
 

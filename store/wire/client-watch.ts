@@ -3,7 +3,7 @@
  * consumer does not have yet, and starts exactly there on the next replica. What its consumer has
  * not taken counts against a window, so a slow one cannot fill the memory of either end.
  */
-import { BoundedQueue } from '../../base/bounded-queue';
+import { BoundedQueue } from '../../base/async/bounded-queue';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, KvWatch, Revision, WatchBatch, WatchEvent, WatchFilter } from '../kv';
 import { eventsBytes, WIRE_LIMITS } from './flow-control';

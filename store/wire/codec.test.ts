@@ -12,8 +12,8 @@ import type { Txn } from '../kv';
 import { clientBody, number, serverBody } from '../testing/wire-arbitraries';
 import { readClientFrame, writeClientMessage } from './client-codec';
 import { readServerFrame, writeServerMessage } from './server-codec';
-import { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
 
 const { root } = protobuf.parse(readFileSync(join(__dirname, 'kv-wire.proto'), 'utf8'));
 const CLIENT_FRAME = root.lookupType('keelson.store.wire.ClientFrame');

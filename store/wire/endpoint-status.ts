@@ -1,6 +1,6 @@
 /** Asks one endpoint about itself or its cluster, on a connection of its own. */
-import type { Clock } from '../../base/clock';
-import type { Network } from '../../base/network';
+import type { Clock } from '../../base/ports/clock';
+import type { Network } from '../../base/ports/network';
 import type { MemberStatus } from '../kv';
 import type { MemberList } from '../membership';
 import { ClientConnection } from './client-connection';

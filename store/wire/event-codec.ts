@@ -2,8 +2,8 @@
  * Events of watches as bytes (`kv-wire.proto`, `Event`). An event is encoded once, however many
  * watches get it: the store hands all of them the same object, and its bytes are kept with it.
  */
-import { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { KeyValue, WatchEvent } from '../kv';
 import { readKeyValue, writeKeyValue } from './value-codec';
 

@@ -1,10 +1,10 @@
 /** A client that goes from one replica to another: what it keeps, and what it must not take along. */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
-import type { LinkHandler, Network } from '../../base/network';
-import { ProtoWriter } from '../../base/proto-writer';
-import { SeededRandom } from '../../base/random';
+import { utf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
+import type { LinkHandler, Network } from '../../base/ports/network';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import type { GetResult, Revision } from '../kv';
 import { double, World } from '../testing/wire-world';

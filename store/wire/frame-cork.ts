@@ -2,9 +2,9 @@
  * Collects what a turn of the event loop has to say on a link into one frame: a thousand answers
  * that become known together cost one send. A microtask sends it, so nothing waits for a timer.
  */
-import type { Link } from '../../base/network';
+import type { Link } from '../../base/ports/network';
 import { WIRE_LIMITS } from './flow-control';
-import { ProtoWriter } from '../../base/proto-writer';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
 
 /** What happens around a frame. */
 export interface CorkHooks {

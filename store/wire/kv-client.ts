@@ -5,11 +5,11 @@
  * has already seen (S50), whichever replica answers.
  */
 import { assert } from '../../base/assert';
-import type { Clock } from '../../base/clock';
-import { NO_ID } from '../../base/hex-id';
-import { nullLogger, type Logger } from '../../base/logger';
-import type { Network } from '../../base/network';
-import type { Random } from '../../base/random';
+import type { Clock } from '../../base/ports/clock';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { nullLogger, type Logger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
 import { isStoreError } from '../errors';
 import type {
   CountResult,

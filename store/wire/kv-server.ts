@@ -1,6 +1,6 @@
 /** Serves a store on links of the protocol `kv`: any number of clients, each with many watches. */
-import type { Link, LinkHandler } from '../../base/network';
-import type { Logger } from '../../base/logger';
+import type { Link, LinkHandler } from '../../base/ports/network';
+import type { Logger } from '../../base/ports/logger';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
 import type { ServedStore } from './watch-source';

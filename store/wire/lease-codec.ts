@@ -1,7 +1,7 @@
 /** Requests and answers about leases as bytes (`kv-wire.proto`). */
-import { hexIdFromBytes, hexIdToBytes, NO_ID } from '../../base/hex-id';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { hexIdFromBytes, hexIdToBytes, NO_ID } from '../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { Revision } from '../kv';
 import type { ClientBody, ServerBody } from './messages';
 

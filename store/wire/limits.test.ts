@@ -3,10 +3,10 @@
  * refuse nothing: they cut, or have somebody wait.
  */
 import t from 'tap';
-import { utf8 } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
-import type { Link } from '../../base/network';
-import { ProtoWriter } from '../../base/proto-writer';
+import { utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { Link } from '../../base/ports/network';
+import { ProtoWriter } from '../../base/encoding/proto-writer';
 import type {
   KeyValue,
   Operation,

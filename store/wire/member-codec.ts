@@ -1,7 +1,7 @@
 /** The list of members as it travels (`kv-wire.proto`, `MembersResult`). */
-import { NO_ID } from '../../base/hex-id';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { MemberInfo, MemberList, MemberRole } from '../membership';
 
 /** The number of a role is its place: append only. */

@@ -3,8 +3,8 @@
  * anew. It has a connection of its own, and ends with it: another replica's snapshot is of another
  * moment, so there is nothing to go on with elsewhere.
  */
-import type { Cancel, Clock } from '../../base/clock';
-import type { Network } from '../../base/network';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Network } from '../../base/ports/network';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
 import { ClientConnection } from './client-connection';

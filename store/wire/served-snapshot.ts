@@ -3,7 +3,7 @@
  * for each time that the client asks. So a client that stops reading costs a piece, and how long
  * the state is held for it is up to the store.
  */
-import { EMPTY_BYTES } from '../../base/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { storeError } from '../errors';
 import type { Revision } from '../kv';
 import type { ServerBody } from './messages';

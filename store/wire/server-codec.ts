@@ -1,6 +1,6 @@
 /** What replicas say, as frames (`kv-wire.proto`, `ServerFrame`). */
 import { assertNever } from '../../base/assert';
-import { NO_ID } from '../../base/hex-id';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, Revision, TransferResult, WatchEvent } from '../kv';
 import { encodeEvent, readEvent } from './event-codec';
 import { readLeaseList, readTimeToLive, writeLeaseList, writeTimeToLive } from './lease-codec';
@@ -17,8 +17,8 @@ import {
   writeMessage,
   writeTxnResult,
 } from './value-codec';
-import type { ProtoWriter } from '../../base/proto-writer';
-import { ProtoReader } from '../../base/protobuf';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import { ProtoReader } from '../../base/encoding/protobuf';
 
 const FIELDS = {
   hello: 2,

@@ -4,7 +4,7 @@
  * the answer of the write that made it (store 3.1), and before word that the revision is current.
  */
 import { assertNever } from '../../base/assert';
-import type { Link, LinkHandler } from '../../base/network';
+import type { Link, LinkHandler } from '../../base/ports/network';
 import { txnAnswerBytes } from '../answer-size';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { ReadOptions, Revision, TxnKv, TxnResult } from '../kv';

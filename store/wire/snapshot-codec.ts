@@ -1,7 +1,7 @@
 /** A part of a snapshot as it travels (`kv-wire.proto`, `SnapshotPart`). */
-import { EMPTY_BYTES } from '../../base/bytes';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { Revision } from '../kv';
 import type { ServerBody } from './messages';
 

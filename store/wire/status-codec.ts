@@ -1,7 +1,7 @@
 /** What a replica tells about itself as it travels (`kv-wire.proto`, `StatusResult`). */
-import { NO_ID } from '../../base/hex-id';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { Alarm } from '../alarm';
 import type { MemberStatus } from '../kv';
 

@@ -2,8 +2,8 @@
  * Serves a member that has no state for now: whoever asks learns how it is, and everybody else is
  * sent to another member.
  */
-import type { Clock } from '../../base/clock';
-import type { Link, LinkHandler } from '../../base/network';
+import type { Clock } from '../../base/ports/clock';
+import type { Link, LinkHandler } from '../../base/ports/network';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import { readClientFrame } from './client-codec';

@@ -1,13 +1,13 @@
 /** The parts that several messages share: keys, values, ranges, transactions. */
-import { EMPTY_BYTES } from '../../base/bytes';
-import { NO_ID } from '../../base/hex-id';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { assertNever } from '../../base/assert';
 import { readSelection, writeSelection } from '../command';
 import type { Compare, KeyRange, KeyValue, Operation, OperationResult, Revision } from '../kv';
 import type { Selection, Txn, TxnResult } from '../kv';
 import { STORE_LIMITS } from '../limits';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 
 /**
  * Deeper nesting than this is refused before it can exhaust the stack. Well above what the store

@@ -1,7 +1,7 @@
 /** The request for a watch as bytes (`kv-wire.proto`, `Watch`). */
-import { EMPTY_BYTES } from '../../base/bytes';
-import type { ProtoWriter } from '../../base/proto-writer';
-import type { ProtoReader } from '../../base/protobuf';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../base/encoding/protobuf';
 import type { KeyRange, Revision } from '../kv';
 import type { ClientBody } from './messages';
 import { readRange, writeRange } from './value-codec';

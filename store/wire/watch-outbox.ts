@@ -4,7 +4,7 @@
  * their order: it joins no list that stands before one it has, and events and progress are never
  * collected at the same time.
  */
-import type { ProtoWriter } from '../../base/proto-writer';
+import type { ProtoWriter } from '../../base/encoding/proto-writer';
 import type { Revision } from '../kv';
 import { eventsBytes, WIRE_LIMITS } from './flow-control';
 import type { ServerBody } from './messages';

@@ -3,9 +3,9 @@
  * clients and servers on a simulated network and virtual time, a local store behind the server.
  */
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
-import { nullLogger } from '../../base/logger';
-import type { Link } from '../../base/network';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
+import type { Link } from '../../base/ports/network';
 import type { KeyValue, Revision, WatchBatch, WatchEvent } from '../kv';
 import { readWatch } from '../testing/watch-reader';
 import { double, tap, World } from '../testing/wire-world';

@@ -4,7 +4,7 @@
  * behind a server is a local one, or a double where an answer has to be withheld.
  */
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../base/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import type { SimProcess } from '../../cluster-test/sim';
 import { storeError } from '../errors';

@@ -6,7 +6,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { inflateRawSync } from 'node:zlib';
-import { ProtoReader } from '../../base/protobuf';
+import { ProtoReader } from '../../base/encoding/protobuf';
 import { expectShape } from './schema-json';
 
 /** A field as its `.proto` file describes it. */

@@ -4,7 +4,7 @@
  * after all is found by the controller that counts again. As in Kubernetes, a quota holds from when
  * its usage was counted first.
  */
-import type { Clock } from '../../../base/clock';
+import type { Clock } from '../../../base/ports/clock';
 import { amountsAt, amountsJson, differenceOf, sumOf, type Amounts } from '../../machinery/amounts';
 import { objectAt } from '../../machinery/fields';
 import { groupResourceName, isEventResource, type KubernetesObject } from '../../machinery/object';

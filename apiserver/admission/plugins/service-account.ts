@@ -2,7 +2,7 @@
  * Each new pod runs as a service account that exists (K74): `default` if it names none. A new
  * namespace gets that account a moment after itself, so a pod that is faster waits for it.
  */
-import type { Clock } from '../../../base/clock';
+import type { Clock } from '../../../base/ports/clock';
 import { listAt, textAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
 import { everything, type Storage } from '../../storage';

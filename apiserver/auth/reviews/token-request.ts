@@ -2,7 +2,7 @@
  * TokenRequest: `POST …/serviceaccounts/<name>/token` answers with a new token of the account
  * (K68), for the audiences asked for, and bound to a pod, a secret or a node if one is named.
  */
-import type { Clock } from '../../../base/clock';
+import type { Clock } from '../../../base/ports/clock';
 import { invalidField, type FieldError } from '../../machinery/field-error';
 import {
   JsonNumber,

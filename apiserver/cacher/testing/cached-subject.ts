@@ -1,5 +1,5 @@
 /** A cacher of pods over a model of the store, running and ready, for tests. */
-import type { FaultPoint } from '../../../base/fault-point';
+import type { FaultPoint } from '../../../base/ports/fault-point';
 import { MetricsRegistry } from '../../../base/metrics';
 import { POD_FIELDS, type Subject } from '../../storage/conformance/harness';
 import { KvStorage, ObjectLeases, storageMetrics, type StorageMetrics } from '../../storage/index';

@@ -1,5 +1,5 @@
 /** Cache entries and changes made by hand, for tests. */
-import { utf8 } from '../../../base/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import type { Revision } from '../../../store/index';
 import { pod, POD_FIELDS } from '../../storage/conformance/harness';
 import { decodeStored } from '../../storage/index';

@@ -1,5 +1,5 @@
 /** Arithmetic and comparison. Integers have 64 bits, and nothing wraps around. */
-import { concatBytes } from '../../../base/bytes';
+import { concatBytes } from '../../../base/encoding/bytes';
 import {
   type Implementation,
   EvaluationError,

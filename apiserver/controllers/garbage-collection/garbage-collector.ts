@@ -10,8 +10,8 @@
  * Nothing is deleted on hearsay: owners are read from the store, and each write names the
  * resourceVersion that was judged, so an object that changed meanwhile is judged again.
  */
-import type { Clock } from '../../../base/clock';
-import type { Logger } from '../../../base/logger';
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
 import {
   isEventResource,

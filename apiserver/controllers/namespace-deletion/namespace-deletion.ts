@@ -9,8 +9,8 @@
  * It ends with a look that finds nothing: what was created just before the namespace closed, by
  * a server that did not know yet, is found by the next one.
  */
-import type { Clock } from '../../../base/clock';
-import type { Logger } from '../../../base/logger';
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
 import { isJsonObject } from '../../machinery/json';
 import type { KubernetesObject } from '../../machinery/object';

@@ -2,7 +2,7 @@
  * Answers the discovery paths: which document, in which form, with ETag and 304 (K57, K58). The
  * documents are made when they are first asked for and kept until the list of resources changes.
  */
-import { crc32 } from '../../../base/crc32';
+import { crc32 } from '../../../base/encoding/crc32';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';

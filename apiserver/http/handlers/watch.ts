@@ -1,5 +1,5 @@
 /** WATCH (K6, K10, K33, K34): options are checked, then the answer is a stream of frames. */
-import { LightAbortController } from '../../../base/light-abort';
+import { LightAbortController } from '../../../base/async/light-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectWatch } from '../../machinery/list-options';
 import { targetLabels } from '../measure';

@@ -3,7 +3,7 @@
  * stay as they were written; here each is brought into its present form when it is read, once for
  * as long as the cache holds it. What is in that form already, and nearly all is, costs no copy.
  */
-import { childSignal } from '../../../base/child-signal';
+import { childSignal } from '../../../base/async/child-signal';
 import { encodeJson } from '../../machinery/json';
 import type { GroupResource, KubernetesObject } from '../../machinery/object';
 import type {

@@ -4,8 +4,8 @@
  * behind is taken over when somebody asks for just that address or port, by the same service at
  * once.
  */
-import type { Clock } from '../../../base/clock';
-import type { Random } from '../../../base/random';
+import type { Clock } from '../../../base/ports/clock';
+import type { Random } from '../../../base/ports/random';
 import { invalidField } from '../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import { internalError, invalid, isApiError } from '../../machinery/status';

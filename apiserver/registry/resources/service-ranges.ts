@@ -2,7 +2,7 @@
  * The addresses and node ports of services, by number. The lower end of each range is for those
  * that people choose; it is given away last (k8s: KEP-3070, calculateRangeOffset).
  */
-import type { Random } from '../../../base/random';
+import type { Random } from '../../../base/ports/random';
 
 /** Things that services are given one of. */
 export interface ServiceRange {

@@ -1,6 +1,6 @@
 /** GET and LIST as every `Storage` does them: each row of K5, pages and tokens (K9, K11 to K13). */
 import type { Test } from 'tap';
-import { utf8 } from '../../../base/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import { isApiError } from '../../machinery/status';
 import { decodeContinueToken, encodeContinueToken } from '../continue-token';
 import {

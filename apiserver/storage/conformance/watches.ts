@@ -1,6 +1,6 @@
 /** WATCH as every `Storage` does it: each row of K6, and what streams promise (K15 to K19). */
 import type { Test } from 'tap';
-import { utf8 } from '../../../base/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import {
   CONSISTENT,
   createPods,

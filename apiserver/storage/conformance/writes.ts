@@ -1,6 +1,6 @@
 /** Create, update and delete as every `Storage` does them (K18, K44, K79, K80). */
 import type { Test } from 'tap';
-import { fromUtf8, utf8 } from '../../../base/bytes';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { storeError } from '../../../store/index';
 import { isApiError } from '../../machinery/status';
 import {

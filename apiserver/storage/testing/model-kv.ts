@@ -4,10 +4,10 @@
  * everything. A test can hold back what watches deliver, count calls, and make the next call fail.
  */
 import { assert } from '../../../base/assert';
-import { BoundedQueue } from '../../../base/bounded-queue';
-import { bytesId, compareBytes } from '../../../base/bytes';
-import type { Clock } from '../../../base/clock';
-import { NO_ID } from '../../../base/hex-id';
+import { BoundedQueue } from '../../../base/async/bounded-queue';
+import { bytesId, compareBytes } from '../../../base/encoding/bytes';
+import type { Clock } from '../../../base/ports/clock';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import {
   storeError,
   type CountResult,

@@ -3,9 +3,9 @@
  * elsewhere when it fails for a reason that passes; a write only if the member has certainly done
  * nothing with it (S26).
  */
-import { BoundedQueue } from '../../../base/bounded-queue';
-import { delay, type Cancel, type Clock } from '../../../base/clock';
-import type { Http2Connection, Http2End, Http2Request } from '../../../base/http2-client';
+import { BoundedQueue } from '../../../base/async/bounded-queue';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
+import type { Http2Connection, Http2End, Http2Request } from '../../../base/ports/http2-client';
 import { isStoreError, storeError, type StoreError, type StoreErrorCode } from '../../errors';
 import { errorOfTrailers, GrpcError, MessageFramer, MessageReader } from '../grpc';
 import type { Given, Method, MethodKind } from '../proto';

@@ -7,8 +7,8 @@
  * it came before the events until 3.4.31 and 3.5.13. And a gap shows what is lost without notice:
  * older versions forget deletions at the compact revision, and all have no previous values there.
  */
-import { delay } from '../../../base/clock';
-import type { Logger } from '../../../base/logger';
+import { delay } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { WatchFeedState } from '../../feed';
 import type { Revision, WatchEvent } from '../../kv';

@@ -3,10 +3,10 @@
  * these, those of Kubernetes too, and one of them works at a time: whoever finds the compaction key
  * as he left it, or as he saw it a period ago. So history is kept for one to two periods.
  */
-import type { Cancel, Clock } from '../../../base/clock';
-import { fromUtf8, utf8 } from '../../../base/bytes';
-import { NO_ID } from '../../../base/hex-id';
-import type { Logger } from '../../../base/logger';
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Logger } from '../../../base/ports/logger';
 import { isStoreError } from '../../errors';
 import type { Revision, TxnKv } from '../../kv';
 

@@ -8,12 +8,12 @@
  * - lists are not cut by size, so a caller has to limit them by number;
  * - failures do not name the current and the compact revision; that of a watch names the latter.
  */
-import type { Clock } from '../../../base/clock';
-import { compareBytes } from '../../../base/bytes';
-import { NO_ID } from '../../../base/hex-id';
-import type { Http2Client } from '../../../base/http2-client';
-import type { Logger } from '../../../base/logger';
-import type { Random } from '../../../base/random';
+import type { Clock } from '../../../base/ports/clock';
+import { compareBytes } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Http2Client } from '../../../base/ports/http2-client';
+import type { Logger } from '../../../base/ports/logger';
+import type { Random } from '../../../base/ports/random';
 import { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from '../../command';
 import type { StoreError } from '../../errors';
 import type {

@@ -1,5 +1,5 @@
 /** The store's operations and answers as messages of etcd, and back. */
-import { copyBytes, EMPTY_BYTES } from '../../../base/bytes';
+import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type {
   Compare as StoreCompare,
   KeyRange,

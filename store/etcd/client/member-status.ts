@@ -1,5 +1,5 @@
 /** A member of an etcd as `keelson status` shows it. */
-import { NO_ID } from '../../../base/hex-id';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Alarms } from '../../alarm';
 import type { MemberStatus } from '../../kv';
 import type { Maintenance, Of } from '../proto';

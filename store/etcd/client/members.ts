@@ -2,10 +2,10 @@
  * The member of an etcd cluster that a client talks to: one that lives, and the next when it dies,
  * falls silent or cannot serve. Nothing is dialled unless somebody waits for it.
  */
-import { delay, type Clock } from '../../../base/clock';
-import type { Http2Client, Http2Connection } from '../../../base/http2-client';
-import type { Logger } from '../../../base/logger';
-import type { Random } from '../../../base/random';
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { Http2Client, Http2Connection } from '../../../base/ports/http2-client';
+import type { Logger } from '../../../base/ports/logger';
+import type { Random } from '../../../base/ports/random';
 import { storeError } from '../../errors';
 
 /** What it is made of. */

@@ -1,6 +1,6 @@
 /** The watches of a client of etcd: the store's own feed on what {@link EtcdChanges} brings. */
-import type { Logger } from '../../../base/logger';
-import type { Random } from '../../../base/random';
+import type { Logger } from '../../../base/ports/logger';
+import type { Random } from '../../../base/ports/random';
 import { isStoreError } from '../../errors';
 import { openLocalWatch, WatchFeed } from '../../feed';
 import type { KeyRange, KvWatch, Revision, WatchFilter, WatchOptions } from '../../kv';

@@ -1,7 +1,7 @@
 /** What server and client share of gRPC: frames, status, timeouts. */
 import fc from 'fast-check';
 import t from 'tap';
-import { utf8 } from '../../../base/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import { KV } from '../proto';
 import {
   errorOfTrailers,

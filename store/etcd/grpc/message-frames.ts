@@ -2,8 +2,8 @@
  * Messages on an HTTP/2 stream, each behind five bytes: whether it is compressed, and its length.
  * Where the stream is cut into pieces says nothing. Shared by server and client.
  */
-import { concatBytes, copyBytes, EMPTY_BYTES } from '../../../base/bytes';
-import { ProtoWriter } from '../../../base/proto-writer';
+import { concatBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { ProtoWriter } from '../../../base/encoding/proto-writer';
 import type { Given, MessageType } from '../proto';
 import { GrpcError } from './status';
 

@@ -1,5 +1,5 @@
 /** One call on an HTTP/2 stream: frames out, and the trailers that say how it ended. */
-import type { Cancel, Clock } from '../../../base/clock';
+import type { Cancel, Clock } from '../../../base/ports/clock';
 import { encodeHeaders, type Http2Headers, type Http2Stream } from '../../../base/http2';
 import type { HeldBytes } from './held-bytes';
 import type { Call, Implementation, OnAnswer } from './implementation';

@@ -3,7 +3,7 @@
  * both directions; what a connection can make the server hold is bounded.
  */
 import type { Socket } from 'node:net';
-import { delay, type Clock } from '../../../base/clock';
+import { delay, type Clock } from '../../../base/ports/clock';
 import { certifiedNameOf } from './certified-name';
 import {
   Http2Connection,

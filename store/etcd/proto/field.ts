@@ -2,10 +2,10 @@
  * The fields of a message as a table: number, kind and, by inference, the type of the property. One
  * table serves the bytes, the JSON of the gateway, and the test that compares it with the `.proto`.
  */
-import { EMPTY_BYTES } from '../../../base/bytes';
-import { NO_ID } from '../../../base/hex-id';
-import type { ProtoWriter } from '../../../base/proto-writer';
-import type { ProtoReader } from '../../../base/protobuf';
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { ProtoWriter } from '../../../base/encoding/proto-writer';
+import type { ProtoReader } from '../../../base/encoding/protobuf';
 
 /** The names of an enum's values. Others than these may arrive: a newer peer knows more. */
 export type EnumValues = Readonly<Record<string, number>>;

@@ -3,9 +3,9 @@
  * none has code of its own. Unknown fields are passed over, as every protobuf reader does.
  */
 import { assertNever } from '../../../base/assert';
-import { NO_ID } from '../../../base/hex-id';
-import { ProtoWriter } from '../../../base/proto-writer';
-import { ProtoReader, WIRE } from '../../../base/protobuf';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { ProtoWriter } from '../../../base/encoding/proto-writer';
+import { ProtoReader, WIRE } from '../../../base/encoding/protobuf';
 import type { Field, MessageCodec, NamedField } from './field';
 
 /** A table of fields by the names of their properties. */

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import t from 'tap';
-import { EMPTY_BYTES, utf8 } from '../../../base/bytes';
+import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import * as api from '.';
 import type { MessageCodec, MessageType, Method, MethodKind, NamedField } from '.';
 

@@ -2,7 +2,7 @@
  * Counters (term, index, revision) are numbers up to 2^53-1, checked at every codec edge. At a
  * million writes a second that range lasts 285 years; random 64-bit ids use `hex-id.ts` instead.
  */
-import { assert } from './assert';
+import { assert } from '../assert';
 
 const TWO_32 = 0x1_0000_0000;
 

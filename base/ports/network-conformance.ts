@@ -1,6 +1,6 @@
 /** What every `Network` must do: run on WebSockets (`node/`) and on the simulated network. */
 import type { Test } from 'tap';
-import { hasCode } from './error';
+import { hasCode } from '../error';
 import type { CloseReason, Link, LinkHandler, Listener, Network, Protocol } from './network';
 
 /** Two ends of one network, and a way to let it work. */

@@ -2,7 +2,7 @@
  * Random 64-bit ids (cluster, member, log, lease) as 16 lower-case hex digits: they never pass
  * through a double (rule R90). Eight raw bytes on disk and on the wire.
  */
-import type { Random } from './random';
+import type { Random } from '../ports/random';
 
 const PATTERN = /^[0-9a-f]{16}$/;
 const { hexSlice } = Buffer.prototype as unknown as {

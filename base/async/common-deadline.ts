@@ -2,7 +2,7 @@
  * One timer for many things that may each take equally long, as requests do: who began first is
  * late first. A timer for each would cost a request more than its authorization.
  */
-import type { Clock } from './clock';
+import type { Clock } from '../ports/clock';
 
 /** Something that ends in time or is late; `expire` is undefined when it is over. */
 export interface Due {

@@ -6,7 +6,7 @@
  *
  * Not for changing while iterating: iterate a snapshot then.
  */
-import { assert } from './assert';
+import { assert } from '../assert';
 
 /** Order of keys: negative, 0 or positive. Must be total and never change. */
 export type Compare<K> = (a: K, b: K) => number;

@@ -1,5 +1,5 @@
 /** Variable-length integers of stored records: seven bits a byte, lowest first. */
-import { assert } from './assert';
+import { assert } from '../assert';
 import { isCounter } from './safe-integer';
 
 /** The most bytes that a counter takes: ceil(53 / 7). */

@@ -2,7 +2,7 @@
  * Chance as an injected thing. `fork` gives each concern a stream of its own, so that one more
  * draw here does not shift all others when a seed is replayed.
  */
-import { assert } from './assert';
+import { assert } from '../assert';
 
 /** A source of chance. */
 export interface Random {

@@ -1,6 +1,6 @@
 /** A deadline that many share is as exact as one for each. */
 import t from 'tap';
-import type { Clock } from './clock';
+import type { Clock } from '../ports/clock';
 import { CommonDeadline } from './common-deadline';
 
 /** A clock with at most one timer, which is all that a common deadline may need. */
