@@ -35,7 +35,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     rule: 'S51',
     patches: [
       {
-        file: 'store/state/fetch-read-set.ts',
+        file: 'store/state/apply/fetch-read-set.ts',
         old: `leasesOfRights(auth, command, collect.attached);`,
         new: `leasesOfRights(auth, command, () => undefined);`,
       },

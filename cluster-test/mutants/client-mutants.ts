@@ -8,7 +8,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     rule: 'S26',
     patches: [
       {
-        file: 'store/wire/client-requests.ts',
+        file: 'store/wire/client/client-requests.ts',
         old: `      if (pending.isWrite && pending.isSent) {`,
         new: `      if (pending.isWrite && pending.isSent && reason === '') {`,
       },
@@ -20,7 +20,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     rule: 'S32',
     patches: [
       {
-        file: 'store/wire/client-watch-table.ts',
+        file: 'store/wire/client/client-watch-table.ts',
         old: `      startRevision: watch.nextRevision,`,
         new: `      startRevision: (watch.nextRevision + 1) as typeof watch.nextRevision,`,
       },

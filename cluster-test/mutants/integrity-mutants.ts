@@ -8,7 +8,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     rule: 'S27',
     patches: [
       {
-        file: 'store/state/evaluate.ts',
+        file: 'store/state/apply/evaluate.ts',
         old: `refusedByAlarms(state.alarms, command)`,
         new: `refusedByAlarms([], command)`,
       },
@@ -20,24 +20,24 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     rule: 'S52',
     patches: [
       {
-        file: 'store/replica/state-comparison.ts',
+        file: 'store/replica/maintenance/state-comparison.ts',
         old: `    if (other !== undefined) {`,
         new: `    if (other !== undefined && sinceMs < 0) {`,
       },
     ],
-    killers: [test('store/replica/state-comparison')],
+    killers: [test('store/replica/maintenance/state-comparison')],
   },
   {
     name: 'the scrubber does not miss keys that are gone',
     rule: 'S7',
     patches: [
       {
-        file: 'store/state/scrub.ts',
+        file: 'store/state/integrity/scrub.ts',
         old: `    if (found !== expected) {`,
         new: `    if (found === undefined) {`,
       },
     ],
-    killers: [test('store/replica/upkeep')],
+    killers: [test('store/replica/maintenance/upkeep')],
   },
   {
     name: 'LevelDB opens tables that nobody has checked',
@@ -49,12 +49,12 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
         new: '',
       },
     ],
-    killers: [test('store/engine/level-files'), test('store/state/bit-flips')],
+    killers: [test('store/engine/level-files'), test('store/state/integrity/bit-flips')],
   },
   {
     name: 'a restart forgets that the state is damaged',
     rule: 'S7',
     patches: [{ file: 'store/state/open.ts', old: `  refuseDamaged(engine);\n`, new: '' }],
-    killers: [test('store/state/state-hashes')],
+    killers: [test('store/state/integrity/state-hashes')],
   },
 ];

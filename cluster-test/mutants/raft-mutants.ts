@@ -333,7 +333,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
         new: `      () => wal.installSnapshot(meta),\n` + `      () => stateMachine.install(meta),`,
       },
     ],
-    killers: [NODE_SNAPSHOT, test('store/replica/snapshot-crash'), sim()],
+    killers: [NODE_SNAPSHOT, test('store/replica/snapshots/snapshot-crash'), sim()],
   },
   {
     name: 'a change is applied by who may forget that it is committed',

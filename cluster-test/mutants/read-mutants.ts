@@ -102,6 +102,6 @@ export const READ_MUTANTS: readonly Mutant[] = [
           `    return this.#read(options, () => ranges.get(key, options.revision));`,
       },
     ],
-    killers: [test('store/replica/snapshot')],
+    killers: [test('store/replica/snapshots/snapshot')],
   },
 ];

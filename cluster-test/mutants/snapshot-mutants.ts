@@ -1,8 +1,8 @@
 /** Bugs of states that come from elsewhere: a peer's after damage, a backup's in a new cluster. */
 import { test, type Mutant } from './mutant';
 
-const REBUILD = test('store/replica/state-rebuild');
-const RESTORE = test('store/state/state-restore');
+const REBUILD = test('store/replica/recovery/state-rebuild');
+const RESTORE = test('store/state/snapshot/state-restore');
 
 /** In the order of their way. */
 export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
@@ -11,7 +11,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     rule: 'S7, R44',
     patches: [
       {
-        file: 'store/replica/state-rebuild.ts',
+        file: 'store/replica/recovery/state-rebuild.ts',
         old: `if (index >= firstIndex - 1 && configuration.voters.length > 0) return;`,
         new: `if (configuration.voters.length > 0) return;`,
       },
@@ -23,7 +23,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     rule: 'R85',
     patches: [
       {
-        file: 'store/replica/open-state.ts',
+        file: 'store/replica/recovery/open-state.ts',
         old: `return index >= log.lastIndex || term > log.lastTerm;`,
         new: `return index >= 0 || term > log.lastTerm;`,
       },
@@ -35,7 +35,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     rule: 'S7',
     patches: [
       {
-        file: 'store/state/state-restore.ts',
+        file: 'store/state/snapshot/state-restore.ts',
         old: `      compactRevision: revision,`,
         new: `      compactRevision: this.#check.header.applied.compactRevision,`,
       },

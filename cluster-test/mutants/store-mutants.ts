@@ -4,12 +4,12 @@ import { cluster, sim, test, type Mutant } from './mutant';
 const STATE = test('store/state/state-store');
 const LAYOUT = test('store/state/layout');
 const RECOVERY = test('store/state/recovery');
-const SNAPSHOT = test('store/state/snapshot');
-const COUNTS = test('store/state/key-counter');
+const SNAPSHOT = test('store/state/snapshot/snapshot');
+const COUNTS = test('store/state/read/key-counter');
 const HUB = test('store/watch/watch-hub');
 const KV = test('store/replica/kv');
 const CLUSTER = test('store/replica/cluster');
-const PROPOSALS = test('store/replica/proposals');
+const PROPOSALS = test('store/replica/proposals/proposals');
 const ENGINE_HOME = test('store/engine/engine-home');
 const LESSOR = test('store/lease/lessor');
 
@@ -133,7 +133,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'S40',
     patches: [
       {
-        file: 'store/state/evaluate.ts',
+        file: 'store/state/apply/evaluate.ts',
         old: `const leaseIds = command.term === term ? command.leaseIds : [];`,
         new: `const leaseIds = command.term <= term ? command.leaseIds : [];`,
       },
@@ -145,7 +145,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'S42',
     patches: [
       {
-        file: 'store/replica/lease-keeper.ts',
+        file: 'store/replica/leases/lease-keeper.ts',
         old: `    await confirm();\n    for (;;) {`,
         new: `    void confirm().catch(() => undefined);\n    for (;;) {`,
       },
@@ -157,7 +157,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'S41',
     patches: [
       {
-        file: 'store/replica/lease-keeper.ts',
+        file: 'store/replica/leases/lease-keeper.ts',
         old: `if (!isLeader || this.#term !== undefined || this.#appliedTerm !== term) return;`,
         new: `if (!isLeader || this.#term !== undefined) return;`,
       },
@@ -180,9 +180,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: '26 a transaction is evaluated differently on one member',
     rule: 'S2',
     patches: [
-      { file: 'store/state/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
+      { file: 'store/state/apply/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
       {
-        file: 'store/state/evaluate.ts',
+        file: 'store/state/apply/evaluate.ts',
         old: `const evaluated = collect(evaluateTxn(state, command.txn), changes);`,
         new:
           `const txn = isOdd() ? { ...command.txn, success: [] } : command.txn;\n` +
@@ -195,9 +195,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: '27 a condition of one member decides which leases end',
     rule: 'S2',
     patches: [
-      { file: 'store/state/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
+      { file: 'store/state/apply/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
       {
-        file: 'store/state/evaluate.ts',
+        file: 'store/state/apply/evaluate.ts',
         old: `const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);`,
         new: `const expired = leaseIds.filter((leaseId) => state.lease(leaseId) && !isOdd());`,
       },
@@ -288,7 +288,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'store 2.3',
     patches: [
       {
-        file: 'store/state/key-counter.ts',
+        file: 'store/state/read/key-counter.ts',
         old: `if (record.type === 'delete') growth -= 1;`,
         new: `if (record.type === 'delete') growth -= 0;`,
       },

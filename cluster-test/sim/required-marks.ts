@@ -14,7 +14,7 @@ const TABLE_FIRST = 'the transport drops them before; raft/node/member-filter.te
 const NOT_FORWARDED = 'the operator asks the leader; raft/testing forwards changes';
 const RARE_WATCH = 'tests of the store reach it; no long run has been seen to';
 const OLD_LEADER =
-  'what it says rarely gets into a later term; store/replica/lease-checkpoints.test.ts reaches it';
+  'what it says rarely gets into a later term; store/replica/leases/lease-checkpoints.test.ts reaches it';
 
 /** Marks that a night may miss, and why. */
 export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
@@ -36,7 +36,7 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'old leader revoke ignored': OLD_LEADER,
   'progress refused': RARE_WATCH,
   'quota raised and cleared': NO_SUCH_LOAD,
-  'state hash differs': 'it would be a bug; store/replica/state-comparison.test.ts makes one',
+  'state hash differs': 'it would be a bug; store/replica/maintenance/state-comparison.test.ts makes one',
   'watch at compactRevision with tombstone': RARE_WATCH,
 };
 

@@ -5,7 +5,7 @@ import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
 import type { LeaderHealth, ServedStore } from '../wire';
-import type { WebPages } from './gateway';
+import type { WebPages } from './gateway/gateway';
 import type { Call } from './grpc';
 import type { Of, ResponseHeader } from './proto';
 import { refusal } from './refusals';

@@ -28,7 +28,7 @@ import {
   type Of,
 } from './proto';
 import type { ServedMember } from './served-member';
-import { lineOf, takeTurn } from './turn';
+import { lineOf, takeTurn } from './services/lock';
 
 t.test('reads and writes have etcd’s answers', async (t) => {
   const { caller } = await withEtcd(t);

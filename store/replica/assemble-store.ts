@@ -9,15 +9,15 @@ import { WatchFeed } from '../feed';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
 import type { Applier } from './applier';
-import { AutoCompactor } from './auto-compactor';
-import { CountKeeper } from './count-keeper';
-import { LeaseKeeper } from './lease-keeper';
+import { AutoCompactor } from './maintenance/auto-compactor';
+import { CountKeeper } from './maintenance/count-keeper';
+import { LeaseKeeper } from './leases/lease-keeper';
 import { LinearizableRead } from './linearizable-read';
-import { PendingProposals } from './pending-proposals';
-import type { Proposer } from './proposer';
+import { PendingProposals } from './proposals/pending-proposals';
+import type { Proposer } from './proposals/proposer';
 import type { ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
-import { SnapshotReadings } from './snapshot-readings';
+import { SnapshotReadings } from './snapshots/snapshot-readings';
 
 /** From a request to its end, elections apart (store 3.1). */
 const REQUEST_TIMEOUT_MS = 5_000;

@@ -1,6 +1,6 @@
 /** One replica of the store: the only folder that joins raft and store. */
-export type { Leadership, Proposer } from './proposer';
-export { openLocalStore, type LocalStore, type LocalStoreOptions } from './local-store';
+export type { Leadership, Proposer } from './proposals/proposer';
+export { openLocalStore, type LocalStore, type LocalStoreOptions } from './local/local-store';
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from './replica-options';

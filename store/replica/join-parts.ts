@@ -22,15 +22,15 @@ import {
 } from './assemble-store';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
-import { MemberPeers, peersOf } from './member-peers';
-import { RaftProposer } from './raft-proposer';
-import { ReplicaMembership } from './replica-membership';
+import { MemberPeers, peersOf } from './membership/member-peers';
+import { RaftProposer } from './proposals/raft-proposer';
+import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { gapReader, memberStatus, transferLeadership } from './replica-status';
-import { forgetStarts } from './unproven-starts';
-import { Upkeep } from './upkeep';
+import { forgetStarts } from './recovery/unproven-starts';
+import { Upkeep } from './maintenance/upkeep';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
 const QUOTA_BYTES = 2 * 1024 ** 3;

@@ -8,7 +8,7 @@ import { Simulator, SimNetwork } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { kvConformance, type KvUnderTest } from '../kv-conformance';
 import { createKvClient, KvServer } from '../wire';
-import { openLocalStore } from './local-store';
+import { openLocalStore } from './local/local-store';
 
 let runs = 0;
 

@@ -5,7 +5,7 @@
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { LeaderHealth } from '../wire';
-import type { Leadership, Proposer } from './proposer';
+import type { Leadership, Proposer } from './proposals/proposer';
 
 /** Watches a proposer. */
 export class ProposerHealth implements LeaderHealth {

@@ -8,7 +8,7 @@ import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError } from '../errors';
 import { createKvClient, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
-import type { Proposer } from './proposer';
+import type { Proposer } from './proposals/proposer';
 
 /** What a link is made of. */
 export interface LeaderLinkOptions {

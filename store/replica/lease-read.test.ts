@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { Simulator } from '../../cluster-test/sim';
 import { LinearizableRead } from './linearizable-read';
-import type { Leadership, LeaseUse, Proposer } from './proposer';
+import type { Leadership, LeaseUse, Proposer } from './proposals/proposer';
 import { ReplicatedStore } from './replicated-store';
 
 /** A leader with a lease, whose answers a test gives. */

@@ -9,9 +9,9 @@ import type { CountResult, Operation, Revision, Txn, TxnKv, WatchBatch } from '.
 import { storeError } from '../errors';
 import { STORE_LIMITS } from '../limits';
 import type { WatchSink, WatchSource } from '../wire';
-import { openLocalStore } from './local-store';
+import { openLocalStore } from './local/local-store';
 import { ReplicatedStore, type ReplicatedStoreOptions } from './replicated-store';
-import { requireFewKeys } from './txn-keys';
+import { requireFewKeys } from './proposals/txn-keys';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;

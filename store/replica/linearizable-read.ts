@@ -10,7 +10,7 @@
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
-import type { Proposer } from './proposer';
+import type { Proposer } from './proposals/proposer';
 
 /** What confirmation is made of. */
 export interface LinearizableReadOptions {

@@ -6,7 +6,7 @@ import type { DiskState, MemberId, RaftNode } from '../../raft';
 import type { Revision } from '../kv';
 import type { KvServer, RequestCount } from '../wire';
 import type { AssembledStore } from './assemble-store';
-import type { Proposer } from './proposer';
+import type { Proposer } from './proposals/proposer';
 import type { ReplicaState } from './replica-state';
 
 /** One moment of a replica. */

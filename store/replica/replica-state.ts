@@ -34,7 +34,7 @@ import {
   type StateStoreOptions,
   type StateUpkeep,
 } from '../state';
-import { SnapshotReceiver } from './snapshot-receiver';
+import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 
 /** What the parts of a replica use of its state. */
 export type ServedState = Pick<

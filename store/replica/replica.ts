@@ -15,12 +15,12 @@ import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { LeaderHealth, ServedStore } from '../wire';
 import { joinParts, type Parts } from './join-parts';
-import { openReplicaState } from './open-state';
-import { lastRebuiltMs } from './rebuild-note';
+import { openReplicaState } from './recovery/open-state';
+import { lastRebuiltMs } from './recovery/rebuild-note';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
-import { forgetStarts } from './unproven-starts';
+import { forgetStarts } from './recovery/unproven-starts';
 
 const DRAIN_TIMEOUT_MS = 1_000;
 /** How long clients that do not leave of their own accord may have something on its way. */

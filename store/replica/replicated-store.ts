@@ -47,13 +47,13 @@ import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
 import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../mvcc';
 import type { ServedStore, SnapshotReading, WatchHandle } from '../wire';
-import { LeaderLeases } from './leader-leases';
-import type { LeaseKeeper } from './lease-keeper';
+import { LeaderLeases } from './leases/leader-leases';
+import type { LeaseKeeper } from './leases/lease-keeper';
 import type { LinearizableRead } from './linearizable-read';
-import type { PendingProposals } from './pending-proposals';
+import type { PendingProposals } from './proposals/pending-proposals';
 import type { ServedState } from './replica-state';
-import type { SnapshotReadings } from './snapshot-readings';
-import { requireFewKeys } from './txn-keys';
+import type { SnapshotReadings } from './snapshots/snapshot-readings';
+import { requireFewKeys } from './proposals/txn-keys';
 
 /** Puts a question about leases to the member that leads. */
 export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;

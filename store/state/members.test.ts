@@ -5,7 +5,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { CommandBody, OfferedMember } from '../command';
 import { MemoryEngine } from '../engine';
 import type { Configuration } from '../mvcc';
-import type { StateEntry } from './apply-outcome';
+import type { StateEntry } from './apply/apply-outcome';
 import { StateStore } from './state-store';
 import { Bench, CLUSTER } from './testing';
 

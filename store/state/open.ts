@@ -37,8 +37,8 @@ import {
   type MemberTable,
   type NewMember,
 } from '../mvcc';
-import type { AppliedPosition } from './apply-outcome';
-import { checkIntegrity } from './integrity';
+import type { AppliedPosition } from './apply/apply-outcome';
+import { checkIntegrity } from './integrity/integrity';
 
 /** What was found or made. */
 export interface OpenedState {

@@ -25,22 +25,22 @@ import {
   type NewMember,
 } from '../mvcc';
 import type { RevisionEvents } from '../watch';
-import type { AppliedPosition, ApplyOutcome, StateEntry } from './apply-outcome';
-import { readAttachedKeys } from './attached-keys';
+import type { AppliedPosition, ApplyOutcome, StateEntry } from './apply/apply-outcome';
+import { readAttachedKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
-import { CurrentSource } from './current-source';
-import { evaluateCommand, evaluateConfChange } from './evaluate';
-import { EventReader } from './event-reader';
+import { CurrentSource } from './apply/current-source';
+import { evaluateCommand, evaluateConfChange } from './apply/evaluate';
+import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
-import { KeyCounter } from './key-counter';
+import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
-import { RangeReader } from './range-reader';
-import { StateExport } from './state-export';
+import { RangeReader } from './read/range-reader';
+import { StateExport } from './snapshot/state-export';
 import { StateUpkeep } from './state-upkeep';
-import { fetchReadSet } from './fetch-read-set';
-import { readTxn } from './read-txn';
-import { ReadViews } from './read-view';
-import { isHashKept, StateHashes } from './state-hashes';
+import { fetchReadSet } from './apply/fetch-read-set';
+import { readTxn } from './read/read-txn';
+import { ReadViews } from './read/read-view';
+import { isHashKept, StateHashes } from './integrity/state-hashes';
 
 /** How to open a state. */
 export interface StateStoreOptions {

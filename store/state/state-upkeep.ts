@@ -5,8 +5,8 @@ import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
 import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
 import type { Compactor } from './compactor';
-import { scrubState } from './scrub';
-import type { StateExport } from './state-export';
+import { scrubState } from './integrity/scrub';
+import type { StateExport } from './snapshot/state-export';
 
 /** The parts of a state that it works on. */
 export interface StateUpkeepOptions {

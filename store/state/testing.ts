@@ -5,7 +5,7 @@ import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
 import { StateStore, type StateStoreOptions } from './state-store';
-import type { ApplyOutcome, StateEntry } from './apply-outcome';
+import type { ApplyOutcome, StateEntry } from './apply/apply-outcome';
 
 /** The cluster of all test stores. */
 export const CLUSTER = '00000000000000c1';

@@ -14,8 +14,8 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
 import { Applier } from '../replica/applier';
 import { assembleStore, type AssembledStore } from '../replica/assemble-store';
-import { encodeFencedCommand } from '../replica/fenced-proposal';
-import type { Leadership, Proposer } from '../replica/proposer';
+import { encodeFencedCommand } from '../replica/proposals/fenced-proposal';
+import type { Leadership, Proposer } from '../replica/proposals/proposer';
 import { ReplicaState, type ReplicaStateOptions } from '../replica/replica-state';
 
 /** All keys. */

@@ -2,7 +2,7 @@
 import { assertNever } from '../../base/assert';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import type { ClientBody, ServerBody } from './messages';
-import type { ServedStore } from './watch-source';
+import type { ServedStore } from './server/watch-source';
 
 /** A request about leases. */
 export type LeaseBody = Extract<

@@ -16,15 +16,15 @@ import type {
   WatchEvent,
 } from '../kv';
 import { double, World } from '../testing/wire-world';
-import { writeClientMessage } from './client-codec';
+import { writeClientMessage } from './codec/client-codec';
 import { eventBytes, WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';
 import type { ClientBody, ServerBody } from './messages';
-import { ServerConnection } from './server-connection';
-import { readServerFrame, writeServerMessage } from './server-codec';
-import { ServerWatch } from './server-watch';
-import type { WatchEvents } from './watch-outbox';
-import type { ServedStore } from './watch-source';
+import { ServerConnection } from './server/server-connection';
+import { readServerFrame, writeServerMessage } from './codec/server-codec';
+import { ServerWatch } from './server/server-watch';
+import type { WatchEvents } from './server/watch-outbox';
+import type { ServedStore } from './server/watch-source';
 
 const NONE = 0 as Revision;
 const KEY = utf8('k');

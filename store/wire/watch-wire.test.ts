@@ -10,9 +10,9 @@ import type { KeyValue, Revision, WatchBatch, WatchEvent } from '../kv';
 import { readWatch } from '../testing/watch-reader';
 import { double, tap, World } from '../testing/wire-world';
 import { WIRE_LIMITS } from './flow-control';
-import { KvServer } from './kv-server';
-import { readServerFrame } from './server-codec';
-import type { ServedStore } from './watch-source';
+import { KvServer } from './server/kv-server';
+import { readServerFrame } from './codec/server-codec';
+import type { ServedStore } from './server/watch-source';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;

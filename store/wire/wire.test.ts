@@ -12,7 +12,7 @@ import type { KvWatch, OptimisticResult, Revision, WatchBatch } from '../kv';
 import { readWatch } from '../testing/watch-reader';
 import { double, tap, World } from '../testing/wire-world';
 import { WIRE_LIMITS } from './flow-control';
-import { readServerFrame } from './server-codec';
+import { readServerFrame } from './codec/server-codec';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;

@@ -1,0 +1,141 @@
+/** A call whose messages are JSON: one answer as it is, or a line for each of a stream. */
+import type { Writable } from 'node:stream';
+import {
+  GRPC_CODES,
+  GrpcError,
+  type Call,
+  type HeldBytes,
+  type OnAnswer,
+  type Receiver,
+  type WebExchange,
+} from '../grpc';
+import { toJson, type Method, type MethodKind } from '../proto';
+import { toGrpcError } from '../refusals';
+
+/** What each code is in HTTP. */
+const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
+  ok: 200,
+  cancelled: 408,
+  unknown: 500,
+  invalidArgument: 400,
+  deadlineExceeded: 504,
+  notFound: 404,
+  alreadyExists: 409,
+  permissionDenied: 403,
+  resourceExhausted: 429,
+  failedPrecondition: 400,
+  aborted: 409,
+  outOfRange: 400,
+  unimplemented: 501,
+  internal: 500,
+  unavailable: 503,
+  dataLoss: 500,
+  unauthenticated: 401,
+};
+const JSON_TYPE = { 'content-type': 'application/json' } as const;
+const CONGESTED_BYTES = 1024 * 1024;
+
+/** Answers a request with an error, in the form that etcd's gateway has. */
+export function respondError(exchange: WebExchange, { code, message }: GrpcError): void {
+  const body = { error: message, message, code: GRPC_CODES[code] };
+  exchange.respond(STATUSES[code], JSON_TYPE).end(JSON.stringify(body));
+}
+
+/** What counts a call. */
+export interface GatewayCallOptions {
+  readonly memory: HeldBytes;
+  readonly onAnswer: OnAnswer;
+}
+
+/** One request of the gateway. */
+export class GatewayCall implements Call<object> {
+  readonly metadata: Call<object>['metadata'];
+  readonly #exchange: WebExchange;
+  readonly #method: Method<MethodKind, object, object>;
+  readonly #options: GatewayCallOptions;
+  #heldBytes = 0;
+  readonly #controller = new AbortController();
+  #receiver: Receiver<object> | undefined;
+  #answer: object = {};
+  #output: Writable | undefined;
+  #hasEnded = false;
+
+  constructor(
+    exchange: WebExchange,
+    method: Method<MethodKind, object, object>,
+    options: GatewayCallOptions,
+  ) {
+    this.#exchange = exchange;
+    this.#method = method;
+    this.#options = options;
+    this.metadata = exchange.headers;
+  }
+
+  /** As in etcd: who speaks JSON has a token, or is nobody. */
+  certifiedName(): undefined {
+    return undefined;
+  }
+
+  /** Who is told how it goes on. */
+  attach(receiver: Receiver<object>): void {
+    this.#receiver = receiver;
+    this.#exchange.onClose(() => {
+      this.#hasEnded = true;
+      this.#options.memory.hold(-this.#heldBytes);
+      this.#controller.abort(new GrpcError('cancelled', 'context canceled'));
+      receiver.closed();
+    });
+  }
+
+  get #isStream(): boolean {
+    return this.#method.kind !== 'unary';
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  get isCongested(): boolean {
+    return (this.#output?.writableLength ?? 0) > CONGESTED_BYTES;
+  }
+
+  send(message: object): void {
+    if (this.#hasEnded) return;
+    if (this.#isStream) this.#line({ result: toJson(this.#method.response, message) });
+    else this.#answer = message;
+  }
+
+  end(error?: unknown): void {
+    if (this.#hasEnded) return;
+    const failure = error === undefined ? undefined : toGrpcError(error);
+    if (failure !== undefined && this.#output === undefined) respondError(this.#exchange, failure);
+    else if (failure !== undefined) this.#line({ error: streamError(failure) }).end();
+    else if (this.#isStream) this.#begin().end();
+    else {
+      // It may be too long for a text, or for now: nothing has begun, and the caller hears of it.
+      const text = JSON.stringify(toJson(this.#method.response, this.#answer));
+      this.#options.memory.take(text.length);
+      this.#heldBytes = text.length;
+      this.#begin().end(text);
+    }
+    this.#hasEnded = true;
+    this.#options.onAnswer(this.#method, failure?.code ?? 'ok');
+  }
+
+  #begin(): Writable {
+    if (this.#output !== undefined) return this.#output;
+    this.#output = this.#exchange.respond(200, JSON_TYPE);
+    this.#output.on('drain', () => this.#receiver?.drained());
+    return this.#output;
+  }
+
+  #line(json: object): Writable {
+    const output = this.#begin();
+    output.write(`${JSON.stringify(json)}\n`);
+    return output;
+  }
+}
+
+function streamError({ code, message }: GrpcError): object {
+  return { grpc_code: GRPC_CODES[code], http_code: STATUSES[code], message };
+}

@@ -1,0 +1,99 @@
+/** The service `Cluster`: who belongs to it. Peers and clients find a member at one address. */
+import { randomHexId } from '../../../base/encoding/hex-id';
+import { isStoreError } from '../../errors';
+import type { Revision } from '../../kv';
+import type { MemberInfo, MemberList } from '../../membership';
+import type { Access } from '../access';
+import { onUnary, type Implementation } from '../grpc';
+import { Cluster, type Of } from '../proto';
+import { refusal, type Refusal } from '../refusals';
+import { headerOf, type ServedMember } from '../served-member';
+
+type Member = Of<typeof Cluster.memberList.response>['members'][number];
+interface MembersAnswer {
+  readonly header: ReturnType<typeof headerOf>;
+  readonly members: readonly Member[];
+}
+
+/** Members, and changes of them. */
+export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
+  const { store, membership, scheme, random } = member;
+  const toMember = ({ memberId, name, address, role }: MemberInfo): Member => {
+    const urls = [`${scheme}://${address}`];
+    return { memberId, name, peerUrls: urls, clientUrls: urls, isLearner: role === 'learner' };
+  };
+  const answer = ({ members }: MemberList): MembersAnswer => ({
+    // The members have no revision.
+    header: headerOf(member, 0 as Revision),
+    members: members.map(toMember),
+  });
+  const find = async (memberId: string): Promise<MemberInfo> => {
+    const { members } = await membership.memberList();
+    const found = members.find((each) => each.memberId === memberId);
+    if (found === undefined) throw refusal('memberNotFound');
+    return found;
+  };
+  return [
+    onUnary(Cluster.memberList, async ({ linearizable }, call) => {
+      await access.storeOf(call).requireUser();
+      if (linearizable) await store.currentRevision();
+      return answer(await membership.memberList());
+    }),
+    onUnary(Cluster.memberAdd, async ({ peerUrls }, call) => {
+      await access.storeOf(call).requireRoot();
+      const address = addressOf(peerUrls);
+      const memberId = randomHexId(random);
+      // Every member begins as a learner (R58), whatever was asked for: the answer says so.
+      const added = { memberId, name: `member-${memberId}`, address };
+      const list = await refusedAs('peerUrlExists', membership.memberAdd(added));
+      const { header, members } = answer(list);
+      return { header, member: members.find((each) => each.memberId === memberId), members };
+    }),
+    onUnary(Cluster.memberRemove, async ({ memberId }, call) => {
+      await access.storeOf(call).requireRoot();
+      await find(memberId);
+      return answer(await refusedAs('notEnoughStarted', membership.memberRemove(memberId)));
+    }),
+    onUnary(Cluster.memberUpdate, async ({ memberId, peerUrls }, call) => {
+      await access.storeOf(call).requireRoot();
+      const address = addressOf(peerUrls);
+      await find(memberId);
+      return answer(await refusedAs('peerUrlExists', membership.memberMove(memberId, address)));
+    }),
+    onUnary(Cluster.memberPromote, async ({ memberId }, call) => {
+      await access.storeOf(call).requireRoot();
+      const { role } = await find(memberId);
+      if (role !== 'learner') throw refusal('notLearner');
+      return answer(await refusedAs('learnerNotReady', membership.memberPromote(memberId)));
+    }),
+  ];
+}
+
+/** The one address of a member. */
+function addressOf(urls: readonly string[]): string {
+  const [url = '', ...more] = urls;
+  const address = /^https?:\/\/([^/?#@]+:\d+)$/.exec(url)?.[1];
+  if (address === undefined || more.length > 0 || !URL.canParse(url)) {
+    throw refusal('badMemberUrls');
+  }
+  return address;
+}
+
+/**
+ * A change that the rules of the membership do not admit is refused in etcd's words. Raft gives a
+ * reason; `name` is what the table of members has against it, which gives none.
+ */
+async function refusedAs(name: Refusal, change: Promise<MemberList>): Promise<MemberList> {
+  try {
+    return await change;
+  } catch (error) {
+    if (!isStoreError(error) || error.code !== 'STORE_MEMBER_REFUSED') throw error;
+    const { reason } = error.details;
+    throw refusal(reason === undefined ? name : refusalOfRaft(reason));
+  }
+}
+
+function refusalOfRaft(reason: unknown): Refusal {
+  if (reason === 'tooManyLearners') return 'tooManyLearners';
+  return reason === 'notCaughtUp' ? 'learnerNotReady' : 'notEnoughStarted';
+}

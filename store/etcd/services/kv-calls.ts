@@ -1,0 +1,137 @@
+/** The service `KV`. */
+import { assertNever } from '../../../base/assert';
+import { pairBytes } from '../../answer-size';
+import type { Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import type { Access } from '../access';
+import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
+import type { HeldMemory } from '../held-memory';
+import { toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
+import { inParts } from './parts';
+import { KV, type Given, type Of, type RangeRequest, type ResponseOp } from '../proto';
+import { checkTxnAnswer, readPages, readRange, type RangeSource } from './range-reading';
+import { headerOf, requireLeader, type ServedMember } from '../served-member';
+
+type Answer<Kind extends OperationResult['kind']> = Extract<
+  OperationResult,
+  { readonly kind: Kind }
+>;
+type RangePart = Given<Of<typeof KV.rangeStream.response>>;
+
+/** Of a streamed range. */
+const PART_BYTES = 1024 * 1024;
+const ANY_KEY = Uint8Array.of(0);
+
+/** Reads and writes of a member's store. */
+export function kvCalls(
+  member: ServedMember,
+  access: Access,
+  memory: HeldMemory,
+): readonly Implementation[] {
+  // The smallest linearizable read. `currentRevision` would not refuse where the members disagree.
+  const catchUp = (): Promise<unknown> => member.store.get(ANY_KEY);
+  const sourceOf = (call: Call<never>): RangeSource => {
+    return { store: access.storeOf(call), catchUp, memory, call };
+  };
+  const run = async (call: Call<never>, txn: Txn): Promise<TxnResult> => {
+    const result = await access.storeOf(call).txn(txn);
+    checkTxnAnswer(result, memory);
+    return result;
+  };
+  const write = (call: Call<never>, operation: Operation): Promise<TxnResult> =>
+    run(call, { compare: [], success: [operation], failure: [] });
+  return [
+    onUnary(KV.range, async (request, call) => {
+      requireLeader(member, call);
+      const operation = toRangeOperation(request);
+      const { revision, ...found } = await readRange(
+        sourceOf(call),
+        operation,
+        request.serializable,
+      );
+      return { header: headerOf(member, revision), ...toRange(found) };
+    }),
+    onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
+    onUnary(KV.put, async (request, call) => {
+      requireLeader(member, call);
+      const { revision, results } = await write(call, toPut(request));
+      const { previous } = results[0] as Answer<'put'>;
+      return { header: headerOf(member, revision), prevKv: previous };
+    }),
+    onUnary(KV.deleteRange, async (request, call) => {
+      requireLeader(member, call);
+      const { revision, results } = await write(call, toDeletion(request));
+      const { deleted, previous } = results[0] as Answer<'deleteRange'>;
+      return { header: headerOf(member, revision), deleted, prevKvs: previous };
+    }),
+    onUnary(KV.txn, async (request, call) => {
+      requireLeader(member, call);
+      const result = await run(call, toTxn(request));
+      const { succeeded, results, revision } = result;
+      const responses = results.map((each) => toResponse(each, revision));
+      return { header: headerOf(member, revision), succeeded, responses };
+    }),
+    onUnary(KV.compact, async (request, call) => {
+      const wanted = Math.max(0, request.revision) as Revision;
+      const { revision } = await access.storeOf(call).compact(wanted);
+      return { header: headerOf(member, revision) };
+    }),
+  ];
+}
+
+/** Parts that are together what `range` answers: the last one has all but the pairs. */
+async function* streamRange(
+  member: ServedMember,
+  source: RangeSource,
+  request: Of<typeof RangeRequest>,
+): AsyncGenerator<RangePart> {
+  const operation = toRangeOperation(request);
+  if (operation.selection !== undefined) {
+    throw new GrpcError('unimplemented', 'a range that is sorted or filtered comes in one answer');
+  }
+  if (operation.countOnly) {
+    const { revision, ...found } = await readRange(source, operation, request.serializable);
+    yield { rangeResponse: { header: headerOf(member, revision), ...toRange(found) } };
+    return;
+  }
+  let first: { readonly revision: Revision; readonly count: number } | undefined;
+  let more = false;
+  for await (const page of readPages(source, operation, request.serializable)) {
+    first ??= { revision: page.revision, count: page.count ?? 0 };
+    more = page.more;
+    for (const kvs of inParts(page.keyValues, pairBytes, PART_BYTES)) {
+      yield { rangeResponse: { kvs } };
+    }
+  }
+  const { revision, count } = first ?? { revision: undefined, count: 0 };
+  yield { rangeResponse: { header: headerOf(member, revision), more, count } };
+}
+
+function toRange({ keyValues, more, count }: Omit<Answer<'range'>, 'kind'>): {
+  readonly kvs: Answer<'range'>['keyValues'];
+  readonly more: boolean;
+  readonly count: number;
+} {
+  return { kvs: keyValues, more, count };
+}
+
+/** The answer to an operation of a transaction. Its header has the revision alone. */
+function toResponse(result: OperationResult, revision: Revision): Given<ResponseOp> {
+  const header = { revision };
+  switch (result.kind) {
+    case 'put':
+      return { responsePut: { header, prevKv: result.previous } };
+    case 'deleteRange': {
+      const { deleted, previous: prevKvs } = result;
+      return { responseDeleteRange: { header, deleted, prevKvs } };
+    }
+    case 'range':
+      return { responseRange: { header, ...toRange(result) } };
+    case 'txn': {
+      const { succeeded, results } = result.result;
+      const responses = results.map((each) => toResponse(each, revision));
+      return { responseTxn: { header: {}, succeeded, responses } };
+    }
+    default:
+      return assertNever(result);
+  }
+}

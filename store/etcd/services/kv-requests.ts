@@ -1,0 +1,164 @@
+/** Requests of the service `KV` as operations of the store, with etcd's checks. */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Compare as StoreCompare, KeyRange, Operation, Revision, Selection, Txn } from '../../kv';
+import {
+  COMPARE_RESULTS,
+  COMPARE_TARGETS,
+  SORT_ORDERS,
+  SORT_TARGETS,
+  type Compare,
+  type DeleteRangeRequest,
+  type Of,
+  type PutRequest,
+  type RangeRequest,
+  type RequestOp,
+  type TxnRequest,
+} from '../proto';
+import { refusal } from '../refusals';
+
+type Range = Of<typeof RangeRequest>;
+type Comparison = Of<typeof Compare>;
+/** A read of a range, as a transaction has it. */
+export type RangeOperation = Extract<Operation, { readonly kind: 'range' }>;
+
+const ORDERS = new Map<number, Selection['order']>([
+  [SORT_ORDERS.NONE, undefined],
+  [SORT_ORDERS.ASCEND, 'ascending'],
+  [SORT_ORDERS.DESCEND, 'descending'],
+]);
+const TARGETS = new Map<number, NonNullable<Selection['sortBy']>>([
+  [SORT_TARGETS.KEY, 'key'],
+  [SORT_TARGETS.VERSION, 'version'],
+  [SORT_TARGETS.CREATE, 'createRevision'],
+  [SORT_TARGETS.MOD, 'modRevision'],
+  [SORT_TARGETS.VALUE, 'value'],
+]);
+const OPERATORS = new Map<number, StoreCompare['operator']>([
+  [COMPARE_RESULTS.EQUAL, 'equal'],
+  [COMPARE_RESULTS.GREATER, 'greater'],
+  [COMPARE_RESULTS.LESS, 'less'],
+  [COMPARE_RESULTS.NOT_EQUAL, 'notEqual'],
+]);
+const NUMBERS = new Map<number, 'version' | 'createRevision' | 'modRevision'>([
+  [COMPARE_TARGETS.VERSION, 'version'],
+  [COMPARE_TARGETS.CREATE, 'createRevision'],
+  [COMPARE_TARGETS.MOD, 'modRevision'],
+]);
+/** The first write makes revision 2: no pair has a lower one. */
+const BEFORE_ALL = 1 as Revision;
+
+/** One key, or a range: its end is left out, and a single zero byte means the end of all keys. */
+export function toKeyRange(
+  key: Uint8Array,
+  rangeEnd: Uint8Array,
+): KeyRange | { readonly key: Uint8Array } {
+  if (rangeEnd.length === 0) return { key };
+  return { start: key, end: isEndOfAll(rangeEnd) ? undefined : rangeEnd };
+}
+
+/** A read. */
+export function toRangeOperation(request: Range): RangeOperation {
+  requireKey(request.key);
+  const selection = toSelection(request);
+  return {
+    kind: 'range',
+    range: toKeyRange(request.key, request.rangeEnd),
+    revision: Math.max(0, request.revision) as Revision,
+    limit: Math.max(0, request.limit),
+    keysOnly: request.keysOnly,
+    countOnly: request.countOnly,
+    ...(selection !== undefined && { selection }),
+  };
+}
+
+/** A write. */
+export function toPut(request: Of<typeof PutRequest>): Operation {
+  const { key, value, leaseId, ignoreValue, ignoreLease } = request;
+  requireKey(key);
+  if (ignoreValue && value.length > 0) throw refusal('valueProvided');
+  if (ignoreLease && leaseId !== NO_ID) throw refusal('leaseProvided');
+  const ignored = { ...(ignoreValue && { ignoreValue }), ...(ignoreLease && { ignoreLease }) };
+  return { kind: 'put', key, value, leaseId, withPrevious: request.prevKv, ...ignored };
+}
+
+/** A deletion. */
+export function toDeletion({ key, rangeEnd, prevKv }: Of<typeof DeleteRangeRequest>): Operation {
+  requireKey(key);
+  return { kind: 'deleteRange', range: toKeyRange(key, rangeEnd), withPrevious: prevKv };
+}
+
+/** A transaction. */
+export function toTxn({ compare, success, failure }: TxnRequest): Txn {
+  return {
+    compare: compare.map(toCompare),
+    success: success.map(toOperation),
+    failure: failure.map(toOperation),
+  };
+}
+
+function toOperation(request: RequestOp): Operation {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = request;
+  if (requestRange !== undefined) return toRangeOperation(requestRange);
+  if (requestPut !== undefined) return toPut(requestPut);
+  if (requestDeleteRange !== undefined) return toDeletion(requestDeleteRange);
+  if (requestTxn !== undefined) return { kind: 'txn', txn: toTxn(requestTxn) };
+  throw refusal('keyNotFound');
+}
+
+function toSelection(request: Range): Selection | undefined {
+  const sortBy = TARGETS.get(request.sortTarget);
+  if (sortBy === undefined || !ORDERS.has(request.sortOrder)) throw refusal('invalidSortOption');
+  const order = ORDERS.get(request.sortOrder);
+  const selection = {
+    ...(sortBy !== 'key' && { sortBy }),
+    ...(order !== undefined && { order }),
+    ...(request.minModRevision > 0 && { minModRevision: request.minModRevision }),
+    ...(request.minCreateRevision > 0 && { minCreateRevision: request.minCreateRevision }),
+    ...(request.maxModRevision !== 0 && { maxModRevision: upperBound(request.maxModRevision) }),
+    ...(request.maxCreateRevision !== 0 && {
+      maxCreateRevision: upperBound(request.maxCreateRevision),
+    }),
+  };
+  return Object.keys(selection).length === 0 ? undefined : selection;
+}
+
+function upperBound(revision: Revision): Revision {
+  return revision < 0 ? BEFORE_ALL : revision;
+}
+
+function toCompare(request: Comparison): StoreCompare {
+  requireKey(request.key);
+  const operator = OPERATORS.get(request.result);
+  // etcd takes what it does not know for fulfilled: nothing would be compared at all.
+  if (operator === undefined) throw refusal('keyNotFound');
+  const range = toKeyRange(request.key, request.rangeEnd);
+  const target = NUMBERS.get(request.target);
+  if (target !== undefined) return toNumberCompare(range, operator, target, request[target] ?? 0);
+  if (request.target === COMPARE_TARGETS.VALUE) {
+    return { range, operator, target: 'value', value: request.value ?? new Uint8Array(0) };
+  }
+  if (request.target !== COMPARE_TARGETS.LEASE) throw refusal('keyNotFound');
+  return { range, operator, target: 'leaseId', leaseId: request.leaseId ?? NO_ID };
+}
+
+/** The store counts from 0: a comparison with less has its outcome already. */
+function toNumberCompare(
+  range: StoreCompare['range'],
+  operator: StoreCompare['operator'],
+  target: 'version' | 'createRevision' | 'modRevision',
+  number: number,
+): StoreCompare {
+  if (number >= 0) return { range, operator, target, number };
+  const never = { range, operator: 'less', target, number: 0 } as const;
+  const always = { range, operator: 'notEqual', target, number: Number.MAX_SAFE_INTEGER } as const;
+  return operator === 'equal' || operator === 'less' ? never : always;
+}
+
+/** To the store an empty key is one of many things that are invalid; etcd has a text for it. */
+export function requireKey(key: Uint8Array): void {
+  if (key.length === 0) throw refusal('keyNotProvided');
+}
+
+function isEndOfAll(end: Uint8Array): boolean {
+  return end.length === 1 && end[0] === 0;
+}

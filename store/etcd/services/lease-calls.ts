@@ -1,0 +1,99 @@
+/** The service `Lease`. */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { STORE_LIMITS } from '../../limits';
+import type { Access } from '../access';
+import { onDuplex, onUnary, type Call, type Implementation, type Receiver } from '../grpc';
+import { Lease, type Of } from '../proto';
+import { refusal } from '../refusals';
+import { headerOf, type ServedMember } from '../served-member';
+import type { UserStore } from '../user-store';
+
+type KeepAliveRequest = Of<typeof Lease.keepAlive.request>;
+type KeepAliveResponse = Of<typeof Lease.keepAlive.response>;
+
+/** Of one stream, at a time. */
+const RENEWALS_MAX = 256;
+
+/** Leases of a member's store. */
+export function leaseCalls(member: ServedMember, access: Access): readonly Implementation[] {
+  return [
+    onUnary(Lease.grant, async ({ ttl, leaseId: chosen }, call) => {
+      if (ttl > STORE_LIMITS.leaseTtlSecondsMax) throw refusal('leaseTtlTooLarge');
+      // The store raises what is too short; to etcd that includes less than nothing.
+      const granted = await access.storeOf(call).grantLease(Math.max(1, ttl), {
+        ...(chosen !== NO_ID && { leaseId: chosen }),
+      });
+      const { revision, leaseId, ttlSeconds } = granted;
+      return { header: headerOf(member, revision), leaseId, ttl: ttlSeconds };
+    }),
+    onUnary(Lease.revoke, async ({ leaseId }, call) => {
+      const { revision } = await access.storeOf(call).revokeLease(leaseId);
+      return { header: headerOf(member, revision) };
+    }),
+    onDuplex(Lease.keepAlive, (call) => new KeepAlives(member, call, access.storeOf(call))),
+    onUnary(Lease.timeToLive, async ({ leaseId, keys: withKeys }, call) => {
+      const { revision, ...lease } = await access
+        .storeOf(call)
+        .leaseTimeToLive(leaseId, { withKeys });
+      const { remainingSeconds: ttl, ttlSeconds: grantedTtl, keys } = lease;
+      return { header: headerOf(member, revision), leaseId, ttl, grantedTtl, keys };
+    }),
+    onUnary(Lease.leases, async (_, call) => {
+      const { revision, leaseIds } = await access.storeOf(call).leaseList();
+      const leases = leaseIds.map((leaseId) => ({ leaseId }));
+      return { header: headerOf(member, revision), leases };
+    }),
+  ];
+}
+
+/**
+ * Renewals, answered in the order of their requests. A client sends those of all its leases on one
+ * stream, so many are under way at a time: they share the round that confirms who leads.
+ */
+class KeepAlives implements Receiver<KeepAliveRequest> {
+  readonly #member: ServedMember;
+  readonly #call: Call<KeepAliveResponse>;
+  readonly #store: UserStore;
+  #underWay = 0;
+  /** Resolves when all requests so far have their answers. */
+  #answered: Promise<void> = Promise.resolve();
+
+  constructor(member: ServedMember, call: Call<KeepAliveResponse>, store: UserStore) {
+    this.#member = member;
+    this.#call = call;
+    this.#store = store;
+  }
+
+  receive({ leaseId }: KeepAliveRequest): Promise<void> | undefined {
+    this.#underWay += 1;
+    this.#answered = this.#answer(leaseId, this.#answered);
+    this.#answered.catch((error: unknown) => this.#call.end(error));
+    return this.#underWay < RENEWALS_MAX ? undefined : this.#answered;
+  }
+
+  finished(): void {
+    // After a failure it has ended already.
+    this.#answered.then(
+      () => this.#call.end(),
+      () => undefined,
+    );
+  }
+
+  drained(): void {
+    // The next request is read when there is room: what is under way is little.
+  }
+
+  closed(): void {
+    // A renewal that is under way has no effect but the one that it had already.
+  }
+
+  async #answer(leaseId: string, before: Promise<void>): Promise<void> {
+    const renewal = this.#store.keepAliveLease(leaseId);
+    // A failure is heard of below, when those before it are answered.
+    renewal.catch(() => undefined);
+    await before;
+    const { revision, ttlSeconds } = await renewal;
+    this.#underWay -= 1;
+    this.#call.send({ header: headerOf(this.#member, revision), leaseId, ttl: ttlSeconds });
+  }
+}

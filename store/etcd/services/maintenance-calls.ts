@@ -1,0 +1,142 @@
+/** The service `Maintenance`: what each member says and does about itself. */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Alarm, AlarmKind } from '../../alarm';
+import type { MemberStatus, Revision, TransferReason } from '../../kv';
+import type { Access } from '../access';
+import { GrpcError, onServerStream, onUnary, type Implementation } from '../grpc';
+import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance, type Of } from '../proto';
+import { refusal, type Refusal } from '../refusals';
+import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
+import type { UserStore } from '../user-store';
+
+type AlarmRequest = Of<typeof Maintenance.alarm.request>;
+type AlarmResponse = Of<typeof Maintenance.alarm.response>;
+type SnapshotPart = Of<typeof Maintenance.snapshot.response>;
+
+const TYPE_OF_ALARM: Readonly<Record<AlarmKind, number>> = {
+  noSpace: ALARM_TYPES.NOSPACE,
+  corrupt: ALARM_TYPES.CORRUPT,
+};
+const REFUSAL_OF_TRANSFER: Readonly<Record<TransferReason, Refusal | undefined>> = {
+  alreadyLeader: undefined,
+  notLeader: 'notLeader',
+  notVoter: 'badTransferee',
+  noTarget: 'badTransferee',
+  busy: 'timedOut',
+  timeout: 'timedOut',
+  noLeader: 'noLeader',
+  stopped: 'stopped',
+};
+
+/** A member's own affairs. */
+export function maintenanceCalls(member: ServedMember, access: Access): readonly Implementation[] {
+  const { store } = member;
+  return [
+    onUnary(Maintenance.status, async (_, call) => {
+      const status = await access.storeOf(call).status();
+      return { header: headerOf(member), ...shownStatus(status), dbSizeQuota: member.quotaBytes };
+    }),
+    onUnary(Maintenance.alarm, (request, call) =>
+      changeAlarms(member, access.storeOf(call), request),
+    ),
+    // The store gives space back by itself as soon as it is worth it.
+    onUnary(Maintenance.defragment, async (_, call) => {
+      await access.storeOf(call).requireRoot();
+      return {};
+    }),
+    onUnary(Maintenance.hash, async (_, call) => {
+      await access.storeOf(call).requireRoot();
+      const { hash, currentRevision } = store.historyHash(0 as Revision);
+      return { header: headerOf(member, currentRevision), hash };
+    }),
+    onUnary(Maintenance.hashKv, async ({ revision: wanted }, call) => {
+      await access.storeOf(call).requireRoot();
+      const found = store.historyHash(Math.max(0, wanted) as Revision);
+      const { hash, currentRevision, compactRevision, revision: hashRevision } = found;
+      const header = headerOf(member, currentRevision);
+      return { header, hash, compactRevision, hashRevision };
+    }),
+    onServerStream(Maintenance.snapshot, (_, call) => snapshot(member, access.storeOf(call))),
+    onUnary(Maintenance.moveLeader, async ({ targetId }, call) => {
+      await access.storeOf(call).requireRoot();
+      const { reason } = await store.transferLeadership(targetId);
+      const refused = reason === undefined ? undefined : REFUSAL_OF_TRANSFER[reason];
+      if (refused !== undefined) throw refusal(refused);
+      return {};
+    }),
+    // There is no older version whose files these could become.
+    onUnary(Maintenance.downgrade, async ({ action }, call) => {
+      await access.storeOf(call).requireRoot();
+      const isCancel = action === DOWNGRADE_ACTIONS.CANCEL;
+      throw refusal(isCancel ? 'noDowngrade' : 'invalidDowngradeTarget');
+    }),
+  ];
+}
+
+function shownStatus(status: MemberStatus): Partial<Of<typeof Maintenance.status.response>> {
+  const { leaderId, term, commitIndex, appliedIndex, databaseBytes, alarms, role } = status;
+  return {
+    version: ETCD_VERSION,
+    storageVersion: ETCD_VERSION,
+    dbSize: databaseBytes,
+    dbSizeInUse: databaseBytes,
+    leader: leaderId ?? NO_ID,
+    raftIndex: commitIndex,
+    raftTerm: term,
+    raftAppliedIndex: appliedIndex,
+    isLearner: role === 'learner',
+    errors: [
+      ...(leaderId === undefined ? [refusal('noLeader').message] : []),
+      ...alarms.map(shownAlarm),
+    ],
+  };
+}
+
+/** As Go prints the message. */
+function shownAlarm({ kind, memberId }: Alarm): string {
+  return `memberID:${BigInt(`0x${memberId}`)} alarm:${kind === 'noSpace' ? 'NOSPACE' : 'CORRUPT'} `;
+}
+
+/** Lists alarms, or clears some; whoever is responsible raises one again if it must. */
+async function changeAlarms(
+  member: ServedMember,
+  store: UserStore,
+  { action, alarm: type, memberId }: AlarmRequest,
+): Promise<AlarmResponse> {
+  if (action !== ALARM_ACTIONS.GET) await store.requireRoot();
+  if (action === ALARM_ACTIONS.ACTIVATE) {
+    throw new GrpcError('unimplemented', 'alarms are raised by the members themselves');
+  }
+  const { alarms } = await store.status();
+  const found = alarms.filter(
+    (each) =>
+      (type === ALARM_TYPES.NONE || type === TYPE_OF_ALARM[each.kind]) &&
+      (action === ALARM_ACTIONS.GET || memberId === NO_ID || memberId === each.memberId),
+  );
+  if (action === ALARM_ACTIONS.DEACTIVATE) {
+    for (const each of found) await store.clearAlarm(each);
+  }
+  const shown = found.map((each) => ({ memberId: each.memberId, alarm: TYPE_OF_ALARM[each.kind] }));
+  return { header: headerOf(member), alarms: shown };
+}
+
+/** A file that `keelson snapshot restore` takes. How large it will be is known at its end alone. */
+async function* snapshot(
+  member: ServedMember,
+  store: UserStore,
+): AsyncGenerator<Partial<SnapshotPart>> {
+  await store.requireRoot();
+  const { databaseBytes } = await member.store.status();
+  const header = headerOf(member);
+  let sent = 0;
+  let last: Uint8Array | undefined;
+  for await (const blob of member.snapshotFile()) {
+    if (last !== undefined) {
+      sent += last.length;
+      const remainingBytes = Math.max(1, databaseBytes - sent);
+      yield { header, remainingBytes, blob: last, version: ETCD_VERSION };
+    }
+    last = blob;
+  }
+  if (last !== undefined) yield { header, blob: last, version: ETCD_VERSION };
+}

@@ -1,0 +1,162 @@
+/**
+ * One watch of a client's stream. It takes a batch while the stream has room for it; a refusal
+ * leaves its position where it is (S33), and the store feeds it from its history later. So a slow
+ * client costs what one stream may hold, and holds up nobody.
+ */
+import { pairBytes } from '../../answer-size';
+import type { StoreError } from '../../errors';
+import type { KeyRange, Revision, WatchBatch, WatchEvent } from '../../kv';
+import type { WatchHandle, WatchSink } from '../../wire';
+import type { Call } from '../grpc';
+import { inParts } from './parts';
+import type { ProgressingWatch } from './progress-rounds';
+import {
+  EVENT_TYPES,
+  WATCH_FILTERS,
+  type Given,
+  type Of,
+  type Watch,
+  type WatchCreateRequest,
+} from '../proto';
+import { refusal, shownByGo } from '../refusals';
+import { headerOf, type ServedMember } from '../served-member';
+
+/** An answer on the stream. */
+export type WatchResponse = Of<typeof Watch.watch.response>;
+type Event = NonNullable<Given<WatchResponse>['events']>[number];
+
+/** What a watch is made of. */
+export interface StreamWatchOptions {
+  readonly member: ServedMember;
+  readonly call: Call<WatchResponse>;
+  readonly watchId: string;
+  readonly request: Of<typeof WatchCreateRequest>;
+  readonly startRevision: Revision;
+  /** Whether the caller still has the right to its range. */
+  readonly mayRead: () => boolean;
+  /** All up to `revision` was sent; whether somebody had asked all watches for that. */
+  readonly onProgress: (watch: StreamWatch, revision: Revision) => boolean;
+  /** It has ended by itself. */
+  readonly onEnd: (watch: StreamWatch) => void;
+}
+
+/** Whoever takes fragments gets no larger ones, as long as no event is larger. */
+const FRAGMENT_BYTES = 2 * 1024 * 1024;
+
+/** The sending end. */
+export class StreamWatch implements WatchSink, ProgressingWatch {
+  readonly #options: StreamWatchOptions;
+  #handle: WatchHandle | undefined;
+  #isBlocked = false;
+  #isRefused = false;
+
+  constructor(options: StreamWatchOptions) {
+    this.#options = options;
+  }
+
+  get startRevision(): Revision {
+    return this.#options.startRevision;
+  }
+
+  /** Begins; the store may offer at once. */
+  open(range: KeyRange): void {
+    const { member, request, startRevision } = this.#options;
+    this.#handle = member.store.openWatch(range, startRevision, this, {
+      noPuts: request.filters.includes(WATCH_FILTERS.NOPUT),
+      noDeletes: request.filters.includes(WATCH_FILTERS.NODELETE),
+      noPrevious: !request.prevKv,
+    });
+  }
+
+  offer(batch: WatchBatch): boolean {
+    const { member, call, watchId, request, mayRead, onProgress } = this.#options;
+    if (this.#isRefused) return true;
+    if (!mayRead()) {
+      this.#refuse();
+      return true;
+    }
+    if (call.isCongested) {
+      this.#isBlocked = true;
+      return false;
+    }
+    const { revision } = batch;
+    if (batch.kind === 'events') this.#send(revision, batch.events);
+    else if (!onProgress(this, revision) && request.progressNotify) {
+      call.send({ header: headerOf(member, revision), watchId });
+    }
+    return true;
+  }
+
+  end(error: StoreError): void {
+    const { member, call, watchId, onEnd } = this.#options;
+    onEnd(this);
+    if (error.code !== 'STORE_COMPACTED') {
+      call.end(error);
+      return;
+    }
+    const compactRevision = Number(error.details['compactRevision']) as Revision;
+    call.send({ header: headerOf(member), watchId, canceled: true, compactRevision });
+  }
+
+  /** The stream has room again. */
+  unblock(): void {
+    if (!this.#isBlocked || this.#options.call.isCongested) return;
+    this.#isBlocked = false;
+    this.#handle?.resume();
+  }
+
+  progressAt(revision: Revision): void {
+    this.#handle?.progressAt(revision);
+  }
+
+  close(): void {
+    this.#handle?.close();
+  }
+
+  /** The right is gone (S51): nothing of this batch is told, nor of later ones. */
+  #refuse(): void {
+    const { member, call, watchId, onEnd } = this.#options;
+    this.#isRefused = true;
+    // The store must not be called back while it offers.
+    void Promise.resolve().then(() => this.close());
+    onEnd(this);
+    const cancelReason = shownByGo(refusal('permissionDenied'));
+    call.send({ header: headerOf(member), watchId, canceled: true, cancelReason });
+  }
+
+  #send(revision: Revision, events: readonly WatchEvent[]): void {
+    const { member, call, watchId, request } = this.#options;
+    const parts = request.fragment ? inParts(events, eventBytes, FRAGMENT_BYTES) : [events];
+    parts.forEach((part, index) => {
+      const fragment = index < parts.length - 1;
+      call.send({ ...commonOf(part, member, revision), watchId, fragment });
+    });
+  }
+}
+
+/** What all watches say that get the same events. */
+type CommonPart = Pick<Given<WatchResponse>, 'header' | 'events'>;
+
+/** The store gives all watches of a range the same list: they send the same, encoded once. */
+const commonParts = new WeakMap<readonly WatchEvent[], CommonPart>();
+
+function commonOf(
+  events: readonly WatchEvent[],
+  member: ServedMember,
+  revision: Revision,
+): CommonPart {
+  const known = commonParts.get(events);
+  if (known !== undefined) return known;
+  const common = { header: headerOf(member, revision), events: events.map(toEvent) };
+  commonParts.set(events, common);
+  return common;
+}
+
+function toEvent({ kind, keyValue, previous }: WatchEvent): Event {
+  const type = kind === 'put' ? EVENT_TYPES.PUT : EVENT_TYPES.DELETE;
+  return { type, kv: keyValue, prevKv: previous };
+}
+
+function eventBytes({ keyValue, previous }: WatchEvent): number {
+  return pairBytes(keyValue) + pairBytes(previous);
+}

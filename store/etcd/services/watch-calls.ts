@@ -1,0 +1,157 @@
+/** The service `Watch`: any number of watches on one stream. */
+import { keyAfter } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { KeyRange, Revision } from '../../kv';
+import type { Access } from '../access';
+import { onDuplex, type Call, type Implementation, type Receiver } from '../grpc';
+import { toKeyRange } from './kv-requests';
+import { ProgressRounds } from './progress-rounds';
+import { Watch, type Of, type WatchCreateRequest } from '../proto';
+import { refusal, shownByGo, toGrpcError } from '../refusals';
+import { headerOf, type ServedMember } from '../served-member';
+import type { UserStore } from '../user-store';
+import { StreamWatch, type WatchResponse } from './stream-watch';
+
+type WatchRequest = Of<typeof Watch.watch.request>;
+
+/** -1: it names no watch. */
+const NO_WATCH = 'ffffffffffffffff';
+/** An idle one takes about a kilobyte. */
+const WATCHES_MAX = 131_072;
+const FIRST_KEY = Uint8Array.of(0);
+
+/** Watches of a member's store. */
+export function watchCalls(member: ServedMember, access: Access): readonly Implementation[] {
+  return [onDuplex(Watch.watch, (call) => new WatchStream(member, call, access.storeOf(call)))];
+}
+
+class WatchStream implements Receiver<WatchRequest> {
+  readonly #member: ServedMember;
+  readonly #call: Call<WatchResponse>;
+  readonly #store: UserStore;
+  readonly #watches = new Map<string, StreamWatch>();
+  readonly #progress: ProgressRounds;
+  readonly #stopHealth: () => void;
+  #nextId = 0;
+  #isOver = false;
+
+  constructor(member: ServedMember, call: Call<WatchResponse>, store: UserStore) {
+    this.#member = member;
+    this.#call = call;
+    this.#store = store;
+    this.#progress = new ProgressRounds({
+      currentRevision: () => member.store.currentRevision(),
+      watches: () => this.#watches.values(),
+      answer: (revision) => call.send({ header: headerOf(member, revision), watchId: NO_WATCH }),
+    });
+    const tell = (hasLeader: boolean): void => {
+      if (!hasLeader && call.metadata['hasleader'] === 'true') call.end(refusal('noLeader'));
+    };
+    this.#stopHealth = member.health.onChange(tell);
+    tell(member.health.hasLeader());
+  }
+
+  receive(request: WatchRequest): Promise<void> | undefined {
+    const { createRequest, cancelRequest, progressRequest } = request;
+    if (createRequest !== undefined) return this.#admit(createRequest);
+    if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
+    else if (progressRequest !== undefined) this.#progress.ask();
+    return undefined;
+  }
+
+  finished(): void {
+    // Whoever has said all still listens: the stream ends when the caller leaves.
+  }
+
+  drained(): void {
+    for (const watch of [...this.#watches.values()]) watch.unblock();
+  }
+
+  closed(): void {
+    this.#isOver = true;
+    this.#stopHealth();
+    for (const watch of this.#watches.values()) watch.close();
+    this.#watches.clear();
+  }
+
+  /** Creates the watch at once, unless the caller seems to lack the right: that takes a look. */
+  #admit(request: Of<typeof WatchCreateRequest>): Promise<void> | undefined {
+    const range = rangeOf(request);
+    if (this.#store.mayRead(range)) {
+      this.#create(request, range);
+      return undefined;
+    }
+    return this.#store.requireReading(range).then(
+      () => {
+        if (!this.#isOver) this.#create(request, range);
+      },
+      (error: unknown) => this.#refuse(shownByGo(toGrpcError(error))),
+    );
+  }
+
+  #refuse(cancelReason: string): void {
+    const ended = { watchId: NO_WATCH, created: true, canceled: true, cancelReason };
+    this.#call.send({ header: headerOf(this.#member), ...ended });
+  }
+
+  #create(request: Of<typeof WatchCreateRequest>, range: KeyRange): void {
+    const cancelReason = this.#problemOf(request, range);
+    if (cancelReason !== undefined) {
+      this.#refuse(cancelReason);
+      return;
+    }
+    const watchId = request.watchId === NO_ID ? this.#freeId() : request.watchId;
+    const next = (this.#member.store.localRevision() + 1) as Revision;
+    const watch = new StreamWatch({
+      member: this.#member,
+      call: this.#call,
+      watchId,
+      request,
+      startRevision: request.startRevision === 0 ? next : request.startRevision,
+      mayRead: this.#store.lastingReader(range),
+      onProgress: (each, revision) => this.#progress.reached(each, revision),
+      onEnd: (each) => {
+        this.#watches.delete(watchId);
+        this.#progress.left(each);
+      },
+    });
+    this.#watches.set(watchId, watch);
+    // Written first: the store may offer while the watch is being opened.
+    this.#call.send({ header: headerOf(this.#member), watchId, created: true });
+    watch.open(range);
+    if (this.#watches.has(watchId)) this.#progress.joined(watch);
+  }
+
+  /** Why there will be no such watch, in etcd's words. */
+  #problemOf(request: Of<typeof WatchCreateRequest>, { start, end }: KeyRange): string | undefined {
+    if (request.startRevision < 0) return refusal('compacted').message;
+    if (end !== undefined && Buffer.compare(start, end) >= 0) return 'mvcc: watcher range is empty';
+    if (this.#watches.has(request.watchId) && request.watchId !== NO_ID) {
+      return 'mvcc: duplicate watch ID provided on the WatchStream';
+    }
+    return this.#watches.size < WATCHES_MAX ? undefined : refusal('tooManyRequests').message;
+  }
+
+  #cancel(watchId: string): void {
+    const watch = this.#watches.get(watchId);
+    if (watch === undefined) return;
+    this.#watches.delete(watchId);
+    watch.close();
+    this.#call.send({ header: headerOf(this.#member), watchId, canceled: true });
+    this.#progress.left(watch);
+  }
+
+  /** From 0 on, as etcd counts; those that a client has chosen are left out. */
+  #freeId(): string {
+    for (;;) {
+      const watchId = (this.#nextId++).toString(16).padStart(16, '0');
+      if (!this.#watches.has(watchId)) return watchId;
+    }
+  }
+}
+
+/** Without a key from the very first one on. */
+function rangeOf({ key, rangeEnd }: Of<typeof WatchCreateRequest>): KeyRange {
+  const range = toKeyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd);
+  return 'key' in range ? { start: range.key, end: keyAfter(range.key) } : range;
+}

@@ -1,0 +1,30 @@
+/** The membership of a store without a log: itself, and nothing to change. */
+import { storeError } from '../../errors';
+import type { MemberList, Membership } from '../../membership';
+
+/** Lists `memberId` alone; every change is refused. */
+export function localMembership(memberId: string, lastIndex: () => number): Membership {
+  const list = (): Promise<MemberList> => {
+    const member = { memberId, name: 'local', address: '', role: 'voter' as const };
+    const figures = { logId: undefined, matchIndex: lastIndex(), isSnapshotting: false };
+    const members = [{ ...member, ...figures, isActive: true }];
+    return Promise.resolve({
+      memberId,
+      leaderId: memberId,
+      term: 1,
+      lastIndex: lastIndex(),
+      members,
+    });
+  };
+  const refuse = (): Promise<MemberList> =>
+    Promise.reject(
+      storeError('STORE_MEMBER_REFUSED', 'Cannot change the members as this store has no log'),
+    );
+  return {
+    memberList: list,
+    memberAdd: refuse,
+    memberPromote: refuse,
+    memberRemove: refuse,
+    memberMove: refuse,
+  };
+}

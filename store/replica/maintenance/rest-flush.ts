@@ -1,0 +1,53 @@
+/**
+ * Flushes a state that nobody writes to any more. A start checks all that came after the last flush
+ * (S7): with 16 MiB of it, three members on two CPUs take a second longer to be there.
+ */
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { StateUpkeep } from '../../state';
+
+/** What of a state it needs. */
+export interface RestingState {
+  applied(): { readonly index: number };
+  readonly upkeep: Pick<StateUpkeep, 'unflushedBytes' | 'flush'>;
+}
+
+/** What it is made of. */
+export interface RestFlushOptions {
+  readonly state: RestingState;
+  readonly clock: Clock;
+  /** Told of what the engine says: the process must end (R95). */
+  readonly fail: (error: unknown) => void;
+}
+
+/** A second without a write is a rest. */
+const INTERVAL_MS = 1_000;
+/** Less is checked in a few milliseconds, and each flush makes a file that is merged later. */
+const BYTES_MIN = 1024 * 1024;
+
+/** Looks every second until it is stopped. */
+export class RestFlush {
+  readonly #options: RestFlushOptions;
+  readonly #stop = new AbortController();
+
+  constructor(options: RestFlushOptions) {
+    this.#options = options;
+    this.#run().catch((error: unknown) => options.fail(error));
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { state, clock } = this.#options;
+    const { signal } = this.#stop;
+    for (let before = 0; ;) {
+      await delay(clock, INTERVAL_MS, signal);
+      if (signal.aborted) return;
+      const { index } = state.applied();
+      const { upkeep } = state;
+      if (index === before && upkeep.unflushedBytes >= BYTES_MIN) await upkeep.flush();
+      before = index;
+    }
+  }
+}

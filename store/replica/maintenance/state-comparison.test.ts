@@ -1,0 +1,137 @@
+/**
+ * Members whose states differ (S52): the comparison alone, by tables of what members say, and a
+ * cluster in which one state was changed behind its member's back.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import protobuf from 'protobufjs';
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { MemoryHome, readAll } from '../../engine';
+import type { Revision } from '../../kv';
+import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
+import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
+
+const HASH = '00112233445566778899aabbccddeeff';
+const key = utf8('a');
+
+/** Changes the value of `a` in the engine, checksum and all, as a bug of apply would. */
+async function changeBehindItsBack(member: SimMember, value: string): Promise<void> {
+  const engine = member.engines.current;
+  const engineKey = currentKey(key);
+  const { keyValue, modSub } = decodeCurrent('here', engineKey, engine.getSync(engineKey)!);
+  const changed = new CurrentRecordMaker().make({ ...keyValue, value: utf8(value), modSub });
+  const batch = engine.batch();
+  batch.put(changed.engineKey, changed.engineValue);
+  await batch.write();
+}
+
+/** Engines that hold what those of another member hold. */
+async function copyOf(member: SimMember): Promise<MemoryHome> {
+  const home = new MemoryHome({ location: 'copy' });
+  const batch = home.current.batch();
+  const everything = await readAll(member.engines.current, { start: new Uint8Array(0) });
+  for (const { key, value } of everything) batch.put(key, value);
+  await batch.write({ sync: true });
+  return home;
+}
+
+interface World {
+  readonly cluster: SimReplicas;
+  readonly leader: SimMember;
+  readonly followers: readonly SimMember[];
+  readonly put: (value: string) => Promise<unknown>;
+}
+
+async function start(seed: string): Promise<World> {
+  const cluster = new SimReplicas(seed, 3);
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  const { kv } = cluster.client();
+  let revision = 0 as Revision;
+  const put = async (value: string): Promise<unknown> => {
+    const writing = kv.optimisticPut(key, utf8(value), revision);
+    const result = await cluster.simulator.runUntilSettled(
+      writing.catch((error: unknown) => error),
+    );
+    if (result instanceof Error) return result;
+    ({ revision } = result as { revision: Revision });
+    return result;
+  };
+  await put('1');
+  // A follower applies it when the leader next speaks of its commit.
+  const isThere = ({ engines }: SimMember): boolean =>
+    engines.current.getSync(currentKey(key)) !== undefined;
+  await cluster.simulator.runUntil('all have it', () => cluster.members.every(isThere), 2_000);
+  return { cluster, leader, followers: cluster.members.filter((each) => each !== leader), put };
+}
+
+t.test('a member with another state than the majority ends within 2 s (S52)', async (t) => {
+  for (const who of ['follower', 'leader'] as const) {
+    const { cluster, leader, followers, put } = await start(`outvoted ${who}`);
+    const wrong = who === 'leader' ? leader : followers[0]!;
+    await changeBehindItsBack(wrong, 'x');
+    t.match(await put('2'), { succeeded: true });
+    const { simulator } = cluster;
+    await simulator.runUntil('it is found', () => cluster.failures.length > 0, 2_000);
+    t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: /state hash at entry \d+ is/ }]);
+    cluster.kill(wrong); // As bin does with the process of a replica that failed.
+    t.match(await put('3'), { succeeded: true }, 'the others serve');
+    await cluster.start(wrong);
+    const found = (await cluster.statuses()).find(({ memberId }) => memberId === wrong.memberId);
+    t.ok((found?.rebuiltMs ?? 0) > 0, 'it comes back with the state of another member (S7)');
+    await simulator.runFor(10_000);
+    t.equal(cluster.failures.length, 1);
+  }
+});
+
+t.test('without a majority nothing is written until there is one (S52)', async (t) => {
+  const { cluster, followers, put } = await start('no majority');
+  const [one, other] = followers as [SimMember, SimMember];
+  await changeBehindItsBack(one, 'x');
+  await changeBehindItsBack(other, 'y');
+  t.match(await put('2'), { succeeded: true }, 'before it is seen');
+  const { simulator } = cluster;
+  await simulator.runFor(6_000);
+  t.same(cluster.failures, [], 'nobody knows who is wrong');
+  t.match(await put('3'), { code: 'STORE_CORRUPT', message: /no majority has the same/ });
+  const { kv } = cluster.client();
+  const read = (serializable: boolean): Promise<unknown> =>
+    simulator.runUntilSettled(kv.get(key, { serializable }).catch((error: unknown) => error));
+  t.match(await read(false), { code: 'STORE_CORRUPT' });
+  t.match(await read(true), { revision: 3 }, 'what one member has can be looked at');
+
+  // The operator replaces one of them: then two are the same, and the third is found.
+  const sound = cluster.members.find((each) => !followers.includes(each))!;
+  cluster.kill(one);
+  one.engines = await copyOf(sound);
+  await cluster.start(one);
+  await simulator.runUntil('the other is found', () => cluster.failures.length > 0, 10_000);
+  cluster.kill(other);
+  await simulator.runFor(3_000);
+  t.match(await put('4'), { succeeded: true }, 'the alarm is over');
+});
+
+t.test('frames about state hashes are what the .proto says, others are refused', (t) => {
+  const { root } = protobuf.parse(readFileSync(join(__dirname, 'state-hash.proto'), 'utf8'));
+  const type = root.lookupType('keelson.store.StateHashes');
+  const said = {
+    points: [
+      { index: 256, hash: HASH },
+      { index: 2 ** 40, hash: HASH },
+    ],
+    isQuestion: true,
+  };
+  const bytes = encodeSaidHashes(said);
+  t.same(decodeSaidHashes(bytes), said);
+  t.equal(Buffer.compare(type.encode(type.decode(bytes)).finish(), bytes), 0);
+  t.throws(() => decodeSaidHashes(bytes.subarray(0, 9)), RangeError);
+  const many = Array.from({ length: 17 }, (_, index) => ({ index, hash: HASH }));
+  t.throws(
+    () => decodeSaidHashes(encodeSaidHashes({ points: many, isQuestion: false })),
+    /too many/,
+  );
+  t.throws(() => decodeSaidHashes(Buffer.from('0a021200', 'hex')), /received 0/);
+  t.end();
+});

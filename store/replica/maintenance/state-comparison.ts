@@ -1,0 +1,171 @@
+/**
+ * Compares the states of the members all the time (spec: store 6, point 4; S52). Apply is a
+ * function of the log alone (S2), so behind one entry all have the same state hash, or somebody
+ * is wrong.
+ *
+ *   agreeing ──a hash differs──► asking ──my hash has a quorum──────► agreeing
+ *                                 │  └────another hash has a quorum──► this member ends (S7)
+ *                                 └───────no quorum shows in time────► alarm `corrupt`; asks on
+ *
+ * Each second the leader says its hashes. Whoever has another one asks all members; these see the
+ * difference too and ask in their turn, so it does not matter who is wrong, the leader or another.
+ * The alarm is cleared by a leader that finds a quorum with its own hash. Frames may be lost: what
+ * matters is said again a second later.
+ */
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { mark } from '../../../base/mark';
+import { isQuorum, type MemberId } from '../../../raft';
+import { hasAlarm } from '../../alarm';
+import type { Configuration, HashPoint, StateHashes } from '../../state';
+import type { AlarmKeeper } from './alarm-keeper';
+import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
+
+/** What of a state is compared. */
+export interface ComparedState {
+  applied(): { readonly index: number; readonly confState: Configuration };
+  readonly hashes: Pick<StateHashes, 'at' | 'newest'>;
+}
+
+/** What a comparison is made of. */
+export interface StateComparisonOptions {
+  readonly memberId: string;
+  readonly state: ComparedState;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly alarms: AlarmKeeper;
+  readonly isLeader: () => boolean;
+  /** Says something to one member, or to all others; may be lost (T10). */
+  readonly send: (data: Uint8Array, to?: string) => void;
+  /** A majority has another state than this member, which must end. */
+  readonly onOutvoted: (what: string) => void;
+}
+
+const INTERVAL_MS = 1_000;
+/** So long a majority may take to show. Members that are down never answer. */
+const PATIENCE_MS = 3_000;
+
+/** A difference, and what the members say about it. */
+interface Dispute {
+  readonly own: HashPoint;
+  readonly sinceMs: number;
+  readonly hashes: Map<string, string>;
+}
+
+/** This member's part in it. */
+export class StateComparison {
+  readonly #options: StateComparisonOptions;
+  #cancel: Cancel | undefined;
+  #dispute: Dispute | undefined;
+  /** A majority had this member's hash there. */
+  #settledIndex = 0;
+  /** What others said of entries that are not applied here yet. */
+  #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
+
+  constructor(options: StateComparisonOptions) {
+    this.#options = options;
+    this.#schedule();
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Everything up to `index` is applied: what waited for it is compared now. */
+  applied(index: number): void {
+    if (this.#ahead.length === 0) return;
+    const due = this.#ahead.filter(({ point }) => point.index <= index);
+    if (due.length === 0) return;
+    this.#ahead = this.#ahead.filter(({ point }) => point.index > index);
+    for (const { from, point } of due) this.#compare(from, point);
+  }
+
+  /** A member says its hashes. What cannot be read is passed over, as if it were lost. */
+  receive(from: string, data: Uint8Array): void {
+    const { state, send, logger } = this.#options;
+    try {
+      const { points, isQuestion } = decodeSaidHashes(data);
+      const { index } = state.applied();
+      const ahead = points.filter((point) => point.index > index);
+      if (ahead.length > 0) this.#ahead = ahead.map((point) => ({ from, point }));
+      const own = points.flatMap((point) => state.hashes.at(point.index) ?? []);
+      if (isQuestion && own.length > 0) {
+        send(encodeSaidHashes({ points: own, isQuestion: false }), from);
+      }
+      for (const point of points) this.#compare(from, point);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      logger.warn('cannot read the state hashes of a member', { from, reason: error.message });
+    }
+  }
+
+  #schedule(): void {
+    this.#cancel = this.#options.clock.after(INTERVAL_MS, () => {
+      this.#tick();
+      this.#schedule();
+    });
+  }
+
+  #tick(): void {
+    const { state, alarms, isLeader, send } = this.#options;
+    const points = state.hashes.newest();
+    if (this.#dispute !== undefined) this.#ask();
+    if (!isLeader()) return;
+    send(encodeSaidHashes({ points, isQuestion: false }));
+    // Does a majority agree by now? Members may have been replaced.
+    const newest = points.at(-1);
+    if (newest !== undefined && hasAlarm(alarms.alarms, 'corrupt')) this.#open(newest);
+  }
+
+  #compare(from: string, { index, hash }: HashPoint): void {
+    const own = this.#options.state.hashes.at(index);
+    if (own === undefined) return;
+    if (own.hash !== hash && index > Math.max(this.#settledIndex, this.#dispute?.own.index ?? 0)) {
+      mark('state hash differs');
+      this.#open(own);
+    }
+    const dispute = this.#dispute;
+    if (dispute?.own.index !== index) return;
+    dispute.hashes.set(from, hash);
+    this.#judge(dispute);
+  }
+
+  #open(own: HashPoint): void {
+    const { memberId, clock } = this.#options;
+    const sinceMs = this.#dispute?.sinceMs ?? clock.monotonicMs();
+    this.#dispute = { own, sinceMs, hashes: new Map([[memberId, own.hash]]) };
+    this.#ask();
+  }
+
+  #ask(): void {
+    const dispute = this.#dispute;
+    if (dispute === undefined) return;
+    this.#options.send(encodeSaidHashes({ points: [dispute.own], isQuestion: true }));
+    this.#judge(dispute);
+  }
+
+  #judge({ own, sinceMs, hashes }: Dispute): void {
+    const { memberId, state, clock, alarms, isLeader, onOutvoted } = this.#options;
+    const { voters, votersOutgoing } = state.applied().confState;
+    // A member that joins has no configuration yet.
+    if (voters.length === 0) return;
+    const sets = { incoming: voters as MemberId[], outgoing: votersOutgoing as MemberId[] };
+    const hasQuorum = (hash: string): boolean => isQuorum(sets, (id) => hashes.get(id) === hash);
+    if (hasQuorum(own.hash)) {
+      this.#dispute = undefined;
+      this.#settledIndex = own.index;
+      if (!isLeader()) return;
+      for (const alarm of alarms.alarms) if (alarm.kind === 'corrupt') alarms.set(alarm, false);
+      return;
+    }
+    const other = [...hashes.values()].find(hasQuorum);
+    if (other !== undefined) {
+      this.stop();
+      const found = `its state hash at entry ${own.index} is ${own.hash}`;
+      onOutvoted(`${found}, and a majority of the members has ${other}`);
+      return;
+    }
+    const isOver = clock.monotonicMs() - sinceMs >= PATIENCE_MS;
+    if (isOver) alarms.set({ kind: 'corrupt', memberId }, true);
+  }
+}

@@ -1,0 +1,250 @@
+/** What members do of their own accord: the quota with its alarm (S27), and the scrubber. */
+import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { delay } from '../../../base/ports/clock';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { nullLogger } from '../../../base/ports/logger';
+import { Simulator } from '../../../cluster-test/sim';
+import { storeError } from '../../errors';
+import type { Revision } from '../../kv';
+import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';
+import type { ReplicaConfig } from '../replica-options';
+import { RestFlush } from './rest-flush';
+import { Scrubber } from './scrubber';
+import { SimReplicas } from '../../testing/sim-replicas';
+import { readWatch } from '../../testing/watch-reader';
+
+/** Fills a store until it refuses, and gives what writes to it. */
+async function filled(t: Test, name: string, config: Partial<ReplicaConfig>) {
+  const cluster = new SimReplicas(name, 3, { quotaBytes: 100_000, ...config });
+  const { simulator } = cluster;
+  await cluster.startAll();
+  await cluster.leader();
+  const { kv } = cluster.client();
+  const run = (promise: Promise<unknown>): Promise<unknown> =>
+    simulator.runUntilSettled(promise.catch((error: unknown) => error));
+  const put = (i: number): Promise<unknown> =>
+    run(kv.optimisticPut(utf8(`k${i}`), new Uint8Array(5_000), 0 as Revision));
+  let written = 0;
+  for (; written < 100; written++) {
+    const result = await put(written);
+    if (result instanceof Error) {
+      t.match(result, { code: 'STORE_NO_SPACE', retriable: false, outcome: 'none' });
+      break;
+    }
+    await simulator.runFor(200);
+  }
+  t.ok(written >= 17 && written < 40, `${written} were written`);
+  for (const { alarms } of await cluster.statuses()) {
+    t.same(new Set(alarms.map(({ kind }) => kind)), new Set(['noSpace']));
+  }
+  t.match(await put(written), { code: 'STORE_NO_SPACE' }, 'it does not pass by itself');
+  return { cluster, kv, run, put };
+}
+
+const EVERYTHING = { start: new Uint8Array(0), end: undefined };
+
+t.test('over its quota a member has growth refused until there is room (S27)', async (t) => {
+  const { cluster, kv, run, put } = await filled(t, 'quota', {});
+  const { simulator } = cluster;
+  const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
+  const watch = readWatch(kv.watch(EVERYTHING));
+  const { revision } = await simulator.runUntilSettled(
+    kv.txn({ compare: [], success: [deletion], failure: [] }),
+  );
+  await simulator.runFor(3_000);
+  t.match(await put(1), { code: 'STORE_NO_SPACE' }, 'the history holds it still');
+  t.match(await run(kv.compact(revision)), { revision });
+  t.match(await run(kv.compact(revision)), { code: 'STORE_COMPACTED' });
+  t.match(await run(kv.list(EVERYTHING, { revision })), { revision }, 'the present can be read');
+  const read = { revision, limit: 0, keysOnly: false, countOnly: false };
+  const success = [{ kind: 'range', range: EVERYTHING, ...read }] as const;
+  t.match(await run(kv.txn({ compare: [], success, failure: [] })), { revision });
+  await simulator.runFor(3_000);
+  t.match(await put(1), { succeeded: true, revision: revision + 1 });
+  t.same((await cluster.statuses())[0]?.alarms, []);
+  t.match(await run(kv.list(EVERYTHING, { revision })), { code: 'STORE_COMPACTED' });
+  t.equal(((await run(watch.next())) as { revision: number }).revision, revision);
+  t.equal(((await run(watch.next())) as { revision: number }).revision, revision + 1);
+});
+
+t.test('one deletion is enough, and nobody need compact (S27)', async (t) => {
+  for (const config of [{ historyKeptMs: 10_000 }, { historyKeptRevisions: 5 }]) {
+    const { cluster, kv, run, put } = await filled(t, JSON.stringify(config), config);
+    const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
+    await run(kv.txn({ compare: [], success: [deletion], failure: [] }));
+    await cluster.simulator.runFor(25_000);
+    const member = cluster.members[0]!;
+    cluster.kill(member);
+    await cluster.start(member);
+    t.same(cluster.failures, [], 'a state without any history is sound');
+    t.match(await put(1), { succeeded: true }, JSON.stringify(config));
+  }
+});
+
+t.test('history of a number of revisions is kept if it is asked for', async (t) => {
+  const cluster = new SimReplicas('by revisions', 3, { historyKeptRevisions: 5 });
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const { kv } = cluster.client();
+  for (let i = 1; i < 20; i++) {
+    const expected = (i === 1 ? 0 : i) as Revision;
+    await simulator.runUntilSettled(kv.optimisticPut(utf8('k'), utf8(`${i}`), expected));
+  }
+  await simulator.runFor(11_000);
+  const readAt = (revision: number): Promise<unknown> => {
+    const reading = kv.get(utf8('k'), { revision: revision as Revision });
+    return simulator.runUntilSettled(reading.catch((error: unknown) => error));
+  };
+  t.match(await readAt(15), { keyValue: { modRevision: 15 } });
+  t.match(await readAt(14), { code: 'STORE_COMPACTED' });
+});
+
+t.test('what rots is found though nobody reads it, and ends the member (S7)', async (t) => {
+  for (const lost of ['key', 'revision'] as const) {
+    const cluster = new SimReplicas(`scrubber ${lost}`, 3);
+    const { simulator } = cluster;
+    await cluster.startAll();
+    const leader = await cluster.leader();
+    const { kv } = cluster.client();
+    for (const key of ['a', 'b', 'c']) {
+      await simulator.runUntilSettled(kv.optimisticPut(utf8(key), utf8(NO_ID), 0 as Revision));
+    }
+    const rotten = cluster.members.find((member) => member !== leader)!;
+    // As a damaged block of LevelDB does: the record is not there, and there is no error.
+    const { start } = revisionBounds(NAMESPACE.revisionLog, 3);
+    rotten.engines.current.corrupt(lost === 'key' ? currentKey(utf8('b')) : start, undefined);
+    await simulator.runFor(13_000);
+    const message = lost === 'key' ? /its keys have the state hash/ : /misses revision 3/;
+    t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message }]);
+    cluster.kill(rotten);
+    await cluster.start(rotten);
+    const found = (await cluster.statuses()).find(({ memberId }) => memberId === rotten.memberId);
+    t.ok((found?.rebuiltMs ?? 0) > 0, 'it is remembered: the state is built anew');
+  }
+});
+
+t.test(
+  'the state is read again soon after the start, then every hour or a little more',
+  async (t) => {
+    const simulator = new Simulator('periods');
+    const passes: number[] = [];
+    const scrubber = new Scrubber({
+      clock: simulator.process('a').clock,
+      random: simulator.random,
+      logger: nullLogger,
+      scrub: async (pause) => {
+        passes.push(simulator.nowMs);
+        // Two gibibytes.
+        for (let i = 0; i < 32; i++) await pause(64 * 1024 * 1024);
+        if (passes.length === 2) throw storeError('STORE_STOPPED', 'another state took its place');
+        return 0;
+      },
+      onDamage: (error) => t.fail(error.message),
+      fail: (error) => t.fail(String(error)),
+    });
+    await simulator.runFor(6 * 3_600_000);
+    const [first = 0, second = 0] = passes;
+    t.ok(first >= 10_000 && first <= 12_500, String(first));
+    const restMs = second - first - 256_000;
+    t.ok(restMs >= 3_600_000 && restMs <= 4_500_000, String(restMs));
+    t.ok(passes.length >= 5, `${passes.length} passes`);
+    scrubber.stop();
+    const { length } = passes;
+    await simulator.runFor(6 * 3_600_000);
+    t.equal(passes.length, length);
+  },
+);
+
+t.test('a scrubber that is stopped in the middle of a pass reads no further', async (t) => {
+  const simulator = new Simulator('stopped');
+  let pieces = 0;
+  const scrubber = new Scrubber({
+    clock: simulator.process('a').clock,
+    random: simulator.random,
+    logger: nullLogger,
+    scrub: async (pause) => {
+      for (; pieces < 100; pieces++) await pause(8 * 1024 * 1024);
+      return 0;
+    },
+    onDamage: (error) => t.fail(error.message),
+    fail: (error) => t.fail(String(error)),
+  });
+  await simulator.runFor(20_000);
+  const before = pieces;
+  t.ok(before > 5 && before < 15, `${before} pieces`);
+  scrubber.stop();
+  await simulator.runFor(20_000);
+  t.equal(pieces, before);
+});
+
+t.test('the scrubber rests longer where a byte is much work, but not for ever', async (t) => {
+  const simulator = new Simulator('share');
+  const { clock } = simulator.process('a');
+  let workMs = 0;
+  let passMs = 0;
+  const scrubber = new Scrubber({
+    clock,
+    random: simulator.random,
+    logger: nullLogger,
+    scrub: async (pause) => {
+      const startMs = clock.monotonicMs();
+      for (let i = 0; i < 100; i++) {
+        await delay(clock, 1);
+        workMs += 1;
+        await pause(64 * 1024);
+      }
+      passMs = clock.monotonicMs() - startMs;
+      return 0;
+    },
+    onDamage: (error) => t.fail(error.message),
+    fail: (error) => t.fail(String(error)),
+  });
+  await simulator.runFor(60_000);
+  // 64 KiB at 4 MiB/s are 15.6 ms, and timers count whole milliseconds.
+  t.ok(passMs >= 16 * workMs && passMs < 17.5 * workMs, `${workMs} ms of ${passMs} ms`);
+  scrubber.stop();
+});
+
+t.test(
+  'a state that nobody writes to is flushed, if that spares the next start work',
+  async (t) => {
+    const simulator = new Simulator('rest');
+    const state = { index: 0, unflushedBytes: 0, flushes: 0 };
+    const restFlush = new RestFlush({
+      clock: simulator.process('a').clock,
+      state: {
+        applied: () => state,
+        upkeep: {
+          get unflushedBytes() {
+            return state.unflushedBytes;
+          },
+          flush: () => {
+            state.flushes += 1;
+            state.unflushedBytes = 0;
+            return Promise.resolve();
+          },
+        },
+      },
+      fail: (error) => t.fail(String(error)),
+    });
+    const write = async (times: number, bytes: number): Promise<void> => {
+      for (let i = 0; i < times; i++) {
+        state.index += 1;
+        state.unflushedBytes += bytes;
+        await simulator.runFor(500);
+      }
+    };
+    await write(20, 1_000_000);
+    t.equal(state.flushes, 0, 'not while somebody writes');
+    await simulator.runFor(2_000);
+    t.equal(state.flushes, 1);
+    await write(1, 1_000);
+    await simulator.runFor(10_000);
+    t.equal(state.flushes, 1, 'not for a little');
+    restFlush.stop();
+    await write(2, 1_000_000);
+    await simulator.runFor(10_000);
+    t.equal(state.flushes, 1, 'not when it is stopped');
+  },
+);

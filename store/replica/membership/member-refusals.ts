@@ -1,0 +1,104 @@
+/**
+ * Why a change of the membership does not happen, in words for whoever asked: what was wanted, the
+ * rule that speaks against it with the values it looked at, and what to do.
+ */
+import { storeError, type StoreError } from '../../errors';
+import type { MemberInfo, MemberList } from '../../membership';
+import type { ConfChangeRefusal } from '../../../raft';
+
+/** What was wanted. */
+export interface WantedChange {
+  readonly verb: 'add' | 'promote' | 'remove';
+  readonly member: { readonly memberId: string; readonly name: string };
+}
+
+/** What the rules looked at. */
+export interface RefusalContext {
+  readonly list: MemberList;
+  readonly learnerReadyPercent: number;
+  readonly maxLearners: number;
+}
+
+/** How far a member is, in words: for refusals, and for who waits. */
+export function describeLag({ lastIndex }: MemberList, { matchIndex = 0 }: MemberInfo): string {
+  const percent = lastIndex === 0 ? 100 : Math.floor((matchIndex / lastIndex) * 100);
+  return `it holds ${matchIndex} of ${lastIndex} entries (${percent} %)`;
+}
+
+/** The failure for a refusal of Raft. */
+export function refusalError(
+  reason: ConfChangeRefusal,
+  wanted: WantedChange,
+  context: RefusalContext,
+): StoreError {
+  const { verb, member } = wanted;
+  const condition = conditionOf(reason, wanted, context);
+  const passes = reason === 'inheritedEntries' || reason === 'unappliedChange';
+  return storeError(
+    passes ? 'STORE_MEMBER_BUSY' : 'STORE_MEMBER_REFUSED',
+    `Cannot ${verb} ${member.name} as ${condition}`,
+    { details: { reason, memberId: member.memberId } },
+  );
+}
+
+function conditionOf(
+  reason: ConfChangeRefusal,
+  { member }: WantedChange,
+  context: RefusalContext,
+): string {
+  switch (reason) {
+    case 'inheritedEntries':
+      return 'the leader is new and has not applied all that it took over: try again in a moment';
+    case 'unappliedChange':
+    case 'joint':
+    case 'notJoint':
+      return 'another change of the members is under way: try again in a moment';
+    case 'memberIdUsed':
+      return `the id ${member.memberId} was in use and is never used again: add it under a new id`;
+    case 'quorumUnreachable':
+      return quorumCondition(context.list);
+    case 'notCaughtUp':
+      return lagCondition(context, member.memberId);
+    case 'noVoters':
+      return 'it is the last voter: nobody would be left to decide anything';
+    case 'tooManyVoters':
+      return `there are ${votersOf(context.list).length} voters already: remove one first`;
+    case 'tooManyLearners':
+      return learnersCondition(context);
+    case 'memberTwice':
+    case 'alreadyVoter':
+    case 'alreadyLearner':
+    case 'notMember':
+      return `its role does not fit (${reason}): see keelson member list`;
+  }
+}
+
+function quorumCondition(list: MemberList): string {
+  const voters = votersOf(list);
+  const heard = voters.filter(({ isActive }) => isActive);
+  const silent = voters.filter(({ isActive }) => !isActive).map(({ name }) => name);
+  return (
+    `the voters that can be reached would be no majority of what it leaves: of ${voters.length} ` +
+    `voters ${heard.length} were heard from lately, not ${silent.join(', ')}. ` +
+    'Bring one of those back, or remove it first'
+  );
+}
+
+function lagCondition({ list, learnerReadyPercent }: RefusalContext, memberId: string): string {
+  const member = list.members.find((each) => each.memberId === memberId);
+  const lag = member === undefined ? 'nothing is known of its log' : describeLag(list, member);
+  const snapshot = member?.isSnapshotting === true ? ' and is receiving a snapshot' : '';
+  return `${lag}${snapshot}, and ${learnerReadyPercent} % are needed for a vote: wait until it has caught up`;
+}
+
+function learnersCondition({ list, maxLearners }: RefusalContext): string {
+  const names = list.members.filter(({ role }) => role === 'learner').map(({ name }) => name);
+  return (
+    `there are ${names.length} learners already (${names.join(', ')}), and ${maxLearners} is the ` +
+    'limit: promote or remove one first'
+  );
+}
+
+function votersOf({ members }: MemberList): readonly MemberInfo[] {
+  return members.filter(({ role }) => role === 'voter');
+}

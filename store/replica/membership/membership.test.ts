@@ -1,0 +1,217 @@
+/**
+ * Members that come and go, on the real replicas in virtual time: learners, promotion, removal of
+ * the leader, refusals in words, ids that never come back (R54, R56, R57, R58, R59, R66).
+ */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { KeelsonError } from '../../../base/error';
+import type { MemberList } from '../../membership';
+import type { Revision } from '../../kv';
+import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { createKvClient, type KvClient } from '../../wire';
+
+const JOINER = 4;
+/** Three members that begin, and one that joins. */
+async function cluster(
+  seed: string,
+): Promise<{ sim: SimReplicas; kv: KvClient; joiner: SimMember }> {
+  const sim = new SimReplicas(seed, JOINER, {}, { initial: 3 });
+  for (const member of sim.members.slice(0, 3)) await sim.start(member);
+  await sim.leader();
+  const { kv } = sim.client(sim.endpoints.slice(0, 3));
+  return { sim, kv, joiner: sim.members[3] as SimMember };
+}
+
+const addressOf = ({ memberId, name, address }: SimMember) => ({ memberId, name, address });
+const put = (kv: KvClient, key: string) => kv.optimisticPut(utf8(key), utf8('v'), 0 as Revision);
+const roles = ({ members }: MemberList): string =>
+  members.map(({ name, role }) => `${name} ${role}`).join(', ');
+
+async function refusal(promise: Promise<unknown>): Promise<string> {
+  try {
+    await promise;
+    return 'was not refused';
+  } catch (error) {
+    if (!(error instanceof KeelsonError)) throw error;
+    return `${String(error.code)}: ${error.message}`;
+  }
+}
+
+async function untilPromoted(sim: SimReplicas, kv: KvClient, id: string): Promise<MemberList> {
+  for (let i = 0; i < 100; i++) {
+    const asked = refusal(kv.memberPromote(id));
+    if ((await sim.simulator.runUntilSettled(asked)) === 'was not refused') break;
+    await sim.simulator.runFor(50);
+  }
+  return sim.simulator.runUntilSettled(kv.memberList());
+}
+
+t.test('a member is added, catches up, is promoted and counts (R58, R59)', async (t) => {
+  const { sim, kv, joiner } = await cluster('add');
+  const { simulator } = sim;
+  await simulator.runUntilSettled(put(kv, 'a'));
+  const added = await simulator.runUntilSettled(kv.memberAdd(addressOf(joiner)));
+  t.match(roles(added), /r4 learner/);
+  const early = await simulator.runUntilSettled(refusal(kv.memberPromote(joiner.memberId)));
+  t.match(
+    early,
+    /STORE_MEMBER_REFUSED: Cannot promote r4 as it holds 0 of \d+ entries \(0 %\).*90 %/,
+  );
+  await sim.start(joiner);
+  t.match(roles(await untilPromoted(sim, kv, joiner.memberId)), /r4 voter/);
+  await simulator.runFor(300);
+  const tables = sim.members.map(({ replica }) => replica!.kv.membership.memberList());
+  const lists = await simulator.runUntilSettled(Promise.all(tables));
+  t.equal(new Set(lists.map(roles)).size, 1, 'all members list the same');
+  for (const list of lists) {
+    t.ok(
+      list.members.every(({ logId }) => logId !== undefined),
+      'each knows all logs (R66)',
+    );
+  }
+  sim.kill(joiner);
+  await sim.start(joiner);
+  await simulator.runFor(500);
+  const again = await simulator.runUntilSettled(joiner.replica!.kv.membership.memberList());
+  t.equal(roles(again), roles(lists[0]!), 'also after a restart');
+  t.same(sim.failures, []);
+});
+
+t.test(
+  'the leader is removed: it hands over, ends by itself, and no write fails (R54)',
+  async (t) => {
+    const { sim, kv } = await cluster('remove');
+    const { simulator } = sim;
+    const leader = await sim.leader();
+    const removing = kv.memberRemove(leader.memberId);
+    const writing = Promise.all(Array.from({ length: 20 }, (_, i) => put(kv, `k${i}`)));
+    const list = await simulator.runUntilSettled(removing);
+    t.equal(list.members.length, 2);
+    await simulator.runUntilSettled(writing);
+    await simulator.runUntil('it ends', () => sim.failures.length > 0, 5_000);
+    t.match(sim.failures, [{ code: 'STORE_MEMBER_REMOVED' }]);
+    t.equal((await simulator.runUntilSettled(put(kv, 'after'))).succeeded, true);
+    const same = await simulator.runUntilSettled(kv.memberRemove(leader.memberId));
+    t.equal(same.members.length, 2, 'removed is removed: asking again is fine');
+    const back = await simulator.runUntilSettled(refusal(kv.memberAdd(addressOf(leader))));
+    t.match(back, /Cannot add r\d as its id .* was that of r\d, which was removed/, 'R56');
+  },
+);
+
+t.test('who was away when it was removed hears it from its peers (R55, R56)', async (t) => {
+  const { sim, kv } = await cluster('away');
+  const { simulator } = sim;
+  const leader = await sim.leader();
+  const away = sim.members.slice(0, 3).find((member) => member !== leader) as SimMember;
+  sim.kill(away);
+  await simulator.runUntilSettled(kv.memberRemove(away.memberId));
+  const before = await simulator.runUntilSettled(kv.memberList());
+  await sim.start(away);
+  await simulator.runUntil('it ends', () => sim.failures.length > 0, 10_000);
+  t.match(sim.failures, [{ code: 'STORE_MEMBER_REMOVED' }]);
+  const after = await simulator.runUntilSettled(kv.memberList());
+  t.equal(after.term, before.term, 'and nobody was disturbed');
+});
+
+t.test('what would stop the cluster is refused, with names and values (R57)', async (t) => {
+  const { sim, kv, joiner } = await cluster('refusals');
+  const { simulator } = sim;
+  const ask = (promise: Promise<unknown>) => simulator.runUntilSettled(refusal(promise));
+  const leader = await sim.leader();
+  const [dead, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
+  sim.kill(dead!);
+  await simulator.runFor(2_000);
+  t.match(await ask(kv.memberRemove(other!.memberId)), new RegExp(`not ${dead!.name}`));
+  t.match(await ask(kv.memberRemove('00000000000000ee')), /there is no such member/);
+  const { memberId } = joiner;
+  const named = { memberId, name: other!.name, address: 'x:1' };
+  t.match(await ask(kv.memberAdd(named)), /a member has that name, with id/);
+  const addressed = { memberId, name: 'r9', address: other!.address };
+  t.match(await ask(kv.memberAdd(addressed)), /Cannot add r9 as r\d has the address r\d:1/);
+  for (const address of ['x', '10.0.0.256:1', 'x:99999', 'x/y:1', '#x:1']) {
+    const mistyped = { memberId, name: 'r9', address };
+    t.match(await ask(kv.memberAdd(mistyped)), /its address is not host:port/, address);
+  }
+  await simulator.runUntilSettled(kv.memberRemove(dead!.memberId));
+  const last = await simulator.runUntilSettled(kv.memberRemove(other!.memberId));
+  t.match(await ask(kv.memberRemove(last.members[0]!.memberId)), /it is the last voter/);
+});
+
+t.test('a wiped directory under the old id gives no vote, whoever restarts (R66)', async (t) => {
+  const { sim } = await cluster('wiped');
+  const { simulator } = sim;
+  await simulator.runFor(500);
+  const leader = await sim.leader();
+  const [wiped, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
+  sim.kill(wiped!);
+  sim.kill(other!);
+  sim.wipe(wiped!);
+  await sim.start(other!);
+  await simulator.runFor(500);
+  sim.kill(leader);
+  // What the other one knows of the wiped one is what the table says.
+  sim.kill(other!);
+  await sim.start(other!);
+  await sim.start(wiped!);
+  await simulator.runFor(5_000);
+  const statuses = await sim.statuses();
+  t.same(
+    statuses.map(({ leaderId }) => leaderId),
+    [undefined, undefined],
+    'two of three, and no majority',
+  );
+  await sim.start(leader);
+  await simulator.runFor(2_000);
+  t.equal((await sim.statuses()).filter(({ role }) => role === 'leader').length, 1);
+  const status = await simulator.runUntilSettled(wiped!.replica!.status());
+  t.equal(status.commitIndex, 0, 'and it is brought nothing');
+});
+
+t.test('a client that follows the members outlives the only one that it was told of', async (t) => {
+  const { sim } = await cluster('follow');
+  const { simulator } = sim;
+  const process = simulator.process('follower');
+  const kv = createKvClient({
+    network: sim.network.of(process),
+    clock: process.clock,
+    random: simulator.random.fork('follower'),
+    endpoints: [sim.members[0]!.address],
+    followsMembers: true,
+  });
+  await simulator.runUntilSettled(put(kv, 'a'));
+  await simulator.runFor(100);
+  sim.kill(sim.members[0]!);
+  await simulator.runFor(1_500);
+  t.equal((await simulator.runUntilSettled(put(kv, 'b'))).succeeded, true);
+  kv.close();
+});
+
+t.test('a client outlives all members that it was told of, one after the other', async (t) => {
+  const sim = new SimReplicas('successors', 6, {}, { initial: 3 });
+  const { simulator } = sim;
+  for (const member of sim.members.slice(0, 3)) await sim.start(member);
+  const { kv: admin } = sim.client(sim.endpoints);
+  const process = simulator.process('follower');
+  const kv = createKvClient({
+    network: sim.network.of(process),
+    clock: process.clock,
+    random: simulator.random.fork('follower'),
+    endpoints: sim.endpoints.slice(0, 3),
+    followsMembers: true,
+  });
+  await simulator.runUntilSettled(put(kv, 'before'));
+  const status = await simulator.runUntilSettled(kv.status());
+  // The one that it talks to goes last: nothing but its word tells the client of the others.
+  const old = sim.members.slice(0, 3).sort((a) => (a.memberId === status.memberId ? 1 : -1));
+  for (const [i, member] of old.entries()) {
+    const joiner = sim.members[3 + i]!;
+    await simulator.runUntilSettled(admin.memberAdd(addressOf(joiner)));
+    await sim.start(joiner);
+    await untilPromoted(sim, admin, joiner.memberId);
+    await simulator.runUntilSettled(admin.memberRemove(member.memberId));
+    sim.kill(member);
+  }
+  t.equal(await simulator.runUntilSettled(kv.currentRevision()), 2, 'it finds the new ones');
+  kv.close();
+  admin.close();
+});

@@ -1,0 +1,43 @@
+/** How much of the state a transaction takes into memory, before it is proposed. */
+import { hasCode } from '../../../base/error';
+import { storeError } from '../../errors';
+import type { CountResult, KeyRange, Revision, Txn } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import { joinRanges, needsOfTxn } from '../../mvcc';
+
+/** Counts the keys of a range at a revision; 0 is the latest. */
+type CountKeys = (range: KeyRange, revision: Revision) => Promise<CountResult>;
+
+/**
+ * Refuses a transaction whose ranges have too many keys, each revision for itself. Every member
+ * reads them all at once to apply it, and again at its next start: one that cannot would never come
+ * back. Keys that come meanwhile do not count, so the limit is one of sanity, and no part of the
+ * replicated state (S2).
+ */
+export async function requireFewKeys(txn: Txn, count: CountKeys): Promise<void> {
+  const needs = new Map<Revision, KeyRange[]>();
+  needsOfTxn(txn, ({ range, revision }) => {
+    needs.set(revision, [...(needs.get(revision) ?? []), range]);
+  });
+  const { rangeKeysPerTxnMax: limit } = STORE_LIMITS;
+  let keys = 0;
+  for (const [revision, ranges] of needs) {
+    for (const range of joinRanges(ranges)) {
+      keys += await countAt(range, revision, count);
+      if (keys <= limit) continue;
+      const message = `Cannot apply a transaction to ranges of more than ${limit} keys: received ${keys}`;
+      throw storeError('STORE_TOO_LARGE', message);
+    }
+  }
+}
+
+/** As members will read it: what is compacted not at all, and the future as the present. */
+async function countAt(range: KeyRange, revision: Revision, count: CountKeys): Promise<number> {
+  try {
+    return (await count(range, revision)).count;
+  } catch (error) {
+    if (hasCode(error, 'STORE_COMPACTED')) return 0;
+    if (hasCode(error, 'STORE_FUTURE_REVISION')) return countAt(range, 0 as Revision, count);
+    throw error;
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * A member whose state is damaged takes a new one from the others, without an operator (S7). Real
+ * replicas on simulated edges; the damage is in the engine, the log is whole.
+ */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { hasCode } from '../../../base/error';
+import { isStoreError } from '../../errors';
+import type { MemberStatus, Revision } from '../../kv';
+import { corrupt } from '../../mvcc';
+import type { ReplicaConfig } from '../replica-options';
+import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+
+t.setTimeout(180_000);
+
+const NONE = 0 as Revision;
+
+/** A cluster with some keys, flushed here and there. */
+async function withKeys(
+  seed: string,
+  count = 3,
+  keys = 60,
+  config: Partial<ReplicaConfig> = {},
+): Promise<SimReplicas> {
+  const cluster = new SimReplicas(seed, count, { flushEntries: 20, ...config });
+  await cluster.startAll();
+  await cluster.leader();
+  await write(cluster, 'key', keys);
+  return cluster;
+}
+
+async function write(cluster: SimReplicas, name: string, keys: number): Promise<void> {
+  const { kv } = cluster.client();
+  for (let i = 0; i < keys; i++) {
+    const put = kv.optimisticPut(utf8(`${name} ${i}`), utf8(`value ${i}`), NONE);
+    await cluster.simulator.runUntilSettled(put);
+  }
+}
+
+/** Damages many records of a member that does not run. */
+function rot({ engines }: SimMember): void {
+  for (let i = 0; i < 40; i++) engines.current.flip(i / 40, i % 8);
+}
+
+async function follower(cluster: SimReplicas): Promise<SimMember> {
+  const leader = await cluster.leader();
+  return cluster.members.find((member) => member !== leader)!;
+}
+
+async function statusOf(cluster: SimReplicas, { name }: SimMember): Promise<MemberStatus> {
+  return (await cluster.statuses()).find((status) => status.name === name)!;
+}
+
+/** All members have applied the same and are equal. */
+async function areEqual(cluster: SimReplicas): Promise<boolean> {
+  const isUp = ({ replica }: SimMember): boolean => replica !== undefined;
+  await cluster.simulator.runUntil('all run', () => cluster.members.every(isUp));
+  const { kv } = cluster.client();
+  await cluster.simulator.runUntilSettled(kv.optimisticPut(utf8('last'), utf8('1'), NONE));
+  await cluster.simulator.runFor(2_000);
+  const lists = cluster.members.map(({ replica }) =>
+    replica!.kv.list({ start: new Uint8Array(0), end: undefined }, { serializable: true }),
+  );
+  const [first, ...others] = await cluster.simulator.runUntilSettled(Promise.all(lists));
+  return others.every((each) => JSON.stringify(each) === JSON.stringify(first));
+}
+
+t.test('a damaged state is replaced by one of a peer at the next start (S7)', async (t) => {
+  for (const ending of ['stop', 'kill', 'powerCut'] as const) {
+    const cluster = await withKeys(`rebuild after ${ending}`);
+    const member = await follower(cluster);
+    if (ending === 'stop') await cluster.stop(member);
+    else if (ending === 'kill') cluster.kill(member);
+    else cluster.powerCut([member]);
+    rot(member);
+    await cluster.start(member);
+    t.ok((await statusOf(cluster, member)).rebuiltMs > 0, ending);
+    t.ok(await areEqual(cluster), 'it is as the others');
+    cluster.kill(member);
+    await cluster.start(member);
+    t.ok((await statusOf(cluster, member)).rebuiltMs > 0, 'that is remembered');
+    t.same(cluster.failures, []);
+  }
+});
+
+t.test('without a healthy peer it waits, says so, and serves nothing', async (t) => {
+  const cluster = await withKeys('alone');
+  const member = await follower(cluster);
+  for (const each of cluster.members) cluster.kill(each);
+  rot(member);
+  cluster.start(member).catch(() => undefined);
+  await cluster.simulator.runFor(1_000);
+  const { kv } = cluster.client([member.address]);
+  const [answer] = await cluster.simulator.runUntilSettled(kv.endpointStatus());
+  t.equal(answer!.reachable && answer!.status.role, 'rebuilding');
+  const read = kv.get(utf8('key 1'), { serializable: true }).catch((error: unknown) => error);
+  t.ok(isStoreError(await cluster.simulator.runUntilSettled(read)), 'and no answer');
+  t.equal(member.replica, undefined);
+});
+
+t.test('two of three are enough, and nobody sees the older state of the peer (R85)', async (t) => {
+  const cluster = await withKeys('two');
+  const leader = await cluster.leader();
+  const [lagging, member] = cluster.members.filter((each) => each !== leader);
+  cluster.kill(lagging!);
+  await write(cluster, 'later', 30);
+  for (const each of cluster.members) cluster.kill(each);
+  // Nothing of it can be read any more, not even where it was.
+  member!.engines.beforeChange = (operation) => {
+    if (operation === 'open') throw corrupt('memory', 'a table file is damaged');
+  };
+  const started = Promise.all([cluster.start(lagging!), cluster.start(member!)]);
+  await cluster.simulator.runUntil('it runs', () => member!.replica !== undefined);
+  t.notOk(member!.replica!.mayServe, 'nor may anybody else answer for it');
+  const { kv } = cluster.client([member!.address]);
+  const read = kv.get(utf8('later 29'), { serializable: true });
+  t.ok((await cluster.simulator.runUntilSettled(read)).keyValue, 'it was there before');
+  t.ok(member!.replica!.mayServe);
+  await started;
+  t.ok((await statusOf(cluster, member!)).rebuiltMs > 0);
+});
+
+t.test('a peer that lacks what the log here has released is no source (R44)', async (t) => {
+  const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
+  const cluster = await withKeys('lagging', 3, 60, { retention, walSegmentBytes: 16 * 1024 });
+  const leader = await cluster.leader();
+  const [lagging, member] = cluster.members.filter((each) => each !== leader);
+  cluster.kill(lagging!);
+  await write(cluster, 'later', 120);
+  for (const each of cluster.members) cluster.kill(each);
+  rot(member!);
+  cluster.start(member!).catch(() => undefined);
+  cluster.start(lagging!).catch(() => undefined);
+  await cluster.simulator.runFor(10_000);
+  t.equal(member!.replica, undefined, 'it waits for another one');
+  await cluster.start(leader);
+  await cluster.simulator.runUntil('it is well again', () => member!.replica !== undefined);
+  t.ok(await areEqual(cluster));
+});
+
+t.test('a state whose reading ends the process is replaced after some starts (S7)', async (t) => {
+  const cluster = await withKeys('abort');
+  const member = await follower(cluster);
+  cluster.kill(member);
+  // As LevelDB does for some damage: there is no error that anybody could catch.
+  member.engines.beforeChange = (operation) => {
+    if (operation === 'open') cluster.kill(member);
+  };
+  let starts = 0;
+  for (; member.replica === undefined && starts < 20; starts++) {
+    cluster.start(member).catch(() => undefined);
+    await cluster.simulator.runFor(10_000);
+  }
+  t.equal(starts, 6);
+  t.ok((await statusOf(cluster, member)).rebuiltMs > 0);
+  t.ok(await areEqual(cluster));
+  t.same(cluster.failures, []);
+});
+
+t.test('a state that is only in doubt is used if nobody has another one', async (t) => {
+  const cluster = await withKeys('doubt');
+  const { simulator } = cluster;
+  const operator = simulator.process('operator');
+  for (const member of cluster.members) {
+    cluster.kill(member);
+    const note = member.disk.of(operator).replaceFile('unproven.json', utf8('{"starts":5}\n'));
+    await simulator.runUntilSettled(note);
+  }
+  const refused = cluster.members.map((member) =>
+    cluster.start(member).catch((error: unknown) => error),
+  );
+  await simulator.runFor(45_000);
+  for (const error of await Promise.all(refused)) {
+    t.match(error, { code: 'STORE_CORRUPT', message: /reading it ended the process/ });
+  }
+  await cluster.startAll();
+  const { kv } = cluster.client();
+  t.ok((await simulator.runUntilSettled(kv.get(utf8('key 59')))).keyValue);
+  t.equal((await cluster.statuses())[0]?.rebuiltMs, 0);
+});
+
+t.test('a member without peers refuses, and names what helps', async (t) => {
+  const cluster = await withKeys('single', 1);
+  const member = cluster.members[0]!;
+  cluster.kill(member);
+  rot(member);
+  const error = await cluster.start(member).catch((each: unknown) => each);
+  t.ok(hasCode(error, 'STORE_CORRUPT'));
+  t.match((error as Error).message, /keelson snapshot restore/);
+});

@@ -1,0 +1,89 @@
+/** A crash at any step of receiving and installing a snapshot (R43, R44, R46). */
+import t from 'tap';
+import { SeededRandom } from '../../../base/ports/random';
+import { MemoryHome } from '../../engine';
+import { hashOf, put, SnapshotMember, snapshotWorld } from '../../testing/snapshot-member';
+
+/** Counts the steps at which a process may end, and ends it at one of them. */
+class Ends {
+  steps = 0;
+  at = Number.POSITIVE_INFINITY;
+  end: () => void = () => undefined;
+
+  readonly step = (): void => {
+    this.steps += 1;
+    if (this.steps === this.at) this.end();
+  };
+}
+
+/** A member with an old state that receives and installs, and ends at step `at`. */
+async function endAt(
+  source: SnapshotMember,
+  at: number,
+  remains: (home: MemoryHome) => MemoryHome,
+): Promise<{ home: MemoryHome | undefined; isSwitched: boolean }> {
+  const ends = new Ends();
+  const home = new MemoryHome({ location: 'ends', onWrite: ends.step });
+  home.beforeChange = ends.step;
+  const next: { home: MemoryHome | undefined } = { home: undefined };
+  const step = (): Promise<void> | void => {
+    ends.step();
+    if (next.home !== undefined) return new Promise(() => undefined);
+  };
+  const member = await SnapshotMember.open(home, { faults: step, flushBytes: 5_000 });
+  await member.apply(put('old', 'state'));
+  await member.state.compactSlice();
+  let isSwitched = false;
+  ends.steps = 0;
+  ends.at = at;
+  const ended = new Promise<void>((resolve) => {
+    ends.end = () => {
+      next.home = remains(home);
+      resolve();
+    };
+  });
+  const done = (async () => {
+    const meta = await source.send(member, 5_000);
+    await member.applier.install(meta);
+    isSwitched = next.home === undefined;
+    await member.applier.installed();
+  })();
+  await Promise.race([done.catch(() => ended), ended]);
+  return { home: next.home, isSwitched };
+}
+
+t.test('a crash at each step leaves the old state or the new one, whole (R43, R46)', async (t) => {
+  const { source } = await snapshotWorld('steps', 300);
+  const found = new Map<string, number>();
+  const random = new SeededRandom('steps');
+  const ways = [
+    (home: MemoryHome) => home.killed(),
+    (home: MemoryHome) => home.powerCut(random),
+    (home: MemoryHome) => home.powerCut(random),
+  ];
+  const whole = await hashOf(source);
+  let steps = 0;
+  for (const way of ways) {
+    for (let step = 1; ; step++) {
+      const { home, isSwitched } = await endAt(source, step, way);
+      if (home === undefined) break;
+      steps = step;
+      home.beforeChange = () => undefined;
+      const after = await SnapshotMember.open(home);
+      t.equal(home.count, 1, `one state is left after step ${step}`);
+      const isNew = (await hashOf(after)) === whole;
+      if (isSwitched) t.ok(isNew, `durable after the switch, at step ${step}`);
+      if (!isNew) t.ok(after.state.applied().index <= 1, 'what was not synced may be gone');
+      const named = after.state.installedSnapshot() !== undefined;
+      if (named) t.ok(isNew, 'only the new one names its snapshot (R44)');
+      const what = `${isNew ? 'new' : 'old'}${named ? ', named' : ''}`;
+      found.set(what, (found.get(what) ?? 0) + 1);
+      // It is never stuck: the next snapshot goes in, or the next entries do.
+      if (!isNew) await after.install(await source.send(after));
+      await after.apply(put('then', 'more'));
+      t.equal(after.state.applied().index, source.state.applied().index + 1);
+    }
+  }
+  t.ok(steps > 10, 'there are many steps', { steps });
+  t.same([...found.keys()].sort(), ['new', 'new, named', 'old'], 'all of them were seen');
+});

@@ -1,0 +1,125 @@
+/** Snapshots over the wire (spec: store 7): whole, of one moment, and bounded in what they cost. */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { KeelsonError } from '../../../base/error';
+import { Simulator } from '../../../cluster-test/sim';
+import { MemoryEngine } from '../../engine';
+import type { Revision } from '../../kv';
+import { StateImport, StateStore } from '../../state';
+import { World } from '../../testing/wire-world';
+import { openRemoteSnapshot, type SnapshotReading } from '../../wire';
+import { ServedSnapshot } from '../../wire/server/served-snapshot';
+import { READING_LIMITS, SnapshotReadings, type StateSource } from './snapshot-readings';
+
+const CLUSTER = '0000000000000001';
+t.setTimeout(180_000);
+
+const NONE = 0 as Revision;
+
+async function codeOf(promise: Promise<unknown>): Promise<string> {
+  const error: unknown = await promise.catch((error: unknown) => error);
+  return error instanceof KeelsonError ? String(error.code) : 'no failure';
+}
+
+/** A served store with so many keys of 10 kB. */
+async function served(seed: string, keys: number) {
+  const world = new World(seed);
+  const local = await world.store();
+  const { server } = await world.serve('a', local.kv);
+  const put = (key: string): Promise<unknown> =>
+    world.run(local.kv.optimisticPut(utf8(key), new Uint8Array(10_000).fill(7), NONE));
+  for (let i = 0; i < keys; i++) await put(`key ${i}`);
+  const { clock } = world.simulator.process('reader');
+  const open = (serializable = false): Promise<SnapshotReading> => {
+    const network = world.network.of(world.simulator.process('reader'));
+    const options = { network, clock, address: 'a:1', serializable, silenceMs: 5_000 };
+    return world.run(openRemoteSnapshot(options));
+  };
+  return { world, local, server, put, open };
+}
+
+t.test('a snapshot is the state of one moment, whatever is written meanwhile', async (t) => {
+  const { world, local, put, open } = await served('moment', 200);
+  const reading = await open();
+  const { revision } = reading;
+  const hash = local.state.stateHash();
+  t.equal(revision, local.state.revision(), 'all that was answered is in it');
+  const engine = new MemoryEngine();
+  const sink = new StateImport({ engine, clusterId: CLUSTER, header: reading.header });
+  let pieces = 0;
+  for (;;) {
+    const piece = await world.run(reading.next());
+    if (piece === undefined) break;
+    pieces += 1;
+    await put(`later ${pieces}`);
+    await sink.write(piece);
+  }
+  await sink.finish();
+  const received = await StateStore.open({ engine, clusterId: CLUSTER });
+  t.equal(received.stateHash(), hash);
+  t.equal(received.revision(), revision);
+  t.ok(pieces > 3, `it came in ${pieces} pieces`);
+  t.equal(await codeOf(world.run(reading.next())), 'STORE_STOPPED', 'nothing follows the end');
+});
+
+t.test('a reader that falls silent holds the state for a bounded time', async (t) => {
+  const { world, open } = await served('silent', 200);
+  const readings: SnapshotReading[] = [];
+  for (let i = 0; i < READING_LIMITS.readingsMax; i++) readings.push(await open(true));
+  t.equal(await codeOf(open(true)), 'STORE_OVERLOADED', 'there are only so many at once');
+  await world.simulator.runFor(READING_LIMITS.silenceMs + 1_000);
+  const [first] = readings;
+  t.equal(await codeOf(world.run(first!.next())), 'STORE_STOPPED');
+  const next = await open(true);
+  t.ok(await world.run(next.next()), 'there is room again');
+});
+
+t.test('a reader that is slow for ever is ended too', async (t) => {
+  const { clock, simulator } = new Simulator('slow').process('replica');
+  // Something else happens all the time, as in any process.
+  const tick = (): void => void clock.after(100, tick);
+  tick();
+  let closed = 0;
+  const endless: StateSource = {
+    applied: { revision: 1 as Revision },
+    header: new Uint8Array(1),
+    next: () => Promise.resolve(new Uint8Array(1)),
+    close: () => (closed += 1),
+  };
+  const readings = new SnapshotReadings({
+    clock,
+    exportState: () => endless,
+    onDamage: () => t.fail('nothing is damaged'),
+  });
+  const reading = readings.open();
+  const pauseMs = READING_LIMITS.silenceMs - 1_000;
+  for (let ms = pauseMs; ms < READING_LIMITS.durationMs; ms += pauseMs) {
+    await simulator.runFor(pauseMs);
+    t.equal((await reading.next())?.length, 1);
+  }
+  t.equal(closed, 0);
+  await simulator.runFor(pauseMs);
+  t.equal(await codeOf(reading.next()), 'STORE_STOPPED');
+  t.equal(closed, 1);
+});
+
+t.test('a reader that goes away frees the state', async (t) => {
+  const { world, open } = await served('gone', 200);
+  for (let i = 0; i < 3 * READING_LIMITS.readingsMax; i++) {
+    const reading = await open();
+    t.ok(await world.run(reading.next()));
+    reading.close();
+    await world.simulator.runFor(100);
+  }
+});
+
+t.test('a piece is asked for when the one before has come, from what was opened', async (t) => {
+  const { local } = await served('twice', 1);
+  const snapshot = new ServedSnapshot(local.kv);
+  t.equal(await codeOf(snapshot.read()), 'STORE_INVALID');
+  await snapshot.open(true);
+  const both = [snapshot.read(), snapshot.read()];
+  t.same(await Promise.all(both.map((each) => codeOf(each))), ['no failure', 'STORE_INVALID']);
+  snapshot.close();
+  t.equal(await codeOf(snapshot.read()), 'STORE_STOPPED');
+});

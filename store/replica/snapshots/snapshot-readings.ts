@@ -1,0 +1,148 @@
+/**
+ * States that clients read out (spec: store 7). Each costs the engine space for what is overwritten
+ * meanwhile, so there are few at once, and each ends: when its reader is silent for long, and after
+ * an hour at the latest.
+ */
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import { isStoreError, storeError, type StoreError } from '../../errors';
+import type { Revision } from '../../kv';
+import type { SnapshotReading } from '../../wire';
+
+/** Limits of what clients read out. */
+export const READING_LIMITS = {
+  readingsMax: 4,
+  pieceBytes: 512 * 1024,
+  /** From a piece to the question for the next one. */
+  silenceMs: 30_000,
+  durationMs: 60 * 60 * 1_000,
+} as const;
+
+/** A state that is read out: `StateExport`, as far as it matters here. */
+export interface StateSource {
+  readonly applied: { readonly revision: Revision };
+  readonly header: Uint8Array;
+  next(bytesMax: number): Promise<Uint8Array | undefined>;
+  close(): void;
+}
+
+/** What readings are made of. */
+export interface SnapshotReadingsOptions {
+  readonly clock: Clock;
+  /** The state as it is at that moment. */
+  readonly exportState: () => StateSource;
+  /** Told of damage that a reading met (S7). */
+  readonly onDamage: (error: StoreError) => void;
+}
+
+/** All readings of a member. */
+export class SnapshotReadings {
+  readonly #options: SnapshotReadingsOptions;
+  readonly #open = new Set<TimedReading>();
+
+  constructor(options: SnapshotReadingsOptions) {
+    this.#options = options;
+  }
+
+  /** Begins to read the present state. */
+  open(): SnapshotReading {
+    const { readingsMax } = READING_LIMITS;
+    if (this.#open.size >= readingsMax) {
+      throw storeError(
+        'STORE_OVERLOADED',
+        `Cannot give a snapshot as ${readingsMax} are being read already: try again later`,
+      );
+    }
+    const { clock, exportState } = this.#options;
+    const source = this.#checked(exportState);
+    const reading = new TimedReading(clock, source, {
+      onClosed: () => this.#open.delete(reading),
+      onError: (error) => this.#tell(error),
+    });
+    this.#open.add(reading);
+    return reading;
+  }
+
+  /** Ends all. */
+  stop(): void {
+    for (const reading of [...this.#open]) reading.close();
+  }
+
+  #checked<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      this.#tell(error);
+      throw error;
+    }
+  }
+
+  #tell(error: unknown): void {
+    if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);
+  }
+}
+
+/** One of them. */
+class TimedReading implements SnapshotReading {
+  readonly revision: Revision;
+  readonly header: Uint8Array;
+  readonly #clock: Clock;
+  readonly #source: StateSource;
+  readonly #owner: { onClosed(): void; onError(error: unknown): void };
+  readonly #cancelDuration: Cancel;
+  #cancelSilence: Cancel;
+  #ending: string | undefined;
+
+  constructor(
+    clock: Clock,
+    source: StateSource,
+    owner: { onClosed(): void; onError(error: unknown): void },
+  ) {
+    this.#clock = clock;
+    this.#source = source;
+    this.#owner = owner;
+    this.revision = source.applied.revision;
+    this.header = source.header;
+    const { durationMs } = READING_LIMITS;
+    this.#cancelDuration = clock.after(durationMs, () => this.#end(`it took ${durationMs} ms`));
+    this.#cancelSilence = this.#expectReader();
+  }
+
+  async next(): Promise<Uint8Array | undefined> {
+    this.#cancelSilence();
+    if (this.#ending !== undefined) {
+      throw storeError('STORE_STOPPED', `Cannot go on with a snapshot as ${this.#ending}`);
+    }
+    try {
+      const piece = await this.#source.next(READING_LIMITS.pieceBytes);
+      if (piece === undefined) this.close();
+      return piece;
+    } catch (error) {
+      this.close();
+      this.#owner.onError(error);
+      throw error;
+    } finally {
+      this.#cancelSilence = this.#expectReader();
+    }
+  }
+
+  close(): void {
+    this.#end('it has ended');
+  }
+
+  #expectReader(): Cancel {
+    const { silenceMs } = READING_LIMITS;
+    if (this.#ending !== undefined) return () => undefined;
+    return this.#clock.after(silenceMs, () => {
+      this.#end(`its reader was silent for ${silenceMs} ms`);
+    });
+  }
+
+  #end(reason: string): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = reason;
+    this.#cancelDuration();
+    this.#cancelSilence();
+    this.#source.close();
+    this.#owner.onClosed();
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * A snapshot on its way into an engine beside the one in use (R46): the sink that Raft's driver
+ * writes to. However it ends, but well, the engine is gone afterwards.
+ */
+import { assert } from '../../../base/assert';
+import type { SnapshotSink } from '../../../raft';
+import { Serial } from '../../../base/async/serial';
+import type { EngineHome, KvEngine } from '../../engine';
+import { storeError } from '../../errors';
+import { StateImport } from '../../state';
+
+/** What a receiver is made of. */
+export interface SnapshotReceiverOptions {
+  readonly home: EngineHome;
+  readonly clusterId: string;
+  readonly header: Uint8Array;
+  readonly flushBytes?: number | undefined;
+  /** The state is there, whole and durable. */
+  readonly onFinished: (receiver: SnapshotReceiver) => void;
+}
+
+/** Receives one snapshot. */
+export class SnapshotReceiver implements SnapshotSink {
+  /** Where it goes. */
+  readonly engine: KvEngine;
+  readonly #home: EngineHome;
+  readonly #import: StateImport;
+  readonly #onFinished: (receiver: SnapshotReceiver) => void;
+  readonly #serial = new Serial();
+  /** Set once: its engine is in use, or gone. */
+  #ended: 'taken' | 'discarded' | undefined;
+  #discarding: Promise<void> | undefined;
+
+  /** Refuses a header that does not fit, and leaves nothing behind. */
+  static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
+    const engine = await options.home.create();
+    try {
+      return new SnapshotReceiver(options, engine);
+    } catch (error) {
+      await options.home.discard(engine);
+      throw error;
+    }
+  }
+
+  private constructor(options: SnapshotReceiverOptions, engine: KvEngine) {
+    const { home, clusterId, header, flushBytes, onFinished } = options;
+    this.engine = engine;
+    this.#home = home;
+    this.#onFinished = onFinished;
+    const flush = flushBytes === undefined ? {} : { flushBytes };
+    this.#import = new StateImport({ engine, clusterId, header, ...flush });
+  }
+
+  /** What the header says. */
+  get applied(): StateImport['header']['applied'] {
+    return this.#import.header.applied;
+  }
+
+  /** Whether its engine is gone, or on its way. */
+  get isDiscarded(): boolean {
+    return this.#ended === 'discarded';
+  }
+
+  write(chunk: Uint8Array): Promise<void> {
+    return this.#serial.run(async () => {
+      this.#checkGoingOn();
+      await this.#import.write(chunk);
+    });
+  }
+
+  async finish(): Promise<void> {
+    try {
+      await this.#serial.run(async () => {
+        this.#checkGoingOn();
+        await this.#import.finish();
+      });
+    } catch (error) {
+      await this.abort();
+      throw error;
+    }
+    this.#checkGoingOn();
+    this.#onFinished(this);
+  }
+
+  abort(): Promise<void> {
+    if (this.#ended === 'taken') return Promise.resolve();
+    this.#ended = 'discarded';
+    this.#discarding ??= this.#discard();
+    return this.#discarding;
+  }
+
+  /** The engine belongs to the caller from now on. */
+  take(): void {
+    assert(this.#ended === undefined, 'a received state is taken once');
+    this.#ended = 'taken';
+  }
+
+  async #discard(): Promise<void> {
+    // What is under way ends first; how, is nobody's concern any more.
+    await this.#serial.idle().catch(() => undefined);
+    await this.#home.discard(this.engine);
+  }
+
+  #checkGoingOn(): void {
+    if (this.#ended === undefined) return;
+    throw storeError('STORE_STOPPED', 'Cannot go on with a snapshot as it is not wanted any more');
+  }
+}

@@ -1,0 +1,245 @@
+/**
+ * Applies one command to the staged state: the exhaustive switch over the union of commands. A
+ * command that is refused has changed nothing (S20); nothing here depends on the member (S2).
+ */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { hasAlarm, withAlarm } from '../../alarm';
+import { authRefused, changeAuth, type AuthChange, type Caller } from '../../auth';
+import { refusedByAlarms, refusedByRights, type CommandBody, type CommandResult } from '../../command';
+import { storeError, type StoreError } from '../../errors';
+import type { OperationResult, Revision, Txn } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import {
+  afterConfiguration,
+  afterContact,
+  afterMove,
+  checkReadRevision,
+  compactedError,
+  evaluateTxn,
+  leaseNotFound,
+  WriteTxn,
+  type Configuration,
+  type Evaluated,
+  type RangeNeed,
+  type StagedState,
+} from '../../mvcc';
+import { needsOfTxn } from '../../mvcc';
+import type { RevisionEvents } from '../../watch';
+
+/** What a command reads beyond single keys. */
+export interface CommandNeeds {
+  readonly range: (need: RangeNeed) => void;
+  readonly attached: (leaseId: string) => void;
+}
+
+/** Names what must be fetched before {@link evaluateCommand}. */
+export function needsOfCommand(command: CommandBody, needs: CommandNeeds): void {
+  switch (command.kind) {
+    case 'txn':
+      needsOfTxn(command.txn, needs.range);
+      return;
+    case 'deleteRange':
+      needs.range({ range: command.range, revision: 0 as Revision });
+      return;
+    case 'leaseRevoke':
+      needs.attached(command.leaseId);
+      return;
+    case 'leaseExpire':
+      command.leaseIds.forEach(needs.attached);
+      return;
+    case 'put':
+    case 'compact':
+    case 'leaseGrant':
+    case 'leaseCheckpoint':
+    case 'memberChange':
+    case 'memberMove':
+    case 'logId':
+    case 'alarm':
+    case 'auth':
+      return;
+  }
+}
+
+/** Evaluates a command of an entry of `term`; events of committed changes go to `changes`. */
+export function evaluateCommand(
+  state: StagedState,
+  command: CommandBody & { readonly caller?: Caller },
+  term: number,
+  changes: RevisionEvents[],
+): CommandResult {
+  const refusal = refusedByAlarms(state.alarms, command) ?? refusedToCaller(state, command);
+  if (refusal !== undefined) return failed(state, refusal);
+  switch (command.kind) {
+    case 'put':
+    case 'deleteRange':
+      return evaluateSingle(state, command, changes);
+    case 'txn': {
+      const evaluated = collect(evaluateTxn(state, command.txn), changes);
+      if ('failure' in evaluated) return failed(state, evaluated.failure);
+      return { kind: 'txn', result: evaluated.result };
+    }
+    case 'compact':
+      return compact(state, command.revision);
+    case 'leaseGrant':
+      return grantLease(state, command);
+    case 'leaseRevoke': {
+      const { leaseId } = command;
+      if (state.lease(leaseId) === undefined) return failed(state, leaseNotFound(leaseId));
+      const deleted = endLease(state, leaseId, changes);
+      return { kind: 'leaseRevoke', revision: state.revision, deleted };
+    }
+    case 'leaseExpire': {
+      // S40: only the leader of this very term may end leases.
+      const leaseIds = command.term === term ? command.leaseIds : [];
+      const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
+      for (const leaseId of expired) endLease(state, leaseId, changes);
+      return { kind: 'leaseExpire', revision: state.revision, expired };
+    }
+    case 'leaseCheckpoint': {
+      for (const { leaseId, remainingSeconds } of command.checkpoints) {
+        const lease = command.term === term ? state.lease(leaseId) : undefined;
+        if (lease !== undefined) state.setLease(leaseId, { ...lease, remainingSeconds });
+      }
+      return { kind: 'leaseCheckpoint', revision: state.revision };
+    }
+    case 'memberChange':
+      // Its effect is the configuration's, see `evaluateConfChange`.
+      return { kind: 'member', revision: state.revision };
+    case 'memberMove':
+      state.members = afterMove(state.members, command.memberId, command.address);
+      return { kind: 'member', revision: state.revision };
+    case 'logId':
+      state.members = afterContact(state.members, command);
+      return { kind: 'member', revision: state.revision };
+    case 'alarm':
+      return changeAlarm(state, command);
+    case 'auth':
+      return changeUsers(state, command.change);
+  }
+}
+
+/** Most stores have no users: then this is one look. */
+function refusedToCaller(
+  state: StagedState,
+  command: CommandBody & { readonly caller?: Caller },
+): StoreError | undefined {
+  if (!state.auth.isEnabled) return undefined;
+  return refusedByRights(state.auth, command, (leaseId) =>
+    state.attachedKeys(leaseId).map(({ keyValue }) => keyValue.key),
+  );
+}
+
+/** A change of the membership took effect: `configuration` holds from its entry on. */
+export function evaluateConfChange(
+  state: StagedState,
+  command: CommandBody | undefined,
+  configuration: Configuration,
+): void {
+  const offered = command?.kind === 'memberChange' ? command.members : [];
+  state.members = afterConfiguration(state.members, configuration, offered);
+  // Nobody else would clear the alarms of a member that is gone.
+  const { removed } = state.members;
+  const left = state.alarms.filter(({ memberId }) => !removed.has(memberId));
+  if (left.length < state.alarms.length) state.alarms = left;
+}
+
+/** A member that was removed meanwhile could never clear its alarm. */
+function changeAlarm(
+  state: StagedState,
+  { alarm, isRaised }: Extract<CommandBody, { kind: 'alarm' }>,
+): CommandResult {
+  const isGone = state.members.removed.has(alarm.memberId);
+  state.alarms = withAlarm(state.alarms, alarm, isRaised && !isGone);
+  return { kind: 'alarm', revision: state.revision };
+}
+
+function changeUsers(state: StagedState, change: AuthChange): CommandResult {
+  const changed = changeAuth(state.auth, change);
+  if (typeof changed === 'string') {
+    const named = 'user' in change ? `user "${change.user}"` : 'no user';
+    const role = 'role' in change ? ` and role "${change.role}"` : '';
+    return failed(state, authRefused(changed, `${change.kind} with ${named}${role}`));
+  }
+  state.auth = changed;
+  return { kind: 'auth', revision: state.revision };
+}
+
+function evaluateSingle(
+  state: StagedState,
+  command: Extract<CommandBody, { kind: 'put' | 'deleteRange' }>,
+  changes: RevisionEvents[],
+): CommandResult {
+  const txn: Txn = { compare: [], success: [command], failure: [] };
+  const evaluated = collect(evaluateTxn(state, txn), changes);
+  if ('failure' in evaluated) return failed(state, evaluated.failure);
+  const { revision } = evaluated.result;
+  const answer = evaluated.result.results[0] as Extract<
+    OperationResult,
+    { kind: 'put' | 'deleteRange' }
+  >;
+  return { ...answer, revision };
+}
+
+/**
+ * What a revision replaced stays while a watch may begin there (S31). Without space nobody can
+ * write the next revision, so the history goes with all that the present one replaced (S27).
+ */
+function compact(state: StagedState, revision: Revision): CommandResult {
+  const isWhole = revision === state.revision && hasAlarm(state.alarms, 'noSpace');
+  const target = (isWhole ? revision + 1 : revision) as Revision;
+  if (target <= state.compactRevision) return failed(state, compactedError(revision, state));
+  const failure = checkReadRevision(revision, state);
+  if (failure !== undefined) return failed(state, failure);
+  state.compactRevision = target;
+  return { kind: 'compact', revision: state.revision };
+}
+
+function grantLease(
+  state: StagedState,
+  command: Extract<CommandBody, { kind: 'leaseGrant' }>,
+): CommandResult {
+  const { leaseId, ttlSeconds } = command;
+  const failure = checkGrant(leaseId, ttlSeconds);
+  if (failure !== undefined) return failed(state, failure);
+  if (state.lease(leaseId) !== undefined) {
+    const message = `Cannot grant a lease as it exists: received id ${leaseId}`;
+    return failed(state, storeError('STORE_LEASE_EXISTS', message));
+  }
+  const { revision } = state;
+  const lease = { leaseId, ttlSeconds, remainingSeconds: ttlSeconds, grantedRevision: revision };
+  state.setLease(leaseId, lease);
+  return { kind: 'leaseGrant', revision, leaseId, ttlSeconds };
+}
+
+/** The failure of a grant that no state would accept; the front asks before it proposes. */
+export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | undefined {
+  const isTtl = Number.isInteger(ttlSeconds) && ttlSeconds >= 1;
+  if (leaseId !== NO_ID && isTtl && ttlSeconds <= STORE_LIMITS.leaseTtlSecondsMax) return undefined;
+  return storeError(
+    'STORE_INVALID',
+    `Cannot grant a lease but for an id and 1 to ${String(STORE_LIMITS.leaseTtlSecondsMax)} ` +
+      `seconds: received id ${leaseId} and ${String(ttlSeconds)} seconds`,
+  );
+}
+
+/** S45: all keys go in one revision, in key order; the lease goes with them. */
+function endLease(state: StagedState, leaseId: string, changes: RevisionEvents[]): number {
+  const write = new WriteTxn(state);
+  const records = state.attachedKeys(leaseId);
+  for (const record of records) write.delete(record);
+  const committed = write.commit();
+  if (committed !== undefined) changes.push(committed);
+  state.setLease(leaseId, undefined);
+  return records.length;
+}
+
+function collect<T>(evaluated: Evaluated<T>, changes: RevisionEvents[]): Evaluated<T> {
+  if ('committed' in evaluated && evaluated.committed !== undefined) {
+    changes.push(evaluated.committed);
+  }
+  return evaluated;
+}
+
+function failed(state: StagedState, error: StoreError): CommandResult {
+  return { kind: 'failed', revision: state.revision, error };
+}

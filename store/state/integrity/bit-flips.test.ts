@@ -1,0 +1,236 @@
+/**
+ * Goal: whatever bit of a member's state rots at rest, no read ever misses a key or gives a value
+ * of another revision (spec: store 6).
+ *
+ * Method: a state on LevelDB, closed with tables, a log that was not flushed, history and a
+ * compaction; and the same state as a snapshot. One random bit of one of the files is flipped at a
+ * time. Then it is opened as a replica opens it: it is refused, or each answer by every path is
+ * that of a model which has every revision. `CI=true` flips 1,000 bits, a plain run 100.
+ */
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import t from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { RealDisk } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { MemoryEngine, type EngineHome } from '../../engine';
+import { LevelHome } from '../../engine/level-home';
+import { isStoreError } from '../../errors';
+import type { KeyValue } from '../../kv';
+import { StateImport } from '../snapshot/state-import';
+import { StateStore } from '../state-store';
+import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../testing';
+
+const FLIPS = process.env['CI'] === 'true' ? 1_000 : 100;
+const SEED = 'bit flips';
+const KEYS = 150;
+
+/** What came of a flip. A wrong answer is none of them: it fails the test. */
+type Outcome =
+  | 'harmless'
+  | 'refused'
+  /** Entries are missing that Raft's log may have let go: its own open check says so (R44). */
+  | 'left to the log';
+
+const SNAPSHOT = 'a snapshot';
+const root = mkdtempSync(join(tmpdir(), 'keelson-flips-'));
+t.teardown(() => rmSync(root, { recursive: true, force: true }));
+
+const homeAt = (directory: string): EngineHome =>
+  new LevelHome({ disk: new RealDisk(directory), root: directory });
+
+/** Every readable revision as text: key, value, revisions. */
+type Model = ReadonlyMap<number, ReadonlyMap<string, string>>;
+
+interface Sound {
+  readonly model: Model;
+  readonly compactRevision: number;
+  /** Raft's log goes on behind it: a state that ends before has lost what nobody else keeps. */
+  readonly durableIndex: number;
+  readonly header: Uint8Array;
+  readonly snapshot: Uint8Array;
+}
+
+const describe = ({ value, createRevision, modRevision, version, leaseId }: KeyValue): string =>
+  `${fromUtf8(value)} ${createRevision} ${modRevision} ${version} ${leaseId}`;
+
+const asMap = (keyValues: readonly KeyValue[]): Map<string, string> =>
+  new Map(keyValues.map((keyValue) => [fromUtf8(keyValue.key), describe(keyValue)]));
+
+/** Writes a state of some hundred keys; some changes are in tables, some in LevelDB's log. */
+async function writeSound(directory: string): Promise<Sound> {
+  const home = homeAt(directory);
+  const engine = await home.open();
+  const store = await StateStore.open({ engine, clusterId: CLUSTER });
+  const bench = new Bench(engine, store);
+  const random = new SeededRandom(SEED);
+  const model = new Map<number, ReadonlyMap<string, string>>();
+  await bench.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 });
+  const change = async (changes: number): Promise<void> => {
+    for (let i = 0; i < changes; i++) {
+      const key = `key ${random.below(KEYS)}`;
+      const value = String(random.below(1e9)).repeat(1 + random.below(20));
+      const isPut = random.below(5) > 0;
+      await bench.apply(
+        isPut ? put(key, value, random.pick(['0'.repeat(16), LEASE])) : remove(key),
+      );
+      model.set(store.revision(), asMap((await store.ranges.list(ALL)).keyValues));
+    }
+  };
+  await change(300);
+  await store.flush();
+  await change(100);
+  await bench.one({ kind: 'compact', revision: at(store.revision() - 200) });
+  while (await store.compactSlice(100));
+  await store.flush();
+  await change(100);
+  const source = store.export();
+  const pieces: Uint8Array[] = [];
+  for (let piece = await source.next(1e6); piece; piece = await source.next(1e6))
+    pieces.push(piece);
+  source.close();
+  const sound = {
+    model,
+    compactRevision: store.compactRevision(),
+    durableIndex: store.durableAppliedIndex(),
+    header: source.header,
+    snapshot: Buffer.concat(pieces),
+  };
+  // Not `store.close()`: that would flush, and leave nothing in LevelDB's log.
+  await home.close();
+  return sound;
+}
+
+/** Reads by every path, and compares all with the model. */
+async function readAll({ ranges, events }: StateStore, sound: Sound): Promise<void> {
+  const { revision: current } = await ranges.list(ALL, { limit: 1 });
+  const modelAt = (revision: number): ReadonlyMap<string, string> =>
+    sound.model.get(revision) ?? new Map<string, string>();
+  const check = (revision: number, key: string, found: KeyValue | undefined): void => {
+    const text = found && describe(found);
+    if (modelAt(revision).get(key) !== text) throw new Error(`${key} at ${revision}: ${text}`);
+  };
+  const keys = Array.from({ length: KEYS }, (_, i) => `key ${i}`);
+  for (let revision = sound.compactRevision; revision <= current; revision += 37) {
+    const { keyValues } = await ranges.list(ALL, { revision: at(revision) });
+    const found = new Map(keyValues.map((each) => [fromUtf8(each.key), each]));
+    for (const key of keys) check(revision, key, found.get(key));
+    const key = `key ${revision % KEYS}`;
+    check(revision, key, (await ranges.get(utf8(key), at(revision))).keyValue);
+  }
+  const { keyValues } = await ranges.list(ALL);
+  if (keyValues.length !== modelAt(current).size) throw new Error('the list has other keys');
+  for (const each of keyValues) check(current, fromUtf8(each.key), each);
+  for (const key of keys) check(current, key, (await ranges.get(utf8(key))).keyValue);
+  const { changes } = await events.read(at(sound.compactRevision));
+  if (changes.length !== current - sound.compactRevision + 1) throw new Error('events are missing');
+  for (const { revision, events: each } of changes) {
+    for (const { kind, keyValue, previous } of each) {
+      const key = fromUtf8(keyValue.key);
+      check(revision, key, kind === 'put' ? keyValue : undefined);
+      check(revision - 1, key, previous);
+    }
+  }
+}
+
+/** Opens and reads a state as its member would. */
+async function judge(open: () => Promise<StateStore>, sound: Sound): Promise<Outcome> {
+  let store: StateStore;
+  try {
+    store = await open();
+  } catch (error) {
+    if (isStoreError(error) && error.code === 'STORE_CORRUPT') return 'refused';
+    throw error;
+  }
+  if (store.applied().index < sound.durableIndex) return 'left to the log';
+  await readAll(store, sound);
+  return 'harmless';
+}
+
+function flipBit(bytes: Uint8Array, random: SeededRandom): Uint8Array {
+  const flipped = Uint8Array.from(bytes);
+  const where = random.below(flipped.length);
+  flipped[where] = (flipped[where] as number) ^ (1 << random.below(8));
+  return flipped;
+}
+
+async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<Outcome> {
+  const isHeader = random.below(4) === 0;
+  const header = isHeader ? flipBit(sound.header, random) : sound.header;
+  const snapshot = isHeader ? sound.snapshot : flipBit(sound.snapshot, random);
+  const open = async (): Promise<StateStore> => {
+    const engine = new MemoryEngine();
+    const sink = new StateImport({ engine, clusterId: CLUSTER, header });
+    await sink.write(snapshot);
+    await sink.finish();
+    return StateStore.open({ engine, clusterId: CLUSTER });
+  };
+  return judge(open, sound);
+}
+
+/** A home of its own with all the files; `file` of it as `bytes`. */
+function copyWith(file: string, bytes: Uint8Array): EngineHome {
+  const directory = join(root, 'flipped');
+  rmSync(directory, { recursive: true, force: true });
+  cpSync(join(root, 'sound'), directory, { recursive: true });
+  writeFileSync(join(directory, file), bytes);
+  return homeAt(directory);
+}
+
+async function judgeFile(sound: Sound, file: string, random: SeededRandom): Promise<Outcome> {
+  const home = copyWith(file, flipBit(readFileSync(join(root, 'sound', file)), random));
+  try {
+    const open = async (): Promise<StateStore> =>
+      StateStore.open({ engine: await home.open(), clusterId: CLUSTER });
+    return await judge(open, sound);
+  } finally {
+    await home.close();
+  }
+}
+
+function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => relative(directory, join(parentPath, name)))
+    .filter((file) => readFileSync(join(directory, file)).length > 0)
+    .sort();
+}
+
+t.setTimeout(600_000);
+
+t.test(`${FLIPS} flipped bits, one at a time: refused, or all is as it was`, async (t) => {
+  const sound = await writeSound(join(root, 'sound'));
+  const places = [...filesIn(join(root, 'sound')), SNAPSHOT];
+  const outcomes = new Map<string, number>();
+  for (let flip = 0; flip < FLIPS; flip++) {
+    const random = new SeededRandom(`${SEED} ${flip}`);
+    const file = random.pick(places);
+    try {
+      const outcome = await (file === SNAPSHOT
+        ? judgeSnapshot(sound, random)
+        : judgeFile(sound, file, random));
+      const what = `${outcome}: ${file.replace(/\d{3,}/, 'N')}`;
+      outcomes.set(what, (outcomes.get(what) ?? 0) + 1);
+    } catch (error) {
+      t.fail(`flip ${flip} in ${file}: ${String(error)}`);
+    }
+  }
+  for (const [what, times] of [...outcomes].sort()) t.comment(`${times} x ${what}`);
+  t.ok(outcomes.size >= 5, 'different files were hit where it matters');
+});
+
+t.test('a table that rots under a running member is found by the next scrub', async (t) => {
+  const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
+  for (const file of tables) {
+    const bytes = readFileSync(join(root, 'sound', file));
+    const home = copyWith(file, bytes);
+    const engine = await home.open();
+    const store = await StateStore.open({ engine, clusterId: CLUSTER });
+    await store.upkeep.scrub(() => Promise.resolve());
+    writeFileSync(join(root, 'flipped', file), flipBit(bytes, new SeededRandom(file)));
+    const scrub = store.upkeep.scrub(() => Promise.resolve());
+    await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /its file \d+\.ldb is damaged/ });
+    await home.close();
+  }
+});

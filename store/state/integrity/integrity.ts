@@ -1,0 +1,122 @@
+/**
+ * The check at open (spec: store 6, point 2). LevelDB may open without a word after it lost batches
+ * from the middle of its log; this walks what lies after the last flush, which is all that its log
+ * can hold, and shows a hole: the journal must be linked without a gap from `flushed` to `applied`,
+ * and so must the revision log, whose fold must end as `applied` says.
+ *
+ * A failed check is final here (S7): the directory is not repaired in place.
+ */
+import { mark } from '../../../base/mark';
+import type { KvEngine } from '../../engine';
+import {
+  corrupt,
+  decodeJournal,
+  decodeRevisionLog,
+  journalKey,
+  NAMESPACE,
+  namespaceBounds,
+  revisionBounds,
+  type AppliedRecord,
+  type FlushedRecord,
+} from '../../mvcc';
+import { RevisionLogCheck } from './revision-log-check';
+
+/** Checks what was applied after `flushed`; throws `STORE_CORRUPT` for any hole or damage. */
+export async function checkIntegrity(
+  engine: KvEngine,
+  applied: AppliedRecord,
+  flushed: FlushedRecord,
+): Promise<void> {
+  const { location } = engine;
+  if (applied.index < flushed.index || applied.revision < flushed.revision) {
+    throw corrupt(
+      location,
+      `it has applied index ${String(applied.index)} and revision ${String(applied.revision)}, ` +
+        `though index ${String(flushed.index)} and revision ${String(flushed.revision)} were ` +
+        'made safe before',
+    );
+  }
+  await checkJournal(engine, applied, flushed);
+  await checkRevisionLog(engine, applied, flushed);
+}
+
+async function checkJournal(
+  engine: KvEngine,
+  applied: AppliedRecord,
+  flushed: FlushedRecord,
+): Promise<void> {
+  const { location } = engine;
+  checkLastFlush(engine, flushed);
+  const start = journalKey(flushed.index + 1);
+  const { end } = namespaceBounds(NAMESPACE.journal);
+  let lastIndex = flushed.index;
+  let { link } = flushed;
+  for await (const { key, value } of entriesOf(engine, { start, end })) {
+    const record = decodeJournal(location, key, value);
+    if (record.firstIndex !== lastIndex + 1) {
+      const gap = `${String(lastIndex + 1)} to ${String(record.firstIndex - 1)}`;
+      mark('engine gap found at open');
+      throw corrupt(location, `the journal misses entries ${gap}`);
+    }
+    if (record.previousLink !== link) {
+      throw corrupt(location, `journal record ${String(record.lastIndex)} follows another one`);
+    }
+    lastIndex = record.lastIndex;
+    link = record.link;
+  }
+  if (lastIndex !== applied.index || link !== applied.link) {
+    const found = `the journal ends at entry ${String(lastIndex)}`;
+    throw corrupt(location, `${found}, the applied index is ${String(applied.index)}`);
+  }
+}
+
+/**
+ * LevelDB may forget its newest table file without a word, if a flipped bit makes the list of files
+ * end early: older tables then show older values. The last journal record of a flush is in the
+ * table that the flush made.
+ */
+function checkLastFlush(engine: KvEngine, { index, link }: FlushedRecord): void {
+  if (index === 0) return;
+  const key = journalKey(index);
+  const value = engine.getSync(key);
+  if (value !== undefined && decodeJournal(engine.location, key, value).link === link) return;
+  mark('engine gap found at open');
+  throw corrupt(engine.location, `what was made safe up to entry ${String(index)} is gone`);
+}
+
+async function checkRevisionLog(
+  engine: KvEngine,
+  applied: AppliedRecord,
+  flushed: FlushedRecord,
+): Promise<void> {
+  const { location } = engine;
+  // Compaction may have removed what lies below it; at and above it nothing may be missing.
+  const isTrimmed = applied.compactRevision > flushed.revision + 1;
+  const first = isTrimmed ? applied.compactRevision : flushed.revision + 1;
+  const check = new RevisionLogCheck({
+    location,
+    first,
+    fold: isTrimmed ? undefined : flushed.fold,
+  });
+  const bounds = revisionBounds(NAMESPACE.revisionLog, first);
+  for await (const { key, value } of entriesOf(engine, bounds)) {
+    check.add(decodeRevisionLog(location, key, value));
+  }
+  check.end(applied);
+}
+
+async function* entriesOf(
+  engine: KvEngine,
+  range: { readonly start: Uint8Array; readonly end: Uint8Array | undefined },
+): AsyncGenerator<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
+  const iterator = engine.iterate(range);
+  try {
+    for (;;) {
+      const chunk = await iterator.next(1000);
+      if (chunk.length === 0) return;
+      yield* chunk;
+    }
+  } finally {
+    await iterator.close();
+  }
+}

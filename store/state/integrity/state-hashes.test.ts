@@ -1,0 +1,55 @@
+/** What members compare with each other (spec: store 6, point 4), and what a damaged one leaves. */
+import t from 'tap';
+import { corrupt } from '../../mvcc';
+import { Bench, put, remove } from '../testing';
+
+t.test('members keep the same hashes, however they cut the log into batches', async (t) => {
+  const bodies = Array.from({ length: 700 }, (_, i) =>
+    i % 5 === 4 ? remove(`k${i % 7}`) : put(`k${i % 7}`, String(i)),
+  );
+  const members: Bench[] = [];
+  for (const size of [700, 1, 255, 256, 300]) {
+    const bench = await Bench.open();
+    for (let at = 0; at < bodies.length; at += size) {
+      await bench.apply(...bodies.slice(at, at + size));
+      const { index } = bench.store.applied();
+      t.same(bench.store.hashes.at(index), { index, hash: bench.store.stateHash() });
+    }
+    members.push(bench);
+  }
+  const [first] = members as [Bench];
+  t.not(first.store.hashes.at(256)?.hash, first.store.hashes.at(512)?.hash);
+  for (const { store } of members) {
+    for (const index of [256, 512, 700])
+      t.same(store.hashes.at(index), first.store.hashes.at(index));
+    t.equal(store.hashes.at(257), undefined);
+    t.same(store.hashes.newest(), [store.hashes.at(512), store.hashes.at(700)]);
+  }
+  await first.apply(...bodies.slice(0, 68));
+  t.same(first.store.hashes.newest(), [first.store.hashes.at(768)], 'the same one is said once');
+});
+
+t.test('64 hashes are kept', async (t) => {
+  const bench = await Bench.open();
+  for (let i = 0; i < 65; i++) {
+    await bench.apply(...Array.from({ length: 256 }, () => remove('none')));
+  }
+  t.equal(bench.store.hashes.at(256), undefined);
+  t.ok(bench.store.hashes.at(512));
+});
+
+t.test('a state that was found damaged is refused at every later start (S7)', async (t) => {
+  for (const hasFailed of [false, true]) {
+    const bench = await Bench.open();
+    await bench.apply(put('a', '1'));
+    if (hasFailed) await t.rejects(bench.store.apply([], bench.store.applied().confState));
+    await bench.store.upkeep.condemn(corrupt('memory', 'its hash is not that of a majority'));
+    const engine = bench.engine.crash(0);
+    for (let start = 0; start < 2; start++) {
+      await t.rejects(Bench.open(engine), {
+        code: 'STORE_CORRUPT',
+        message: /^Cannot trust the store in memory .*its hash is not that of a majority/,
+      });
+    }
+  }
+});

@@ -1,0 +1,183 @@
+/**
+ * Counts the keys of a range without reading all of them: by the index of counts, of which it reads
+ * the blocks that are still unknown or have grown too large. The index lives in memory, as long as
+ * the state that it counts; after a start its owner has it built, slice by slice.
+ */
+import { bytesId } from '../../../base/encoding/bytes';
+import type { Serial } from '../../../base/async/serial';
+import type { KvEngine } from '../../engine';
+import type { KeyRange, Revision } from '../../kv';
+import {
+  corrupt,
+  CountIndex,
+  currentBounds,
+  decodeRevisionLog,
+  isInRange,
+  keyOfCurrent,
+  NAMESPACE,
+  revisionBounds,
+  type CountPlan,
+} from '../../mvcc';
+import { EntryStream } from './entry-stream';
+import { walkRange } from './range-walk';
+import type { ReadView } from './read-view';
+
+/** Keys of one slice: an apply may have to wait for about two milliseconds. */
+const SLICE_KEYS = 1024;
+
+/** What to count. */
+export interface CountRead {
+  readonly range: KeyRange;
+  /** 0: the latest. */
+  readonly revision: Revision;
+  readonly view: ReadView;
+}
+
+/** Counts the keys of one state. */
+export class KeyCounter {
+  readonly #engine: KvEngine;
+  readonly #serial: Serial;
+  readonly #index = new CountIndex();
+
+  /** `serial` is where the state's applies take turns. */
+  constructor(engine: KvEngine, serial: Serial) {
+    this.#engine = engine;
+    this.#serial = serial;
+  }
+
+  /** Whether {@link readSlice} has something to do. */
+  get isDue(): boolean {
+    return this.#index.isDue;
+  }
+
+  /** Whether a count had to read much for want of it. */
+  get isWanted(): boolean {
+    return this.#index.isWanted;
+  }
+
+  /** How many blocks the index has. */
+  get size(): number {
+    return this.#index.size;
+  }
+
+  /** How many keys there are; undefined while the index is built after a start. */
+  get total(): number | undefined {
+    return this.#index.total;
+  }
+
+  /** A key came into being (1) or was deleted (-1), and reads see that from now on. */
+  change(id: string, difference: 1 | -1): void {
+    this.#index.change(id, difference);
+  }
+
+  /**
+   * Prepares a count. Index and view are of the same moment only in the turn in which the view was
+   * acquired, so this goes before any wait.
+   */
+  plan(range: KeyRange): CountPlan {
+    return this.#index.plan(range);
+  }
+
+  /** The number of keys, by a plan made for `read.view`. */
+  async count(read: CountRead, { counted, unread }: CountPlan): Promise<number> {
+    const { revision, view } = read;
+    const isLatest = revision === 0 || revision === view.revision;
+    const growth = isLatest ? 0 : await this.#growth(read, counted);
+    if (growth === undefined) return this.#countPairs(read);
+    let count = counted - growth;
+    for (const range of unread) count += await this.#countCurrent(range, view);
+    return count;
+  }
+
+  /** Reads a block that the index lacks, between two applies: nothing changes meanwhile. */
+  readSlice(): Promise<void> {
+    return this.#serial.run(async () => {
+      const due = this.#index.next();
+      if (due === undefined) return;
+      const { ids, isWhole } = await this.#firstKeys(due.range);
+      const { count = ids.length } = due;
+      if (count < ids.length || (isWhole && count !== ids.length)) {
+        const found = `${String(ids.length)} keys where ${String(count)} were counted`;
+        throw corrupt(this.#engine.location, `the current column has ${found}`);
+      }
+      this.#index.learn(due, ids, isWhole);
+    });
+  }
+
+  async #firstKeys(
+    range: KeyRange,
+  ): Promise<{ readonly ids: readonly string[]; readonly isWhole: boolean }> {
+    const iterator = this.#engine.iterate(currentBounds(range), { keysOnly: true });
+    const ids: string[] = [];
+    try {
+      while (ids.length < SLICE_KEYS) {
+        const chunk = await iterator.next(SLICE_KEYS - ids.length);
+        if (chunk.length === 0) return { ids, isWhole: true };
+        for (const { key } of chunk) ids.push(bytesId(keyOfCurrent(key)));
+      }
+      return { ids, isWhole: false };
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  /** By the state itself: for few keys with a long history since. */
+  async #countPairs(read: CountRead): Promise<number> {
+    let count = 0;
+    await walkRange({ engine: this.#engine, ...read }, () => {
+      count += 1;
+      return true;
+    });
+    return count;
+  }
+
+  async #countCurrent(range: KeyRange, { snapshot }: ReadView): Promise<number> {
+    const iterator = this.#engine.iterate(currentBounds(range), { snapshot, keysOnly: true });
+    let count = 0;
+    try {
+      for (;;) {
+        const { length } = await iterator.next(1000);
+        if (length === 0) return count;
+        count += length;
+      }
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  /**
+   * By how many keys the range has grown since `revision`, from the revision log; undefined if that
+   * takes more than `recordsMax` records.
+   */
+  async #growth(
+    { range, revision, view }: CountRead,
+    recordsMax: number,
+  ): Promise<number | undefined> {
+    // Each revision has a record at least.
+    if (view.revision - revision > recordsMax) return undefined;
+    const { location } = this.#engine;
+    const records = new EntryStream({
+      engine: this.#engine,
+      bounds: revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1),
+      snapshot: view.snapshot,
+      decode: ({ key, value }) => decodeRevisionLog(location, key, value),
+    });
+    let growth = 0;
+    try {
+      for (let left = recordsMax; left >= 0; left--) {
+        const wait = records.fill();
+        if (wait !== undefined) await wait;
+        const record = records.head;
+        if (record === undefined) return growth;
+        if (isInRange(record.key, range)) {
+          if (record.type === 'delete') growth -= 1;
+          else if (record.previousMain === 0) growth += 1;
+        }
+        records.advance();
+      }
+      return undefined;
+    } finally {
+      await records.close();
+    }
+  }
+}

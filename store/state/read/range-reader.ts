@@ -1,0 +1,124 @@
+/**
+ * Gets, lists and counts at the latest or an older revision, each of one moment of the state and
+ * beside writes (spec: store 2.3).
+ */
+import { keyAfter } from '../../../base/encoding/bytes';
+import type { KvEngine } from '../../engine';
+import type { CountResult, GetResult, KeyRange, KeyValue, ListResult, Revision } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import {
+  checkReadRevision,
+  currentKey,
+  decodeCurrent,
+  decodeHistory,
+  historyBounds,
+  historyKey,
+  pairPicker,
+  type WantedPairs,
+} from '../../mvcc';
+import type { KeyCounter } from './key-counter';
+import { walkRange } from './range-walk';
+import type { ReadView, ReadViews } from './read-view';
+
+/** What to read of a range. */
+export interface RangeRead extends WantedPairs {
+  /** 0: the latest. Below the compact revision `STORE_COMPACTED`, above the current
+   *  `STORE_FUTURE_REVISION`. */
+  readonly revision?: Revision;
+  readonly withCount?: boolean;
+}
+
+const LATEST = 0 as Revision;
+
+/** Reads one moment of the state, beside writes. */
+export class RangeReader {
+  readonly #engine: KvEngine;
+  readonly #views: ReadViews;
+  readonly #counter: KeyCounter;
+
+  constructor(engine: KvEngine, views: ReadViews, counter: KeyCounter) {
+    this.#engine = engine;
+    this.#views = views;
+    this.#counter = counter;
+  }
+
+  /** One key. */
+  async get(key: Uint8Array, revision = LATEST): Promise<GetResult> {
+    const view = this.#views.acquire();
+    try {
+      check(revision, view);
+      const current = this.#current(key, view);
+      if (revision === 0 || (current !== undefined && current.modRevision <= revision)) {
+        return { revision: view.revision, keyValue: current };
+      }
+      return { revision: view.revision, keyValue: await this.#past(key, revision, view) };
+    } finally {
+      view.release();
+    }
+  }
+
+  /** Pairs of a range. */
+  async list(range: KeyRange, read: RangeRead = {}): Promise<ListResult> {
+    const { revision = LATEST, limit = 0, withCount = false, selection } = read;
+    const view = this.#views.acquire();
+    try {
+      check(revision, view);
+      const plan = withCount ? this.#counter.plan(range) : undefined;
+      // No more than needed from the engine, where that is known.
+      const chunkSize = limit > 0 && selection === undefined ? limit + 1 : undefined;
+      const picker = pairPicker({ bytesMax: STORE_LIMITS.listBytesMax, ...read });
+      const walk = { engine: this.#engine, view, range, revision };
+      let count = 0;
+      const isWhole = await walkRange({ ...walk, chunkSize }, (keyValue) => {
+        count += 1;
+        return picker.take(keyValue);
+      });
+      if (plan !== undefined && !isWhole) count = await this.#counter.count(walk, plan);
+      const counted = plan === undefined ? undefined : count;
+      return { revision: view.revision, ...picker.finish(), count: counted };
+    } finally {
+      view.release();
+    }
+  }
+
+  /** The number of keys of a range. */
+  async count(range: KeyRange, revision = LATEST): Promise<CountResult> {
+    const view = this.#views.acquire();
+    try {
+      check(revision, view);
+      const plan = this.#counter.plan(range);
+      const count = await this.#counter.count({ range, revision, view }, plan);
+      return { revision: view.revision, count };
+    } finally {
+      view.release();
+    }
+  }
+
+  #current(key: Uint8Array, view: ReadView): KeyValue | undefined {
+    const engineKey = currentKey(key);
+    const value = this.#engine.getSync(engineKey, { snapshot: view.snapshot });
+    if (value === undefined) return undefined;
+    return decodeCurrent(this.#engine.location, engineKey, value).keyValue;
+  }
+
+  /** The key's newest version of at most `revision`, if it was still there at `revision`. */
+  async #past(key: Uint8Array, revision: Revision, view: ReadView): Promise<KeyValue | undefined> {
+    const start = historyKey(key, revision, 0xffff_ffff);
+    const { end } = historyBounds({ start: key, end: keyAfter(key) });
+    const { snapshot } = view;
+    const iterator = this.#engine.iterate({ start, end }, { snapshot });
+    try {
+      const [entry] = await iterator.next(1);
+      if (entry === undefined) return undefined;
+      const record = decodeHistory(this.#engine.location, entry.key, entry.value);
+      return record.supersededMain > revision ? record.keyValue : undefined;
+    } finally {
+      await iterator.close();
+    }
+  }
+}
+
+function check(revision: Revision, view: ReadView): void {
+  const failure = checkReadRevision(revision, view);
+  if (failure !== undefined) throw failure;
+}

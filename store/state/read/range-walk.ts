@@ -1,0 +1,89 @@
+/**
+ * The pairs of a range in key order, as they were at a revision (spec: store 2.3). The latest state
+ * is a scan of the current column; an older one merges it (written at most at r) with the history
+ * (written at most at r, superseded above r): a key's state at r is in exactly one of the two.
+ */
+import type { KvEngine } from '../../engine';
+import type { KeyRange, KeyValue, Revision } from '../../kv';
+import { currentBounds, decodeCurrent, decodeHistory, historyBounds } from '../../mvcc';
+import { EntryStream } from './entry-stream';
+import type { ReadView } from './read-view';
+
+/** What to walk over. */
+export interface Walk {
+  readonly engine: KvEngine;
+  readonly view: ReadView;
+  readonly range: KeyRange;
+  /** 0: the latest. */
+  readonly revision: Revision;
+  /** As many pairs at once as the answer needs, where that is known. */
+  readonly chunkSize?: number | undefined;
+}
+
+/** For answers of known length: a page of 500 and the pair that says that there are more. */
+const CHUNK_SIZE_MAX = 1_000;
+
+/** Gives each pair to `take`; false if that has ended it by answering false. */
+export async function walkRange(
+  walk: Walk,
+  take: (keyValue: KeyValue) => boolean,
+): Promise<boolean> {
+  const { range, revision, view } = walk;
+  if (range.end !== undefined && Buffer.compare(range.start, range.end) >= 0) return true;
+  const current = currentStream(walk);
+  const isLatest = revision === 0 || revision === view.revision;
+  const past = isLatest ? undefined : pastStream(walk);
+  try {
+    for (;;) {
+      const wait = current.fill();
+      if (wait !== undefined) await wait;
+      const waitPast = past?.fill();
+      if (waitPast !== undefined) await waitPast;
+      const source = first(current, past);
+      if (source?.head === undefined) return true;
+      if (!take(source.head)) return false;
+      source.advance();
+    }
+  } finally {
+    await current.close();
+    await past?.close();
+  }
+}
+
+function currentStream({ engine, view, range, revision, chunkSize }: Walk): EntryStream<KeyValue> {
+  const { location } = engine;
+  return new EntryStream({
+    engine,
+    bounds: currentBounds(range),
+    snapshot: view.snapshot,
+    ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
+    decode: ({ key, value }) => {
+      const { keyValue } = decodeCurrent(location, key, value);
+      return revision === 0 || keyValue.modRevision <= revision ? keyValue : undefined;
+    },
+  });
+}
+
+function pastStream({ engine, view, range, revision }: Walk): EntryStream<KeyValue> {
+  const { location } = engine;
+  return new EntryStream({
+    engine,
+    bounds: historyBounds(range),
+    snapshot: view.snapshot,
+    decode: ({ key, value }) => {
+      const { keyValue, supersededMain } = decodeHistory(location, key, value);
+      const isThere = keyValue.modRevision <= revision && supersededMain > revision;
+      return isThere ? keyValue : undefined;
+    },
+  });
+}
+
+/** The stream whose head comes first in key order. */
+function first(
+  current: EntryStream<KeyValue>,
+  past: EntryStream<KeyValue> | undefined,
+): EntryStream<KeyValue> | undefined {
+  if (past?.head === undefined) return current;
+  if (current.head === undefined) return past;
+  return Buffer.compare(current.head.key, past.head.key) < 0 ? current : past;
+}

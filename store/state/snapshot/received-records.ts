@@ -1,0 +1,149 @@
+/**
+ * The check of a whole state, one that is being received or one that the scrubber reads again:
+ * every record by itself (its checksum, its place), and all of them together (the folds, the state
+ * hash, what belongs together). It only looks.
+ */
+import { compareBytes, copyBytes, equalBytes } from '../../../base/encoding/bytes';
+import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { StoreError } from '../../errors';
+import type { Revision } from '../../kv';
+import {
+  addToStateHash,
+  checkedBody,
+  decodeCurrent,
+  decodeMetaCounter,
+  decodeRevisionLog,
+  FIRST_REVISION,
+  leaseIdOfKey,
+  META_KEYS,
+  NAMESPACE,
+  snapshotMetaKeys,
+  snapshotParts,
+  type AppliedRecord,
+} from '../../mvcc';
+import { RevisionLogCheck, startOfLog } from '../integrity/revision-log-check';
+import { snapshotDamage, type RecordCounts } from './snapshot-format';
+
+/** Whose records they are, for messages. */
+export interface RecordsOrigin {
+  readonly location: string;
+  /** The failure that says what is wrong with all of them together. */
+  readonly refuse: (what: string) => StoreError;
+}
+
+const SNAPSHOT: RecordsOrigin = { location: 'a snapshot', refuse: snapshotDamage };
+
+/** Follows the records of a stream; throws `STORE_CORRUPT` for what does not fit. */
+export class ReceivedRecords {
+  /** Over all records so far that it covers. */
+  readonly stateHash: Hash128 = emptyHash128();
+  readonly #applied: AppliedRecord;
+  readonly #origin: RecordsOrigin;
+  readonly #namespaces: ReadonlySet<number>;
+  readonly #metaKeys = snapshotMetaKeys();
+  readonly #counts = new Map<number, number>([[NAMESPACE.meta, 0]]);
+  readonly #leaseIds = new Set<string>();
+  /** The first revision that must be in the log, and the log from there on. */
+  #first = 0;
+  #log: RevisionLogCheck | undefined;
+  #baseRevision = FIRST_REVISION;
+  #lastKey: Uint8Array = new Uint8Array(0);
+  #leasedKeys = 0;
+  #supersededVersions = 0;
+
+  constructor(applied: AppliedRecord, origin = SNAPSHOT) {
+    this.#applied = applied;
+    this.#origin = origin;
+    const parts = snapshotParts().map(({ namespace }) => namespace);
+    this.#namespaces = new Set(parts);
+    for (const namespace of parts) this.#counts.set(namespace, 0);
+  }
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    const { refuse } = this.#origin;
+    const namespace = key[0] as number;
+    const isMeta = namespace === NAMESPACE.meta;
+    const isKnown = isMeta
+      ? this.#metaKeys.some((each) => compareBytes(each, key) === 0)
+      : this.#namespaces.has(namespace);
+    if (!isKnown) throw refuse(`a record of namespace ${namespace} does not belong into it`);
+    if (compareBytes(this.#lastKey, key) >= 0) throw refuse('its records are not in key order');
+    this.#lastKey = copyBytes(key);
+    this.#counts.set(namespace, (this.#counts.get(namespace) ?? 0) + 1);
+    this.#look(namespace, key, value);
+  }
+
+  /** There are no more; `counts` is what the source has sent. */
+  end(counts: RecordCounts): void {
+    const { refuse } = this.#origin;
+    for (const [namespace, count] of this.#counts) {
+      if (counts.get(namespace) === count) continue;
+      const expected = counts.get(namespace) ?? 'none';
+      throw refuse(`namespace ${namespace} has ${count} records instead of ${expected}`);
+    }
+    if (counts.size !== this.#counts.size) throw refuse('its source has other namespaces');
+    this.#startLog().end(this.#applied);
+    if (this.#counts.get(NAMESPACE.history) !== this.#supersededVersions) {
+      throw refuse('its history is not what the changes of its revision log superseded');
+    }
+    if (this.#counts.get(NAMESPACE.leaseKey) !== this.#leasedKeys) {
+      throw refuse('the keys with a lease are not those attached to one');
+    }
+  }
+
+  /** How many records there were of a namespace. */
+  count(namespace: number): number {
+    return this.#counts.get(namespace) ?? 0;
+  }
+
+  /** Meta records come first, so where the log begins is known by now. */
+  #startLog(): RevisionLogCheck {
+    if (this.#log !== undefined) return this.#log;
+    const start = startOfLog(this.#applied.compactRevision, this.#baseRevision);
+    this.#first = start.first;
+    this.#log = new RevisionLogCheck({ location: this.#origin.location, ...start });
+    return this.#log;
+  }
+
+  #look(namespace: number, key: Uint8Array, value: Uint8Array): void {
+    const { location, refuse } = this.#origin;
+    switch (namespace) {
+      case NAMESPACE.current: {
+        const record = decodeCurrent(location, key, value);
+        addToStateHash(this.stateHash, record);
+        if (record.keyValue.leaseId !== NO_ID) this.#leasedKeys += 1;
+        return;
+      }
+      case NAMESPACE.revisionLog: {
+        // Compaction may stop anywhere in what is below; nobody reads it any more.
+        const record = decodeRevisionLog(location, key, value);
+        if (record.previousMain !== 0) this.#supersededVersions += 1;
+        const log = this.#startLog();
+        if (record.main >= this.#first) log.add(record);
+        return;
+      }
+      case NAMESPACE.lease:
+        checkedBody(location, key, value);
+        this.#leaseIds.add(leaseIdOfKey(key));
+        return;
+      case NAMESPACE.leaseKey:
+        checkedBody(location, key, value);
+        if (!this.#leaseIds.has(leaseIdOfKey(key))) throw refuse('a key is attached to no lease');
+        return;
+      case NAMESPACE.auth:
+      case NAMESPACE.user:
+      case NAMESPACE.role:
+        checkedBody(location, key, value);
+        addToStateHash(this.stateHash, { engineKey: key, engineValue: value });
+        return;
+      case NAMESPACE.meta:
+        checkedBody(location, key, value);
+        if (!equalBytes(key, META_KEYS.baseRevision)) return;
+        this.#baseRevision = decodeMetaCounter(location, key, value) as Revision;
+        return;
+      default:
+        checkedBody(location, key, value);
+    }
+  }
+}

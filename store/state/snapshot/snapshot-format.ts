@@ -1,0 +1,194 @@
+/**
+ * How a state travels (spec: store 7). The header is one checked record:
+ *
+ *   varint format · varint schema · id clusterId · the value of `meta.applied` with its checksum
+ *
+ * and the pieces together are one stream of records in key order, each with its own checksum:
+ *
+ *   ( varint keyLength ≥ 1 · key · varint valueLength · value )*
+ *   varint 0 · varint parts · ( u8 namespace · varint count )*
+ *
+ * The end names how many records of each namespace there were, so that none is missing unseen.
+ */
+import { copyBytes } from '../../../base/encoding/bytes';
+import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
+import type { EngineEntry } from '../../engine';
+import { storeError, type StoreError } from '../../errors';
+import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord } from '../../mvcc';
+
+/** The only version of the format so far. */
+const FORMAT_VERSION = 1;
+/** The header is checked as a record with this key; it lies in no engine. */
+const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
+
+/** Longest lengths that a whole stream can hold: escaped keys of 64 KiB, values of a request. */
+const KEY_BYTES_MAX = 256 * 1024;
+const VALUE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** What the receiver is told before the first piece. */
+export interface SnapshotHeader {
+  readonly schema: number;
+  readonly clusterId: string;
+  readonly applied: AppliedRecord;
+  /** As it is stored. */
+  readonly appliedValue: Uint8Array;
+}
+
+/** How many records of each namespace a stream has. */
+export type RecordCounts = ReadonlyMap<number, number>;
+
+/** What a stream is made of. */
+export type StreamItem =
+  | { readonly kind: 'record'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly kind: 'end'; readonly counts: RecordCounts };
+
+/** Writes a header. */
+export function encodeSnapshotHeader(header: Omit<SnapshotHeader, 'applied'>): Uint8Array {
+  const writer = new RecordWriter();
+  writer.key(NAMESPACE.meta).raw(HEADER_KEY.subarray(1)).body();
+  writer.varint(FORMAT_VERSION).varint(header.schema).id(header.clusterId);
+  return copyBytes(writer.raw(header.appliedValue).finish().value);
+}
+
+/** Checks and reads a header; `STORE_CORRUPT` for damage, `STORE_INVALID` for another format. */
+export function decodeSnapshotHeader(location: string, bytes: Uint8Array): SnapshotHeader {
+  return decodeBody(location, HEADER_KEY, bytes, (body) => {
+    const format = body.next();
+    if (format !== FORMAT_VERSION) throw otherFormat(format);
+    const schema = body.next();
+    const clusterId = body.id();
+    const appliedValue = body.rest();
+    return { schema, clusterId, applied: decodeApplied(location, appliedValue), appliedValue };
+  });
+}
+
+/** The records as one byte string. */
+export function encodeRecords(records: readonly EngineEntry[]): Uint8Array {
+  let length = 0;
+  for (const { key, value } of records) {
+    length += varintLength(key.length) + key.length + varintLength(value.length) + value.length;
+  }
+  const bytes = new Uint8Array(length);
+  let at = 0;
+  for (const { key, value } of records) {
+    at = writeVarint(bytes, at, key.length);
+    bytes.set(key, at);
+    at = writeVarint(bytes, at + key.length, value.length);
+    bytes.set(value, at);
+    at += value.length;
+  }
+  return bytes;
+}
+
+/** The end of a stream. */
+export function encodeEnd(counts: RecordCounts): Uint8Array {
+  const bytes: number[] = [];
+  const varint = (value: number): void => {
+    const target = new Uint8Array(varintLength(value));
+    writeVarint(target, 0, value);
+    bytes.push(...target);
+  };
+  varint(0);
+  varint(counts.size);
+  for (const [namespace, count] of counts) {
+    bytes.push(namespace);
+    varint(count);
+  }
+  return Uint8Array.from(bytes);
+}
+
+/** Cuts a stream that comes in pieces into what it is made of; a `RangeError` for other bytes. */
+export class SnapshotStreamParser {
+  #rest: Uint8Array = new Uint8Array(0);
+  #isAtEnd = false;
+  #taken = 0;
+  #offset = 0;
+
+  /** Where in the stream the item begins that was read last, or could not be read. */
+  get offset(): number {
+    return this.#offset;
+  }
+
+  /** Whether the end was read, and nothing behind it. */
+  get isAtEnd(): boolean {
+    return this.#isAtEnd && this.#rest.length === 0;
+  }
+
+  /** All that is whole with this piece; views on it. */
+  *take(piece: Uint8Array): Generator<StreamItem> {
+    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    const reader = new VarintReader(bytes);
+    let start = 0;
+    for (;;) {
+      this.#offset = this.#taken + start;
+      if (this.#isAtEnd && start < bytes.length) throw new RangeError('bytes follow the end');
+      const item = start < bytes.length ? readItem(reader) : undefined;
+      if (item === undefined) break;
+      start = reader.offset;
+      if (item.kind === 'end') this.#isAtEnd = true;
+      yield item;
+    }
+    this.#taken += start;
+    this.#rest = copyBytes(bytes.subarray(start));
+  }
+}
+
+/** The next item; undefined if the bytes end inside it. */
+function readItem(reader: VarintReader): StreamItem | undefined {
+  const keyLength = length(reader, KEY_BYTES_MAX);
+  if (keyLength === 0) return readEnd(reader);
+  const key = keyLength === undefined ? undefined : raw(reader, keyLength);
+  const valueLength = key === undefined ? undefined : length(reader, VALUE_BYTES_MAX);
+  const value = valueLength === undefined ? undefined : raw(reader, valueLength);
+  return key === undefined || value === undefined ? undefined : { kind: 'record', key, value };
+}
+
+function readEnd(reader: VarintReader): StreamItem | undefined {
+  const parts = length(reader, 256);
+  if (parts === undefined) return undefined;
+  const counts = new Map<number, number>();
+  for (let i = 0; i < parts; i++) {
+    const namespace = raw(reader, 1)?.[0];
+    const count = length(reader, Number.MAX_SAFE_INTEGER);
+    if (namespace === undefined || count === undefined) return undefined;
+    counts.set(namespace, count);
+  }
+  return { kind: 'end', counts };
+}
+
+/** A varint; undefined if the bytes end inside it. */
+function length(reader: VarintReader, max: number): number | undefined {
+  const { bytes, offset } = reader;
+  let end = offset;
+  while (end < bytes.length && (bytes[end] as number) >= 0x80) end += 1;
+  if (end >= bytes.length && end - offset < 8) return undefined;
+  const value = reader.next();
+  if (value > max) throw new RangeError(`a length is above ${String(max)}: ${String(value)}`);
+  return value;
+}
+
+function raw(reader: VarintReader, bytes: number): Uint8Array | undefined {
+  const start = reader.offset;
+  if (start + bytes > reader.bytes.length) return undefined;
+  reader.offset += bytes;
+  return reader.bytes.subarray(start, start + bytes);
+}
+
+/** The failure of a snapshot that is not what its source has sent; `what` is among its details. */
+export function snapshotDamage(what: string, cause?: unknown): StoreError {
+  const message = `Cannot take a snapshot as ${what}`;
+  const details = { what };
+  return storeError(
+    'STORE_CORRUPT',
+    message,
+    cause === undefined ? { details } : { details, cause },
+  );
+}
+
+function otherFormat(format: number): StoreError {
+  return storeError(
+    'STORE_INVALID',
+    `Cannot take a snapshot as its format is not version ${String(FORMAT_VERSION)}: received ` +
+      `version ${String(format)}. Use the same keelson on both members`,
+  );
+}

@@ -1,0 +1,357 @@
+/** Export and import of a state (spec: store 7): nothing is missing, nothing damaged gets in. */
+import t from 'tap';
+import { copyBytes, equalBytes, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { SeededRandom, type Random } from '../../../base/ports/random';
+import { hasCode } from '../../../base/error';
+import type { AuthChange } from '../../auth';
+import { MemoryEngine, readAll, type EngineEntry, type EngineIterator } from '../../engine';
+import {
+  currentKey,
+  META_KEYS,
+  NAMESPACE,
+  namespaceBounds,
+  snapshotMetaKeys,
+  snapshotParts,
+} from '../../mvcc';
+import type { CommandBody } from '../../command';
+import { StateImport } from './state-import';
+import { StateStore } from '../state-store';
+import { ALL, at, Bench, CLUSTER, CONF, put, remove } from '../testing';
+
+const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
+const MEMBERS = ['1', '2'].map((n) => ({
+  memberId: `000000000000000${n}`,
+  name: `r${n}`,
+  address: `r${n}:1`,
+}));
+
+const USERS: readonly AuthChange[] = [
+  { kind: 'userAdd', user: 'root', passwordHash: 'hash' },
+  { kind: 'userGrantRole', user: 'root', role: 'root' },
+  { kind: 'roleAdd', role: 'some' },
+  {
+    kind: 'roleGrantPermission',
+    role: 'some',
+    permission: { kind: 'write', range: { start: utf8('a'), end: undefined } },
+  },
+  { kind: 'enable', tokenSecret: 'secret' },
+];
+
+/** A state with something in every namespace, by chance. */
+async function randomState(random: Random, changes = 120): Promise<Bench> {
+  const bench = await Bench.open(new MemoryEngine(), { initialMembers: MEMBERS });
+  const key = (): string => random.pick(['a', 'b\0', 'b\0\x01', 'c', 'd', 'e', 'f']);
+  for (const leaseId of LEASES) await bench.one({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 });
+  for (const change of USERS) await bench.one({ kind: 'auth', change });
+  for (let i = 0; i < changes; i++) {
+    const value = 'v'.repeat(random.below(200));
+    const change: readonly CommandBody[] = [
+      put(key(), value, random.pick([NO_ID, NO_ID, ...LEASES])),
+      put(key(), value),
+      remove(key()),
+      { kind: 'leaseRevoke', leaseId: random.pick(LEASES) },
+      { kind: 'leaseGrant', leaseId: random.pick(LEASES), ttlSeconds: 60 },
+      { kind: 'compact', revision: at(bench.store.revision() - random.below(20)) },
+    ];
+    const chosen = change[[0, 0, 0, 1, 1, 2, 3, 4, 5][random.below(9)] as number] as CommandBody;
+    await bench.apply(chosen, put(key(), String(i)));
+    if (random.below(4) === 0) await bench.store.compactSlice(1 + random.below(5));
+    if (random.below(20) === 0) await bench.store.flush();
+  }
+  return bench;
+}
+
+/** All pieces of a state, of random sizes. */
+async function pieces(store: StateStore, random: Random): Promise<Uint8Array[]> {
+  const source = store.export();
+  const all: Uint8Array[] = [];
+  for (;;) {
+    const bytesMax = 1 + random.below(2000);
+    const piece = await source.next(bytesMax);
+    if (piece === undefined) break;
+    if (piece.length > bytesMax) throw new Error('a piece is larger than what was asked for');
+    all.push(piece);
+  }
+  source.close();
+  return all;
+}
+
+function headerOf(store: StateStore): Uint8Array {
+  const source = store.export();
+  source.close();
+  return source.header;
+}
+
+async function receive(
+  header: Uint8Array,
+  parts: readonly Uint8Array[],
+  engine = new MemoryEngine(),
+): Promise<MemoryEngine> {
+  const sink = new StateImport({ engine, clusterId: CLUSTER, header, flushBytes: 4000 });
+  for (const part of parts) await sink.write(part);
+  await sink.finish();
+  return engine;
+}
+
+async function contents(engine: MemoryEngine, namespace: number): Promise<string[]> {
+  const entries = await readAll(engine, namespaceBounds(namespace));
+  return entries.map(({ key, value }) => `${String(key)}=${String(value)}`);
+}
+
+/** As LevelDB: a range with a block that cannot be read goes on behind it, and ends with an error. */
+class UnreadableBlock extends MemoryEngine {
+  hidden: Uint8Array | undefined;
+
+  override iterate(...args: Parameters<MemoryEngine['iterate']>): EngineIterator {
+    const { hidden } = this;
+    const iterator = super.iterate(...args);
+    let isMet = false;
+    const isRead = ({ key }: EngineEntry): boolean => {
+      const isHidden = hidden !== undefined && equalBytes(key, hidden);
+      isMet ||= isHidden;
+      return !isHidden;
+    };
+    return {
+      next: async (count) => {
+        const entries = await iterator.next(count);
+        if (entries.length === 0 && isMet) throw new Error('a block cannot be read');
+        return entries.filter(isRead);
+      },
+      close: () => iterator.close(),
+    };
+  }
+}
+
+t.test('a part that the engine cannot read ends the export, and no hole is sent', async (t) => {
+  const engine = new UnreadableBlock();
+  const { store } = await manyKeys(engine, 1_000);
+  await t.resolves(pieces(store, new SeededRandom('whole')));
+  engine.hidden = currentKey(utf8('key 0100'));
+  await t.rejects(pieces(store, new SeededRandom('hole')), /a block cannot be read/);
+});
+
+async function manyKeys(engine: MemoryEngine, count: number): Promise<Bench> {
+  const bench = await Bench.open(engine);
+  const keys = Array.from({ length: count }, (_, i) => `key ${String(i).padStart(4, '0')}`);
+  await bench.apply(...keys.map((key) => put(key, 'value')));
+  return bench;
+}
+
+t.test('a received state equals its source in every namespace (mutation 29)', async (t) => {
+  const seen = new Map<string, number>();
+  for (let seed = 0; seed < 12; seed++) {
+    const random = new SeededRandom(`snapshot ${seed}`);
+    const source = await randomState(random);
+    const alarm = { kind: 'noSpace', memberId: CLUSTER } as const;
+    await source.apply({ kind: 'alarm', isRaised: true, alarm });
+    const stream = await pieces(source.store, random);
+    const engine = await receive(headerOf(source.store), stream);
+    for (const [name, namespace] of Object.entries(NAMESPACE)) {
+      if (name === 'meta' || name === 'journal') continue;
+      const expected = await contents(source.engine, namespace);
+      t.same(await contents(engine, namespace), expected, `${name} of seed ${seed}`);
+      seen.set(name, (seen.get(name) ?? 0) + expected.length);
+    }
+    for (const key of snapshotMetaKeys()) {
+      // The applied record ends the journal, which is of one engine.
+      if (equalBytes(key, META_KEYS.applied)) continue;
+      t.same(engine.getSync(key), source.engine.getSync(key));
+    }
+    t.equal((await contents(engine, NAMESPACE.journal)).length, 1, 'the journal begins anew');
+
+    // Synced as a whole: a power cut takes nothing back; and it opens as any state does.
+    const store = await StateStore.open({ engine: engine.crash(0), clusterId: CLUSTER });
+    t.equal(store.stateHash(), source.store.stateHash());
+    t.same(store.applied(), source.store.applied());
+    t.same(store.members(), source.store.members());
+    t.same(store.alarms(), [alarm]);
+    t.same(store.auth(), source.store.auth());
+    const leases = (of: StateStore) =>
+      new Map([...of.leases()].map((each) => [each.leaseId, each]));
+    t.same(leases(store), leases(source.store));
+    t.equal(store.durableAppliedIndex(), store.applied().index, 'all of it is durable (R40)');
+    t.same(store.installedSnapshot(), source.store.applied(), 'it names its snapshot (R44)');
+  }
+  for (const [name, count] of seen) {
+    if (name !== 'removedMember') t.ok(count > 0, `${name} was not empty`);
+  }
+});
+
+t.test('a new namespace or meta record has its row in the table', (t) => {
+  const carried = snapshotParts().map(({ namespace }) => namespace);
+  const all = Object.values(NAMESPACE);
+  t.same(
+    all.filter((namespace) => !carried.includes(namespace)),
+    [NAMESPACE.meta, NAMESPACE.journal],
+    'all but these two are carried as a whole',
+  );
+  const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
+  const ofOneEngine = [META_KEYS.flushed, META_KEYS.installed, META_KEYS.damaged];
+  t.same(local, ofOneEngine, 'what is about one engine stays there');
+  t.end();
+});
+
+t.test('a received state goes on like its source, from the next entry on', async (t) => {
+  for (let seed = 0; seed < 6; seed++) {
+    const random = new SeededRandom(`goes on ${seed}`);
+    const source = await randomState(random, 40);
+    const engine = await receive(headerOf(source.store), await pieces(source.store, random));
+    const copy = await Bench.open(engine);
+    const both = [source, copy];
+    for (let i = 0; i < 30; i++) {
+      const change = random.pick<CommandBody>([
+        put('a', String(i)),
+        remove('b', 'd'),
+        { kind: 'compact', revision: at(source.store.revision() - 3) },
+        { kind: 'leaseRevoke', leaseId: random.pick(LEASES) },
+      ]);
+      const results = [];
+      for (const bench of both) results.push((await bench.apply(change)).results);
+      t.same(results[0], results[1]);
+    }
+    for (const bench of both) while (await bench.store.compactSlice(7));
+    t.equal(copy.store.stateHash(), source.store.stateHash());
+    t.same(await copy.store.ranges.list(ALL), await source.store.ranges.list(ALL));
+    const from = source.store.compactRevision();
+    t.same(await copy.store.events.read(from), await source.store.events.read(from));
+    const again = await Bench.open(engine.fork());
+    t.same(again.store.applied(), copy.store.applied(), 'and opens after it');
+  }
+});
+
+t.test('a snapshot is of one moment, whatever is applied meanwhile', async (t) => {
+  const random = new SeededRandom('one moment');
+  const source = await randomState(random);
+  const before = source.store.stateHash();
+  const position = source.store.applied();
+  const each = source.store.export();
+  const stream: Uint8Array[] = [];
+  for (;;) {
+    const piece = await each.next(100);
+    if (piece === undefined) break;
+    stream.push(piece);
+    await source.apply(put('a', 'later'), remove('c'));
+    await source.store.compactSlice(3);
+  }
+  each.close();
+  const store = await StateStore.open({
+    engine: await receive(each.header, stream),
+    clusterId: CLUSTER,
+  });
+  t.equal(store.stateHash(), before);
+  t.same(store.applied(), position);
+});
+
+t.test('any damaged byte and any missing part is refused', async (t) => {
+  const random = new SeededRandom('damage');
+  const source = await randomState(random, 25);
+  const header = headerOf(source.store);
+  const whole = Buffer.concat(await pieces(source.store, random));
+  await receive(header, [whole]);
+  const refused = async (parts: readonly Uint8Array[], what: string, head = header) => {
+    const error = await receive(head, parts).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    const isRefusal = hasCode(error, 'STORE_CORRUPT') || hasCode(error, 'STORE_INVALID');
+    if (!isRefusal) t.fail(what, { error: String(error) });
+  };
+  for (let i = 0; i < whole.length; i++) {
+    const damaged = copyBytes(whole);
+    damaged[i] = (damaged[i] as number) ^ (1 << random.below(8));
+    await refused([damaged], `byte ${i} of ${whole.length}`);
+  }
+  for (let i = 0; i < whole.length; i += 7) await refused([whole.subarray(0, i)], `cut at ${i}`);
+  await refused([whole, Uint8Array.of(0)], 'bytes behind the end');
+  for (let i = 0; i < header.length; i++) {
+    const damaged = copyBytes(header);
+    damaged[i] = (damaged[i] as number) ^ 1;
+    await refused([whole], `byte ${i} of the header`, damaged);
+  }
+  t.pass('all were refused');
+});
+
+t.test('a good stream of another state, of another cluster, is refused', async (t) => {
+  const random = new SeededRandom('other');
+  const source = await randomState(random, 20);
+  const header = headerOf(source.store);
+  await source.apply(put('a', 'one more'));
+  const later = await pieces(source.store, random);
+  await t.rejects(receive(header, later), { code: 'STORE_CORRUPT', message: /snapshot/ });
+  t.throws(
+    () => new StateImport({ engine: new MemoryEngine(), clusterId: LEASES[0] as string, header }),
+    { code: 'STORE_INVALID', message: /received one of cluster 00000000000000c1/ },
+  );
+});
+
+t.test('what is lost or replaced at the source without a trace is refused', async (t) => {
+  const source = await randomState(new SeededRandom('lost'));
+  const other = await Bench.open();
+  await other.apply(put('a', 'not what it was'));
+  const forged = other.engine.getSync(currentKey(utf8('a'))) as Uint8Array;
+  const change = async (name: keyof typeof NAMESPACE, value?: Uint8Array): Promise<void> => {
+    const engine = source.engine.fork();
+    const entries = await readAll(engine, namespaceBounds(NAMESPACE[name]));
+    const chosen = value === undefined ? entries.at(-1)?.key : currentKey(utf8('a'));
+    engine.corrupt(chosen!, value);
+    const store = await StateStore.open({ engine, clusterId: CLUSTER });
+    const stream = await pieces(store, new SeededRandom('lost'));
+    await t.rejects(receive(headerOf(store), stream), { code: 'STORE_CORRUPT' }, name);
+  };
+  await source.one({ kind: 'leaseGrant', leaseId: '00000000000000b1', ttlSeconds: 60 });
+  await source.apply(put('a', 'present'), put('z', 'leased', '00000000000000b1'), put('a', 'x'));
+  await source.store.flush();
+  await change('current', forged);
+  for (const name of ['current', 'history', 'lease', 'leaseKey'] as const) await change(name);
+  await change('revisionLog');
+});
+
+t.test('rot at the source stops the snapshot there', async (t) => {
+  const source = await randomState(new SeededRandom('rot'), 20);
+  const [entry] = await readAll(source.engine, namespaceBounds(NAMESPACE.history));
+  source.engine.corrupt(entry!.key, Uint8Array.of(1, 2, 3, 4, 5));
+  await source.apply(put('a', 'a view of its own'));
+  await t.rejects(pieces(source.store, new SeededRandom('rot')), { code: 'STORE_CORRUPT' });
+});
+
+t.test(
+  'a state that is replaced lets reads end, exports fail, and then its engine go',
+  async (t) => {
+    const source = await randomState(new SeededRandom('retire'), 20);
+    const each = source.store.export();
+    await each.next(10);
+    const list = source.store.ranges.list(ALL);
+    const retired = source.store.retire();
+    t.ok((await list).keyValues.length > 0);
+    await retired;
+    await t.rejects(each.next(10), { code: 'STORE_STOPPED' });
+    each.close();
+  },
+);
+
+t.test('a state that is replaced while its files are checked is read no further', async (t) => {
+  const engine = new MemoryEngine();
+  const { store } = await Bench.open(engine);
+  for (const failure of [undefined, new Error('no such file')]) {
+    engine.checkFiles = async () => {
+      await store.retire();
+      if (failure !== undefined) throw failure;
+      return 0;
+    };
+    const scrubbed = store.upkeep.scrub(() => Promise.resolve());
+    await t.rejects(scrubbed, { code: 'STORE_STOPPED' });
+  }
+});
+
+t.test('the snapshot that a state came from is named until Raft has its mark (R44)', async (t) => {
+  const source = await randomState(new SeededRandom('mark'), 5);
+  const random = new SeededRandom('mark');
+  const engine = await receive(headerOf(source.store), await pieces(source.store, random));
+  const store = await StateStore.open({ engine, clusterId: CLUSTER });
+  t.same(store.installedSnapshot()?.confState, CONF);
+  await store.forgetInstalled();
+  t.equal(store.installedSnapshot(), undefined);
+  const again = await StateStore.open({ engine: engine.fork(), clusterId: CLUSTER });
+  t.equal(again.installedSnapshot(), undefined);
+});

@@ -1,0 +1,170 @@
+/**
+ * The state of one moment as a stream of pieces (spec: store 7), read from an engine snapshot while
+ * applies go on. Every record is checked on its way: rot at the source stays there.
+ */
+import { assert } from '../../../base/assert';
+import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
+import { storeError } from '../../errors';
+import {
+  checkedBody,
+  corrupt,
+  decodeApplied,
+  decodeClusterId,
+  decodeMetaCounter,
+  META_KEYS,
+  NAMESPACE,
+  snapshotMetaKeys,
+  snapshotParts,
+  type AppliedRecord,
+  type SnapshotPart,
+} from '../../mvcc';
+import type { ReadView } from '../read/read-view';
+import { encodeEnd, encodeRecords, encodeSnapshotHeader } from './snapshot-format';
+
+/**
+ * Records fetched at once: about a piece. What waits in a long pause between two pieces is soon old
+ * to the collector, and stays in memory until it looks at everything.
+ */
+const ENTRIES_PER_FETCH = 200;
+
+/** Reads a state out, once, from its begin to its end. */
+export class StateExport {
+  readonly applied: AppliedRecord;
+  /** What the receiver needs before the first piece. */
+  readonly header: Uint8Array;
+  readonly #engine: KvEngine;
+  readonly #view: ReadView;
+  readonly #onClosed: () => void;
+  readonly #parts: SnapshotPart[] = snapshotParts();
+  readonly #counts = new Map<number, number>();
+  #part: SnapshotPart | undefined;
+  /**
+   * One for a whole part, whatever it keeps in memory: LevelDB passes over a block that it cannot
+   * read, and says so only when the iterator has come to its end.
+   */
+  #iterator: EngineIterator | undefined;
+  /** Fetched, and not encoded yet. */
+  #entries: readonly EngineEntry[];
+  #at = 0;
+  /** Encoded, and not handed out yet. */
+  #encoded: Uint8Array = new Uint8Array(0);
+  #isEndEncoded = false;
+  #isReading = false;
+  #isClosed = false;
+
+  /** Takes over `view`: it is released by `close`, which calls `onClosed`. */
+  constructor(engine: KvEngine, view: ReadView, onClosed: () => void) {
+    this.#engine = engine;
+    this.#view = view;
+    this.#onClosed = onClosed;
+    const meta = new Map<Uint8Array, Uint8Array>();
+    for (const key of snapshotMetaKeys()) {
+      const value = engine.getSync(key, { snapshot: view.snapshot });
+      if (value !== undefined) meta.set(key, value);
+    }
+    const { location } = engine;
+    const required = (key: Uint8Array): Uint8Array => {
+      const value = meta.get(key);
+      if (value === undefined) throw corrupt(location, 'a meta record is missing');
+      return value;
+    };
+    const appliedValue = required(META_KEYS.applied);
+    this.applied = decodeApplied(location, appliedValue);
+    this.header = encodeSnapshotHeader({
+      schema: decodeMetaCounter(location, META_KEYS.schema, required(META_KEYS.schema)),
+      clusterId: decodeClusterId(location, required(META_KEYS.clusterId)),
+      appliedValue,
+    });
+    this.#entries = [...meta].map(([key, value]) => ({ key, value }));
+    this.#counts.set(NAMESPACE.meta, 0);
+  }
+
+  /** The next piece of at most `bytesMax`; undefined at the end. One call at a time. */
+  async next(bytesMax: number): Promise<Uint8Array | undefined> {
+    assert(!this.#isReading, 'a piece is asked for when the one before has come');
+    assert(bytesMax > 0, 'a piece has at least a byte', { bytesMax });
+    this.#isReading = true;
+    try {
+      this.#checkOpen();
+      while (this.#encoded.length === 0 && !this.#isEndEncoded) await this.#encode(bytesMax);
+      const piece = this.#encoded.subarray(0, bytesMax);
+      this.#encoded = this.#encoded.subarray(piece.length);
+      return piece.length === 0 ? undefined : piece;
+    } finally {
+      this.#isReading = false;
+      if (this.#isClosed) await this.#release();
+    }
+  }
+
+  /** Lets go of the engine. May be called at any time, and twice. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    // A failure to close an iterator is no failure of anybody: the engine closes it at the latest.
+    if (!this.#isReading) this.#release().catch(() => undefined);
+  }
+
+  async #release(): Promise<void> {
+    const iterator = this.#iterator;
+    this.#iterator = undefined;
+    try {
+      await iterator?.close();
+    } finally {
+      this.#view.release();
+      this.#onClosed();
+    }
+  }
+
+  #checkOpen(): void {
+    if (!this.#isClosed) return;
+    throw storeError(
+      'STORE_STOPPED',
+      'Cannot go on with a snapshot as its state is in use no more',
+    );
+  }
+
+  /** Fills `encoded` with whole records of about `bytesMax`. */
+  async #encode(bytesMax: number): Promise<void> {
+    const records: EngineEntry[] = [];
+    let bytes = 0;
+    while (bytes < bytesMax) {
+      if (this.#at === this.#entries.length && !(await this.#fetch())) break;
+      const entry = this.#entries[this.#at++] as EngineEntry;
+      const { key, value } = entry;
+      checkedBody(this.#engine.location, key, value);
+      const namespace = key[0] as number;
+      this.#counts.set(namespace, (this.#counts.get(namespace) ?? 0) + 1);
+      records.push(entry);
+      bytes += key.length + value.length;
+    }
+    if (records.length > 0) {
+      this.#encoded = encodeRecords(records);
+    } else {
+      this.#encoded = encodeEnd(this.#counts);
+      this.#isEndEncoded = true;
+    }
+  }
+
+  /** The next entries; false if there are no more. */
+  async #fetch(): Promise<boolean> {
+    for (;;) {
+      this.#checkOpen();
+      this.#iterator ??= this.#nextPart();
+      if (this.#iterator === undefined) return false;
+      this.#entries = await this.#iterator.next(ENTRIES_PER_FETCH);
+      this.#at = 0;
+      if (this.#entries.length > 0) return true;
+      await this.#iterator.close();
+      this.#iterator = undefined;
+    }
+  }
+
+  #nextPart(): EngineIterator | undefined {
+    this.#part = this.#parts.shift();
+    if (this.#part === undefined) return undefined;
+    const { namespace, bounds } = this.#part;
+    this.#counts.set(namespace, 0);
+    const snapshot: EngineSnapshot = this.#view.snapshot;
+    return this.#engine.iterate(bounds, { snapshot });
+  }
+}

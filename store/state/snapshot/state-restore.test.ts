@@ -1,0 +1,94 @@
+/** A new cluster that begins with a snapshot of another one (spec: store 7). */
+import t from 'tap';
+import { hasCode } from '../../../base/error';
+import { MemoryEngine } from '../../engine';
+import { StateImport } from './state-import';
+import { StateRestore } from './state-restore';
+import { StateStore } from '../state-store';
+import { ALL, at, Bench, LEASE, put, remove } from '../testing';
+
+const MEMBERS = ['a', 'b', 'c'].map((n) => ({
+  memberId: `00000000000000${n}${n}`,
+  name: `r-${n}`,
+  address: `${n}:1`,
+}));
+const NEW_CLUSTER = '00000000000000c2';
+const BASE = at(1_000_000_007);
+
+/** A state with keys, a lease, and a history; and what a new cluster makes of it. */
+async function restored(): Promise<{ source: Bench; engine: MemoryEngine; bench: Bench }> {
+  const source = await Bench.open();
+  await source.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 });
+  await source.apply(put('a', '1'), put('b', '2'), put('a', '3'), put('c', '4', LEASE));
+  await source.apply(remove('b'), { kind: 'compact', revision: at(3) });
+  const reading = source.store.export();
+  const engine = new MemoryEngine();
+  const { header } = reading;
+  const options = { engine, header, clusterId: NEW_CLUSTER, members: MEMBERS, revision: BASE };
+  const restore = new StateRestore(options);
+  for (;;) {
+    const piece = await reading.next(50);
+    if (piece === undefined) break;
+    await restore.write(piece);
+  }
+  reading.close();
+  const position = await restore.finish();
+  t.same(position.confState.voters, ['00000000000000aa', '00000000000000bb', '00000000000000cc']);
+  const store = await StateStore.open({ engine, clusterId: NEW_CLUSTER });
+  return { source, engine, bench: new Bench(engine, store) };
+}
+
+t.test('a restore keeps keys and leases, and gives new members and revisions', async (t) => {
+  const { source, bench, engine } = await restored();
+  t.equal(await bench.keys(), await source.keys());
+  t.equal(bench.store.stateHash(), source.store.stateHash());
+  t.equal(bench.store.revision(), BASE);
+  t.same([...bench.store.leases()], [...source.store.leases()]);
+  t.same(
+    [...bench.store.members().members.values()].map(({ name, address }) => ({ name, address })),
+    MEMBERS.map(({ name, address }) => ({ name, address })),
+  );
+  await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /holds data of/);
+});
+
+t.test('old revisions are compacted, so that no old cache goes on with a wrong view', async (t) => {
+  const { source, bench } = await restored();
+  const { events, ranges } = bench.store;
+  const old = source.store.revision();
+  for (const revision of [old, at(old + 1), at(BASE - 1)]) {
+    t.ok(hasCode(await events.read(revision).catch((e: unknown) => e), 'STORE_COMPACTED'));
+    t.ok(hasCode(await ranges.list(ALL, { revision }).catch((e: unknown) => e), 'STORE_COMPACTED'));
+  }
+  t.same((await events.read(BASE)).changes, [], 'a watch may start where the cluster begins');
+  await bench.apply(put('a', '5'), remove('c'));
+  const { changes } = await events.read(BASE);
+  t.same(
+    changes.map(({ revision, events: [event] }) => [revision, event?.previous?.modRevision]),
+    [
+      [BASE + 1, 4],
+      [BASE + 2, 5],
+    ],
+    'changes carry the state before them, of old revisions too (S31)',
+  );
+  t.equal((await ranges.list(ALL, { revision: BASE })).keyValues.length, 2);
+});
+
+t.test('a restored state is scrubbed, compacted and sent on as any other', async (t) => {
+  const { bench } = await restored();
+  for (let round = 0; round < 3; round++) {
+    const reading = bench.store.export();
+    const engine = new MemoryEngine();
+    const sink = new StateImport({ engine, clusterId: NEW_CLUSTER, header: reading.header });
+    for (let piece = await reading.next(99); piece !== undefined; piece = await reading.next(99)) {
+      await sink.write(piece);
+    }
+    await sink.finish();
+    const received = await StateStore.open({ engine, clusterId: NEW_CLUSTER });
+    t.equal(received.revision(), BASE + 3 * round, `round ${round}`);
+    await bench.apply(put('a', 'x'), put('d', String(round)), remove('d'));
+    if (round === 1) {
+      await bench.apply({ kind: 'compact', revision: at(BASE + 4) });
+      while (await bench.store.compactSlice());
+    }
+  }
+});

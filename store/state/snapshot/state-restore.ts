@@ -1,0 +1,96 @@
+/**
+ * Begins a new cluster with a snapshot of another one (spec: store 7). Keys and leases are what
+ * they were; cluster, members and positions are new. The revision is higher than any that clients
+ * of the old cluster can have seen, and everything below it is compacted: so a cache that survived
+ * learns that it has to list again, and never takes an old revision for a new one.
+ */
+import { assert } from '../../../base/assert';
+import type { KvEngine } from '../../engine';
+import type { Revision } from '../../kv';
+import {
+  beginJournal,
+  initialConfiguration,
+  initialMemberTable,
+  isRestored,
+  META_KEYS,
+  putApplied,
+  putClusterId,
+  putFlushed,
+  putMember,
+  putMetaCounter,
+  RecordWriter,
+  SCHEMA_VERSION,
+  type AppliedRecord,
+  type NewMember,
+} from '../../mvcc';
+import type { AppliedPosition } from '../apply/apply-outcome';
+import { BulkWriter } from './bulk-writer';
+import { SnapshotCheck } from './snapshot-check';
+
+/** What to make of a snapshot. */
+export interface StateRestoreOptions {
+  /** An empty one. */
+  readonly engine: KvEngine;
+  /** Of the snapshot. */
+  readonly header: Uint8Array;
+  /** Of the new cluster. */
+  readonly clusterId: string;
+  readonly members: readonly NewMember[];
+  /** Above the revision of the snapshot. */
+  readonly revision: Revision;
+}
+
+/** Writes the state that every member of the new cluster begins with. */
+export class StateRestore {
+  readonly #options: StateRestoreOptions;
+  readonly #check: SnapshotCheck;
+  readonly #writer: BulkWriter;
+
+  constructor(options: StateRestoreOptions) {
+    this.#options = options;
+    this.#check = new SnapshotCheck(options.header);
+    const { revision } = this.#check.header.applied;
+    assert(options.revision > revision, 'a restore moves the revision forward', { revision });
+    this.#writer = new BulkWriter(options.engine);
+  }
+
+  /** Takes the next piece, cut anywhere. One call at a time. */
+  async write(piece: Uint8Array): Promise<void> {
+    for (const { key, value } of this.#check.take(piece)) {
+      if (!isRestored(key[0] as number)) continue;
+      if (this.#writer.put(key, value)) await this.#writer.write();
+    }
+  }
+
+  /** Makes it durable. The log of each member has to begin behind the position that this gives. */
+  async finish(): Promise<AppliedPosition> {
+    this.#check.finish();
+    const { clusterId, members, revision } = this.#options;
+    const applied: AppliedRecord = {
+      // Not 0: a member that joins later must get a snapshot, and not the log from its begin.
+      index: 1,
+      term: 1,
+      revision,
+      compactRevision: revision,
+      stateHash: this.#check.header.applied.stateHash,
+      fold: 0,
+      link: 0,
+      configuration: initialConfiguration(members),
+    };
+    await this.#writer.finish((batch) => {
+      const writer = new RecordWriter();
+      putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
+      putClusterId(writer, batch, clusterId);
+      putMetaCounter(writer, batch, META_KEYS.baseRevision, revision);
+      putMetaCounter(writer, batch, META_KEYS.compactDone, revision);
+      const begun = { ...applied, link: beginJournal(writer, batch, applied) };
+      putApplied(writer, batch, begun);
+      putFlushed(writer, batch, begun);
+      for (const each of initialMemberTable(members).members.values()) {
+        putMember(writer, batch, each);
+      }
+    });
+    const { index, term, configuration } = applied;
+    return { index, term, confState: configuration };
+  }
+}

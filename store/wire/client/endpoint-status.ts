@@ -1,0 +1,71 @@
+/** Asks one endpoint about itself or its cluster, on a connection of its own. */
+import type { Clock } from '../../../base/ports/clock';
+import type { Network } from '../../../base/ports/network';
+import type { MemberStatus } from '../../kv';
+import type { MemberList } from '../../membership';
+import { ClientConnection } from './client-connection';
+import type { ClientBody, ServerBody } from '../messages';
+
+/** What one endpoint said, or why it did not. */
+export type EndpointStatus = { readonly address: string } & (
+  | { readonly reachable: true; readonly status: MemberStatus }
+  | { readonly reachable: false; readonly reason: string }
+);
+
+/** Connects to `address`, asks, and hangs up; a failure is a value. */
+export async function askEndpoint(
+  edges: AskEdges,
+  address: string,
+  timeoutMs: number,
+): Promise<EndpointStatus> {
+  const answer = await ask(edges, address, { kind: 'status' }, timeoutMs);
+  if (answer.body?.kind === 'status') {
+    return { address, reachable: true, status: answer.body.status };
+  }
+  return { address, reachable: false, reason: answer.reason };
+}
+
+/** The members as the replica at `address` has them; undefined if it cannot be asked. */
+export async function askMembers(
+  edges: AskEdges,
+  address: string,
+  timeoutMs: number,
+): Promise<MemberList | undefined> {
+  const { body } = await ask(edges, address, { kind: 'memberList' }, timeoutMs);
+  return body?.kind === 'members' ? body.list : undefined;
+}
+
+/** What is asked over. */
+interface AskEdges {
+  readonly network: Network;
+  readonly clock: Clock;
+}
+
+function ask(
+  { network, clock }: AskEdges,
+  address: string,
+  question: ClientBody,
+  timeoutMs: number,
+): Promise<{ readonly body: ServerBody | undefined; readonly reason: string }> {
+  return new Promise((resolve) => {
+    let answer: ServerBody | undefined;
+    const connection = new ClientConnection(network, address, {
+      onReady: (ready) => void ready.write(1, question),
+      onMessage: (from, { id, body }) => {
+        if (id !== 1) return;
+        answer = body;
+        from.close(body.kind === 'failure' ? body.failure.message : 'done');
+      },
+      onHealth: () => undefined,
+      onGoodbye: () => undefined,
+      beforeFlush: () => undefined,
+      onGone: (_gone, reason) => {
+        cancel();
+        resolve({ body: answer, reason });
+      },
+    });
+    const cancel = clock.after(timeoutMs, () =>
+      connection.close(`no answer within ${timeoutMs} ms`),
+    );
+  });
+}

@@ -1,0 +1,85 @@
+/** A client that goes from one replica to another: what it keeps, and what it must not take along. */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { nullLogger } from '../../../base/ports/logger';
+import type { LinkHandler, Network } from '../../../base/ports/network';
+import { ProtoWriter } from '../../../base/encoding/proto-writer';
+import { SeededRandom } from '../../../base/ports/random';
+import { Simulator } from '../../../cluster-test/sim';
+import type { GetResult, Revision } from '../../kv';
+import { double, World } from '../../testing/wire-world';
+import { ClientSession, SESSION_TIMES } from './client-session';
+import { writeServerMessage } from '../codec/server-codec';
+
+const NONE = 0 as Revision;
+const ALL = { start: new Uint8Array(0), end: undefined };
+
+t.test('a read that is sent again is not older than what came meanwhile (S50)', async (t) => {
+  const world = new World('sent again');
+  const { kv } = await world.store();
+  await world.run(kv.optimisticPut(utf8('k'), utf8('1'), NONE));
+  const silent = double(kv, { get: () => new Promise<GetResult>(() => undefined) });
+  const first = await world.serve('a', silent);
+  const asked: (boolean | undefined)[] = [];
+  const lagging = double(kv, {
+    localRevision: () => 1 as Revision,
+    get: (key, options) => {
+      asked.push(options?.serializable);
+      return kv.get(key, options);
+    },
+  });
+  await world.serve('b', lagging);
+  const client = world.client(['a', 'b']);
+  const reading = client.get(utf8('k'), { serializable: true });
+  t.equal((await world.run(client.count(ALL, { serializable: true }))).revision, 2);
+  first.process.kill();
+  await world.run(reading);
+  t.same(asked, [false], 'a replica that lags confirms first');
+});
+
+t.test('a connection outlives the time that its dial had', async (t) => {
+  const simulator = new Simulator('dial');
+  const { clock } = simulator.process('client');
+  const dials: { readonly address: string; readonly handler: LinkHandler; isClosed: boolean }[] =
+    [];
+  const link = { remoteAddress: '', peerNames: [], bufferedBytes: 0, send: () => true };
+  const network: Pick<Network, 'dial'> = {
+    dial: (address, _protocol, handler) => {
+      const dial = { address, handler, isClosed: false };
+      dials.push(dial);
+      const nothing = (): void => undefined;
+      return { ...link, pause: nothing, resume: nothing, close: () => void (dial.isClosed = true) };
+    },
+  };
+  const hello = (number: number, hasLeader: boolean): void => {
+    const writer = new ProtoWriter();
+    const names = { clusterId: '00000000000000c1', memberId: '0000000000000001' };
+    writeServerMessage(writer, 0, { kind: 'hello', protocolVersion: 1, ...names, hasLeader });
+    dials[number]?.handler.onFrame(writer.take());
+  };
+  const nothing = (): void => undefined;
+  const session = new ClientSession(
+    {
+      ...{ network: network as Network, clock, logger: nullLogger },
+      ...{ random: new SeededRandom('dial'), endpoints: ['a:1', 'b:1'] },
+    },
+    {
+      ...{ onCurrent: nothing, onMessage: nothing, beforeFlush: nothing, onLost: nothing },
+      ...{ isWaiting: () => true, isUsing: () => true },
+    },
+  );
+  session.want();
+  hello(0, false);
+  // It has no leader: the other one is asked, twice, and its second handshake takes a while.
+  await simulator.runUntil('the other is dialled', () => dials.length === 2);
+  dials[1]?.handler.onClose({ code: 1006, message: 'refused' });
+  await simulator.runUntil('it is dialled again', () => dials.length === 3);
+  session.leave(session.current!, 'it refused a request');
+  await simulator.runFor(5);
+  hello(2, true);
+  t.equal(session.current?.address, dials[2]?.address);
+  await simulator.runFor(SESSION_TIMES.connectTimeoutMs + 500);
+  t.notOk(dials[2]?.isClosed);
+  t.equal(dials.length, 3, 'nor is another one dialled');
+  session.close();
+});

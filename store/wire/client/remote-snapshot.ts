@@ -1,0 +1,133 @@
+/**
+ * Reads the state of a replica over the wire: for backups, and for a member that builds its own
+ * anew. It has a connection of its own, and ends with it: another replica's snapshot is of another
+ * moment, so there is nothing to go on with elsewhere.
+ */
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Network } from '../../../base/ports/network';
+import { storeError, type StoreError } from '../../errors';
+import type { Revision } from '../../kv';
+import { ClientConnection } from './client-connection';
+import type { ClientBody, ServerBody } from '../messages';
+import type { SnapshotReading } from '../server/served-snapshot';
+import { fromWireFailure } from '../wire-failure';
+
+/** Where a snapshot comes from, and how. */
+export interface RemoteSnapshotOptions {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly address: string;
+  /** See `SnapshotSource`. */
+  readonly serializable: boolean;
+  /** How long the replica may take for an answer. */
+  readonly silenceMs: number;
+}
+
+/** Begins to read; fails with what the replica said, or with `STORE_UNREACHABLE`. */
+export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promise<SnapshotReading> {
+  const questions = new Questions(options);
+  const { serializable } = options;
+  const { revision, bytes } = await questions.ask({ kind: 'openSnapshot', serializable });
+  return new RemoteSnapshot(questions, revision, bytes);
+}
+
+class RemoteSnapshot implements SnapshotReading {
+  readonly revision: Revision;
+  readonly header: Uint8Array;
+  readonly #questions: Questions;
+
+  constructor(questions: Questions, revision: Revision, header: Uint8Array) {
+    this.#questions = questions;
+    this.revision = revision;
+    this.header = header;
+  }
+
+  async next(): Promise<Uint8Array | undefined> {
+    const { bytes } = await this.#questions.ask({ kind: 'readSnapshot' });
+    return bytes.length === 0 ? undefined : bytes;
+  }
+
+  close(): void {
+    this.#questions.close('the snapshot is not wanted any more');
+  }
+}
+
+type SnapshotPart = Extract<ServerBody, { readonly kind: 'snapshot' }>;
+
+interface Question {
+  readonly id: number;
+  readonly body: ClientBody;
+  readonly resolve: (part: SnapshotPart) => void;
+  readonly reject: (error: StoreError) => void;
+}
+
+/** One question after the other on one connection; a failure ends both. */
+class Questions {
+  readonly #options: RemoteSnapshotOptions;
+  readonly #connection: ClientConnection;
+  #question: Question | undefined;
+  #lastId = 0;
+  #end: StoreError | undefined;
+  #cancel: Cancel = () => undefined;
+
+  constructor(options: RemoteSnapshotOptions) {
+    this.#options = options;
+    const { network, address } = options;
+    this.#connection = new ClientConnection(network, address, {
+      onReady: () => this.#send(),
+      onMessage: (_from, { id, body }) => this.#answer(id, body),
+      onHealth: () => undefined,
+      onGoodbye: () => undefined,
+      beforeFlush: () => undefined,
+      onGone: (_gone, reason) => this.#fail(unreachable(address, reason)),
+    });
+  }
+
+  ask(body: ClientBody): Promise<SnapshotPart> {
+    return new Promise((resolve, reject) => {
+      if (this.#end !== undefined) {
+        reject(this.#end);
+        return;
+      }
+      this.#lastId += 1;
+      this.#question = { id: this.#lastId, body, resolve, reject };
+      const { clock, silenceMs } = this.#options;
+      this.#cancel = clock.after(silenceMs, () => this.close(`no answer within ${silenceMs} ms`));
+      if (this.#connection.isReady) this.#send();
+    });
+  }
+
+  close(reason: string): void {
+    this.#connection.close(reason);
+  }
+
+  #send(): void {
+    const question = this.#question;
+    if (question !== undefined) this.#connection.write(question.id, question.body);
+  }
+
+  #answer(id: number, body: ServerBody): void {
+    const question = this.#question;
+    if (question?.id !== id) return;
+    if (body.kind === 'failure') {
+      this.#fail(fromWireFailure(body.failure));
+      this.close('it was refused');
+    } else if (body.kind === 'snapshot') {
+      this.#cancel();
+      this.#question = undefined;
+      question.resolve(body);
+    } else this.close(`the replica answered with ${body.kind}`);
+  }
+
+  #fail(error: StoreError): void {
+    this.#cancel();
+    this.#end ??= error;
+    const question = this.#question;
+    this.#question = undefined;
+    question?.reject(this.#end);
+  }
+}
+
+function unreachable(address: string, reason: string): StoreError {
+  return storeError('STORE_UNREACHABLE', `Cannot read a snapshot from ${address}: ${reason}`);
+}

@@ -1,0 +1,121 @@
+/**
+ * The wire's codec against protobufjs on `kv-wire.proto`: the same bytes both ways, and nothing but
+ * a `RangeError` for bytes that are no frame (R93).
+ */
+import { deepStrictEqual } from 'node:assert';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import protobuf from 'protobufjs';
+import t from 'tap';
+import type { Txn } from '../../kv';
+import { clientBody, number, serverBody } from '../../testing/wire-arbitraries';
+import { readClientFrame, writeClientMessage } from './client-codec';
+import { readServerFrame, writeServerMessage } from './server-codec';
+import { ProtoWriter } from '../../../base/encoding/proto-writer';
+import { ProtoReader } from '../../../base/encoding/protobuf';
+
+const { root } = protobuf.parse(readFileSync(join(__dirname, 'kv-wire.proto'), 'utf8'));
+const CLIENT_FRAME = root.lookupType('keelson.store.wire.ClientFrame');
+const SERVER_FRAME = root.lookupType('keelson.store.wire.ServerFrame');
+
+/** Through protobufjs and back: it keeps what it knows, so equal bytes mean an equal description. */
+function throughProtobuf(type: protobuf.Type, frame: Uint8Array): Buffer {
+  const message = type.decode(frame);
+  return Buffer.from(type.encode(message).finish());
+}
+
+t.test('every client message has the bytes of kv-wire.proto, and reads back equal', (t) => {
+  const kinds = new Set<string>();
+  fc.assert(
+    fc.property(fc.array(fc.tuple(number, clientBody), { maxLength: 3 }), (messages) => {
+      const writer = new ProtoWriter();
+      for (const [id, body] of messages) {
+        kinds.add(body.kind);
+        writeClientMessage(writer, id, body);
+      }
+      const frame = writer.take();
+      deepStrictEqual(throughProtobuf(CLIENT_FRAME, frame), Buffer.from(frame));
+      // A clone: drawn records have no prototype.
+      const expected = structuredClone(messages.map(([id, body]) => ({ id, body })));
+      deepStrictEqual(readClientFrame(frame), expected);
+    }),
+    { numRuns: 600 },
+  );
+  t.equal(kinds.size, 27, 'all kinds were drawn');
+  t.end();
+});
+
+t.test('every server message has the bytes of kv-wire.proto, and reads back equal', (t) => {
+  const kinds = new Set<string>();
+  fc.assert(
+    fc.property(fc.array(fc.tuple(number, serverBody), { maxLength: 3 }), (messages) => {
+      const writer = new ProtoWriter();
+      for (const [id, body] of messages) {
+        kinds.add(body.kind);
+        writeServerMessage(writer, id, body);
+      }
+      const frame = writer.take();
+      deepStrictEqual(throughProtobuf(SERVER_FRAME, frame), Buffer.from(frame));
+      const expected = structuredClone(messages.map(([id, body]) => ({ id, body })));
+      deepStrictEqual(readServerFrame(frame), expected);
+    }),
+    { numRuns: 600 },
+  );
+  t.equal(kinds.size, 22, 'all kinds were drawn');
+  t.end();
+});
+
+t.test('bytes that are no frame give a RangeError and nothing else (R93)', (t) => {
+  let [read, refused] = [0, 0];
+  const attempt = (run: () => void): void => {
+    try {
+      run();
+      read += 1;
+    } catch (error) {
+      refused += 1;
+      if (!(error instanceof RangeError)) throw error;
+    }
+  };
+  const attemptBoth = (frame: Uint8Array): void => {
+    attempt(() => readClientFrame(frame));
+    attempt(() => readServerFrame(frame));
+  };
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), attemptBoth), { numRuns: 2_000 });
+  const damaged = fc.tuple(clientBody, serverBody, fc.nat(), fc.nat(255), fc.nat());
+  fc.assert(
+    fc.property(damaged, ([client, server, at, value, cut]) => {
+      const writer = new ProtoWriter();
+      writeClientMessage(writer, 7, client);
+      writeServerMessage(writer, 8, server);
+      const frame = writer.take();
+      frame[at % frame.length] = value;
+      attemptBoth(frame);
+      attemptBoth(frame.subarray(0, cut % frame.length));
+    }),
+    { numRuns: 1_000 },
+  );
+  t.ok(read > 100, `${read} were read`);
+  t.ok(refused > 100, `${refused} were refused`);
+  t.end();
+});
+
+t.test(
+  'a counter above 2^53-1 is refused on both sides, a transaction nested too deep is not read',
+  (t) => {
+    const writer = new ProtoWriter();
+    t.throws(() => writer.counter(1, 2 ** 53), RangeError);
+    t.throws(() => writer.counter(1, -1), RangeError);
+    const tooLarge = Uint8Array.of(0x08, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10);
+    const reader = new ProtoReader(tooLarge);
+    t.ok(reader.next());
+    t.throws(() => reader.counter(), RangeError);
+    let nested: Txn = { compare: [], success: [], failure: [] };
+    for (let i = 0; i < 300; i++) {
+      nested = { compare: [], success: [{ kind: 'txn', txn: nested }], failure: [] };
+    }
+    writeClientMessage(writer, 1, { kind: 'txn', txn: nested });
+    t.throws(() => readClientFrame(writer.take()), RangeError);
+    t.end();
+  },
+);

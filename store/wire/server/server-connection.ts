@@ -1,0 +1,386 @@
+/**
+ * One client's connection on a replica: requests by number, watches, and one frame a turn for all
+ * their answers. The order on the link carries two promises: the events of a revision go before
+ * the answer of the write that made it (store 3.1), and before word that the revision is current.
+ */
+import { assertNever } from '../../../base/assert';
+import type { Link, LinkHandler } from '../../../base/ports/network';
+import { txnAnswerBytes } from '../../answer-size';
+import { isStoreError, storeError, type StoreError } from '../../errors';
+import type { ReadOptions, Revision, TxnKv, TxnResult } from '../../kv';
+import type { MemberList } from '../../membership';
+import { readClientFrame } from '../codec/client-codec';
+import { WIRE_LIMITS } from '../flow-control';
+import { FrameCork } from '../frame-cork';
+import { callLease, type LeaseBody } from '../lease-calls';
+import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
+import { PROTOCOL_VERSION } from '../messages';
+import { writeServerMessage } from '../codec/server-codec';
+import { ServedSnapshot } from './served-snapshot';
+import { ServerWatch, type WatchOutlet } from './server-watch';
+import { WatchOutbox, type WatchEvents } from './watch-outbox';
+import type { ServedStore } from './watch-source';
+import { toWireFailure } from '../wire-failure';
+
+/** What a connection needs of its server. */
+export interface ServerContext {
+  readonly store: ServedStore;
+  readonly clusterId: string;
+  readonly memberId: string;
+  hasLeader(): boolean;
+  isStopping(): boolean;
+  /** The connection is gone. */
+  onGone(connection: ServerConnection): void;
+  /** A request was answered: `ok`, or the code of its failure. */
+  onAnswer(kind: string, outcome: string): void;
+  /** A connection has no request left to answer. */
+  onIdle(): void;
+  /** A frame was malformed. */
+  onMalformed(link: Link, error: RangeError): void;
+}
+
+/** One connection. */
+export class ServerConnection implements LinkHandler, WatchOutlet {
+  readonly #link: Link;
+  readonly #context: ServerContext;
+  readonly #cork: FrameCork;
+  readonly #watches = new Map<number, ServerWatch>();
+  readonly #snapshot: ServedSnapshot;
+  readonly #outbox: WatchOutbox;
+  #requests = 0;
+  #isPaused = false;
+  #isClosed = false;
+
+  constructor(link: Link, context: ServerContext) {
+    this.#link = link;
+    this.#context = context;
+    this.#snapshot = new ServedSnapshot(context.store);
+    this.#cork = new FrameCork(() => this.#link, { beforeFlush: () => this.#outbox.flush() });
+    this.#outbox = new WatchOutbox(this.#cork.writer);
+    const { clusterId, memberId } = context;
+    const hasLeader = context.hasLeader();
+    const protocolVersion = PROTOCOL_VERSION;
+    this.write(0, { kind: 'hello', protocolVersion, clusterId, memberId, hasLeader });
+  }
+
+  /** Requests that wait for their answer. */
+  get requests(): number {
+    return this.#requests;
+  }
+
+  onFrame(frame: Uint8Array): void {
+    let messages: ClientMessage[];
+    try {
+      messages = readClientFrame(frame);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      this.#context.onMalformed(this.#link, error);
+      this.#link.close(1002, 'malformed frame');
+      return;
+    }
+    for (const { id, body } of messages) this.#receive(id, body);
+    this.#steer();
+  }
+
+  onClose(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const watch of this.#watches.values()) watch.close();
+    this.#watches.clear();
+    this.#snapshot.close();
+    this.#context.onGone(this);
+  }
+
+  onDrain(): void {
+    this.#steer();
+    if (this.isCongested()) return;
+    for (const watch of [...this.#watches.values()]) watch.unblock();
+  }
+
+  /** Tells the client whether this member follows or is a leader. */
+  tellHealth(hasLeader: boolean): void {
+    this.write(0, { kind: 'health', hasLeader });
+  }
+
+  /** Tells the client who the members are now. */
+  tellMembers(list: MemberList): void {
+    this.write(0, { kind: 'members', list });
+  }
+
+  /** Tells the client to go elsewhere with what is new. */
+  sayGoodbye(): void {
+    this.write(0, { kind: 'goodbye' });
+  }
+
+  /** Sends what was collected, and ends the connection. */
+  close(): void {
+    this.#cork.flush();
+    this.#link.close(1001, 'replica stops');
+  }
+
+  isCongested(): boolean {
+    return this.#link.bufferedBytes + this.#cork.writer.length > WIRE_LIMITS.linkBufferedBytesMax;
+  }
+
+  write(id: number, body: ServerBody): void {
+    if (this.#isClosed) return;
+    this.#outbox.flush();
+    const { writer } = this.#cork;
+    const before = writer.length;
+    const { answerBytesMax } = WIRE_LIMITS;
+    const isVast = body.kind === 'txn' && isCertainlyTooLarge(body.result);
+    if (!isVast) writeServerMessage(writer, id, body);
+    if (isVast || writer.length - before > answerBytesMax) {
+      writer.rewind(before);
+      const message = `Cannot send an answer as it exceeds ${answerBytesMax} bytes`;
+      const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
+      writeServerMessage(writer, id, { kind: 'failure', failure });
+    }
+    this.#cork.touch();
+  }
+
+  writeEvents(watchId: number, part: WatchEvents): void {
+    this.#outbox.addEvents(watchId, part);
+    this.#cork.touch();
+  }
+
+  writeProgress(requestId: number, watchId: number, revision: Revision): void {
+    this.#outbox.addProgress(requestId, watchId, revision);
+    this.#cork.touch();
+  }
+
+  forget(watchId: number): void {
+    this.#watches.delete(watchId);
+  }
+
+  #receive(id: number, body: ClientBody): void {
+    switch (body.kind) {
+      case 'ping': {
+        this.write(id, { kind: 'pong' });
+        return;
+      }
+      case 'watch': {
+        this.#openWatch(id, body);
+        return;
+      }
+      case 'cancelWatch':
+        this.#watches.get(id)?.close();
+        this.#watches.delete(id);
+        this.write(id, { kind: 'watchEnded', failure: undefined });
+        return;
+      case 'credit':
+        return this.#watches.get(id)?.credit(body.bytes);
+      case 'progress': {
+        this.#askProgress(id, body.watchIds);
+        return;
+      }
+      default: {
+        this.#request(id, body);
+        return;
+      }
+    }
+  }
+
+  #request(id: number, body: RequestBody): void {
+    if (this.#context.isStopping()) {
+      this.#answer(id, body.kind, storeError('STORE_STOPPED', 'Cannot serve as member stops'));
+      return;
+    }
+    this.#requests += 1;
+    // The rejection of a bug is passed on by settle(): it must end the process (R95).
+    void this.#call(body).then(
+      (answer) => this.#settle(id, body.kind, answer),
+      (error: unknown) => this.#settle(id, body.kind, expectStoreError(error)),
+    );
+  }
+
+  #settle(id: number, kind: string, answer: ServerBody | StoreError): void {
+    this.#requests -= 1;
+    this.#answer(id, kind, answer);
+    this.#steer();
+    if (this.#requests === 0) this.#context.onIdle();
+  }
+
+  #answer(id: number, kind: string, answer: ServerBody | StoreError): void {
+    const isFailure = answer instanceof Error;
+    this.#context.onAnswer(kind, isFailure ? answer.code : 'ok');
+    this.write(id, isFailure ? { kind: 'failure', failure: toWireFailure(answer) } : answer);
+  }
+
+  #call(body: RequestBody): Promise<ServerBody> {
+    const { store } = this.#context;
+    switch (body.kind) {
+      case 'get':
+        return store.get(body.key, this.#readOptions(body.read)).then(
+          ({ revision, keyValue }) => ({ kind: 'get', revision, keyValue }), //
+        );
+      case 'list': {
+        const { limit, keysOnly, withCount, selection } = body;
+        const wanted = { limit, keysOnly, withCount, ...(selection && { selection }) };
+        const options = { ...this.#readOptions(body.read), ...wanted };
+        return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
+      }
+      case 'count':
+        return store
+          .count(body.range, this.#readOptions(body.read))
+          .then((result) => ({ kind: 'count', ...result }));
+      case 'currentRevision':
+        return store.currentRevision().then((revision) => ({ kind: 'revision', revision }));
+      case 'status':
+        return store.status().then((status) => ({ kind: 'status', status }));
+      case 'transferLeadership':
+        return store
+          .transferLeadership(body.targetId)
+          .then((result) => ({ kind: 'transfer', result }));
+      case 'openSnapshot':
+        return this.#snapshot.open(body.serializable);
+      case 'readSnapshot':
+        return this.#snapshot.read();
+      case 'memberList':
+      case 'memberAdd':
+      case 'memberPromote':
+      case 'memberRemove':
+      case 'memberMove':
+        return this.#callMembership(body).then((list) => ({ kind: 'members', list }));
+      case 'grantLease':
+      case 'revokeLease':
+      case 'keepAliveLease':
+      case 'leaseTimeToLive':
+      case 'leaseList':
+        return callLease(store, body);
+      default:
+        return this.#callWrite(body);
+    }
+  }
+
+  #callMembership(body: MemberBody): Promise<MemberList> {
+    const { membership } = this.#context.store;
+    switch (body.kind) {
+      case 'memberList':
+        return membership.memberList();
+      case 'memberAdd':
+        return membership.memberAdd(body);
+      case 'memberPromote':
+        return membership.memberPromote(body.memberId);
+      case 'memberRemove':
+        return membership.memberRemove(body.memberId);
+      case 'memberMove':
+        return membership.memberMove(body.memberId, body.address);
+      default:
+        return assertNever(body);
+    }
+  }
+
+  #callWrite(body: WriteBody): Promise<ServerBody> {
+    const { store } = this.#context;
+    switch (body.kind) {
+      case 'optimisticPut': {
+        const { key, value, expectedModRevision, leaseId } = body;
+        return store
+          .optimisticPut(key, value, expectedModRevision, { leaseId })
+          .then(optimisticAnswer);
+      }
+      case 'optimisticDelete':
+        return store.optimisticDelete(body.key, body.expectedModRevision).then(optimisticAnswer);
+      case 'txn':
+        return store.txn(body.txn).then((result) => ({ kind: 'txn', result }));
+      case 'compact':
+        return store
+          .compact(body.revision)
+          .then(({ revision }) => ({ kind: 'revision', revision }));
+      default:
+        return assertNever(body);
+    }
+  }
+
+  #readOptions(read: WireRead): ReadOptions {
+    const { revision, seenRevision } = read;
+    // A replica that lags behind what the client has seen would let time run backwards (S50); a
+    // confirmed read waits until it has caught up.
+    const isBehind = seenRevision > this.#context.store.localRevision();
+    return { revision, serializable: read.serializable && !isBehind };
+  }
+
+  #openWatch(id: number, { range, startRevision, filter, fragments }: WatchBody): void {
+    if (this.#watches.size >= WIRE_LIMITS.watchesPerConnectionMax) {
+      const message = `Cannot watch as the connection has ${this.#watches.size} watches`;
+      const failure = toWireFailure(storeError('STORE_OVERLOADED', message));
+      this.write(id, { kind: 'watchEnded', failure });
+      return;
+    }
+    const { store } = this.#context;
+    const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
+    const watch = new ServerWatch(id, this, { fragments });
+    this.#watches.set(id, watch);
+    // Written first: the store may offer while the watch is being opened.
+    this.write(id, { kind: 'watchStarted', startRevision: start });
+    watch.attach(store.openWatch(range, start, watch, filter));
+  }
+
+  #askProgress(id: number, watchIds: readonly number[]): void {
+    // One confirmation of the current revision serves all these watches.
+    void this.#context.store.currentRevision().then(
+      (revision) => {
+        for (const watchId of watchIds) this.#watches.get(watchId)?.progressAt(id, revision);
+      },
+      (error: unknown) => {
+        const failure = toWireFailure(expectStoreError(error));
+        this.write(id, { kind: 'failure', failure });
+      },
+    );
+  }
+
+  /** Reads from the link only while its answers find room. */
+  #steer(): void {
+    const isFull = this.#requests >= WIRE_LIMITS.requestsPerConnectionMax || this.isCongested();
+    if (isFull === this.#isPaused || this.#isClosed) return;
+    this.#isPaused = isFull;
+    if (isFull) this.#link.pause();
+    else this.#link.resume();
+  }
+}
+
+type WatchBody = Extract<ClientBody, { readonly kind: 'watch' }>;
+type ReadBody = Extract<
+  ClientBody,
+  {
+    readonly kind:
+      | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'transferLeadership')
+      | ('openSnapshot' | 'readSnapshot');
+  }
+>;
+type MemberBody = Extract<
+  ClientBody,
+  { readonly kind: 'memberList' | 'memberAdd' | 'memberPromote' | 'memberRemove' | 'memberMove' }
+>;
+type WriteBody = Exclude<
+  ClientBody,
+  | ReadBody
+  | MemberBody
+  | LeaseBody
+  | { readonly kind: 'ping' | 'watch' | 'cancelWatch' | 'credit' | 'progress' }
+>;
+type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
+
+/**
+ * Encoded, the answer to a transaction could be many times what its pairs take in memory. Small
+ * pairs count for several times what they are: what may fit is encoded and measured.
+ */
+function isCertainlyTooLarge(result: TxnResult): boolean {
+  const bytes = 8 * WIRE_LIMITS.answerBytesMax;
+  return txnAnswerBytes(result, bytes) > bytes;
+}
+
+function optimisticAnswer(
+  result: Awaited<ReturnType<TxnKv['optimisticPut']>>,
+): Extract<ServerBody, { readonly kind: 'optimistic' }> {
+  const { revision, succeeded } = result;
+  const keyValue = result.succeeded ? result.previous : result.keyValue;
+  return { kind: 'optimistic', revision, succeeded, keyValue };
+}
+
+/** Anything but a failure of the table is a bug, and nobody but `bin` catches those. */
+function expectStoreError(error: unknown): StoreError {
+  if (isStoreError(error)) return error;
+  throw error;
+}

@@ -1,0 +1,134 @@
+/**
+ * One watch of a client on a replica. It takes a batch only while its window and the link have
+ * room; a refusal leaves its position where it is (S33), and the store feeds it from its history
+ * later. So one slow watch holds up neither its neighbours on the link nor the store (S38).
+ */
+import type { StoreError } from '../../errors';
+import type { Revision, WatchBatch, WatchEvent } from '../../kv';
+import { eventBytes, eventsBytes, WIRE_LIMITS } from '../flow-control';
+import type { ServerBody } from '../messages';
+import type { WatchEvents } from './watch-outbox';
+import type { WatchHandle, WatchSink } from './watch-source';
+import { toWireFailure } from '../wire-failure';
+
+/** What a watch needs of its connection. */
+export interface WatchOutlet {
+  /** Whether the link holds more than it should. */
+  isCongested(): boolean;
+  write(id: number, body: ServerBody): void;
+  writeEvents(watchId: number, part: WatchEvents): void;
+  /** Word that all up to `revision` was written on a watch, in answer to `requestId` (0: none). */
+  writeProgress(requestId: number, watchId: number, revision: Revision): void;
+  /** The watch has ended by itself. */
+  forget(watchId: number): void;
+}
+
+/** The sending end of a watch. */
+export class ServerWatch implements WatchSink {
+  readonly #id: number;
+  readonly #outlet: WatchOutlet;
+  readonly #fragments: boolean;
+  #handle: WatchHandle | undefined;
+  /** May be below 0 by one batch. */
+  #windowBytes: number = WIRE_LIMITS.watchWindowBytes;
+  /** A batch was refused. */
+  #isBlocked = false;
+  /** What is still to be written of a large batch that was taken. */
+  #rest: { revision: Revision; events: readonly WatchEvent[]; from: number } | undefined;
+  readonly #asked: { readonly requestId: number; readonly revision: Revision }[] = [];
+
+  constructor(id: number, outlet: WatchOutlet, options: { readonly fragments: boolean }) {
+    this.#id = id;
+    this.#outlet = outlet;
+    this.#fragments = options.fragments;
+  }
+
+  /** Gives the watch its store; the store may already have offered. */
+  attach(handle: WatchHandle): void {
+    this.#handle = handle;
+  }
+
+  offer(batch: WatchBatch): boolean {
+    if (this.#rest !== undefined || this.#windowBytes <= 0 || this.#outlet.isCongested()) {
+      this.#isBlocked = true;
+      return false;
+    }
+    if (batch.kind === 'events') this.#writeEvents(batch.revision, batch.events);
+    else this.#writeProgress(batch.revision);
+    return true;
+  }
+
+  end(error: StoreError): void {
+    this.#outlet.forget(this.#id);
+    this.#outlet.write(this.#id, { kind: 'watchEnded', failure: toWireFailure(error) });
+  }
+
+  /** The consumer took this much. */
+  credit(bytes: number): void {
+    this.#windowBytes = Math.min(this.#windowBytes + bytes, WIRE_LIMITS.watchWindowBytes);
+    this.unblock();
+  }
+
+  /** There may be room again. */
+  unblock(): void {
+    this.#writeRest();
+    if (!this.#isBlocked || this.#rest !== undefined || this.#windowBytes <= 0) return;
+    this.#isBlocked = false;
+    this.#handle?.resume();
+  }
+
+  /** Answers `requestId` once everything up to `revision` was written. */
+  progressAt(requestId: number, revision: Revision): void {
+    this.#asked.push({ requestId, revision });
+    this.#handle?.progressAt(revision);
+  }
+
+  close(): void {
+    this.#handle?.close();
+  }
+
+  #writeEvents(revision: Revision, events: readonly WatchEvent[]): void {
+    const bytes = eventsBytes(events);
+    if (bytes <= WIRE_LIMITS.eventsPartBytes) {
+      this.#windowBytes -= bytes;
+      this.#outlet.writeEvents(this.#id, { revision, events, more: false });
+      return;
+    }
+    this.#rest = { revision, events, from: 0 };
+    this.#writeRest();
+  }
+
+  /**
+   * Writes parts as long as the link has room. Only a client that gives them on by themselves can
+   * make room in its window before it has the last.
+   */
+  #writeRest(): void {
+    while (this.#rest !== undefined && !this.#outlet.isCongested()) {
+      if (this.#fragments && this.#windowBytes <= 0) return;
+      const { revision, events, from } = this.#rest;
+      let to = from;
+      let bytes = 0;
+      for (; to < events.length; to++) {
+        const size = eventBytes(events[to] as WatchEvent);
+        if (to > from && bytes + size > WIRE_LIMITS.eventsPartBytes) break;
+        bytes += size;
+      }
+      const more = to < events.length;
+      this.#rest = more ? { revision, events, from: to } : undefined;
+      this.#windowBytes -= bytes;
+      this.#outlet.writeEvents(this.#id, { revision, events: events.slice(from, to), more });
+    }
+  }
+
+  #writeProgress(revision: Revision): void {
+    let isAnswer = false;
+    for (let i = 0; i < this.#asked.length; i++) {
+      const asked = this.#asked[i];
+      if (asked === undefined || asked.revision > revision) continue;
+      isAnswer = true;
+      this.#asked.splice(i--, 1);
+      this.#outlet.writeProgress(asked.requestId, this.#id, asked.revision);
+    }
+    if (!isAnswer) this.#outlet.writeProgress(0, this.#id, revision);
+  }
+}

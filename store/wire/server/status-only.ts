@@ -1,0 +1,56 @@
+/**
+ * Serves a member that has no state for now: whoever asks learns how it is, and everybody else is
+ * sent to another member.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import type { Link, LinkHandler } from '../../../base/ports/network';
+import { storeError } from '../../errors';
+import type { MemberStatus } from '../../kv';
+import { readClientFrame } from '../codec/client-codec';
+import { FrameCork } from '../frame-cork';
+import { PROTOCOL_VERSION, type ClientMessage, type ServerBody } from '../messages';
+import { writeServerMessage } from '../codec/server-codec';
+import { toWireFailure } from '../wire-failure';
+
+/** A client that knows no other member must not ask again at once. */
+const REFUSAL_DELAY_MS = 200;
+
+/** Takes over an accepted link of the protocol `kv`. */
+export function serveStatusOnly(link: Link, clock: Clock, status: MemberStatus): LinkHandler {
+  const cork = new FrameCork(() => link);
+  const write = (id: number, body: ServerBody): void => {
+    writeServerMessage(cork.writer, id, body);
+    cork.touch();
+  };
+  const failure = toWireFailure(
+    storeError('STORE_STOPPED', `Cannot serve as ${status.name} builds its state anew`),
+  );
+  const refuse = ({ id, body }: ClientMessage): void => {
+    write(0, { kind: 'goodbye' });
+    write(id, { kind: body.kind === 'watch' ? 'watchEnded' : 'failure', failure });
+  };
+  const { clusterId, memberId } = status;
+  const protocolVersion = PROTOCOL_VERSION;
+  write(0, { kind: 'hello', protocolVersion, clusterId, memberId, hasLeader: false });
+  return {
+    onFrame: (frame) => {
+      for (const message of readFrame(link, frame)) {
+        const { id, body } = message;
+        if (body.kind === 'status') write(id, { kind: 'status', status });
+        else if (body.kind === 'ping') write(id, { kind: 'pong' });
+        else clock.after(REFUSAL_DELAY_MS, () => refuse(message));
+      }
+    },
+    onClose: () => undefined,
+  };
+}
+
+function readFrame(link: Link, frame: Uint8Array): readonly ClientMessage[] {
+  try {
+    return readClientFrame(frame);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    link.close(1002, 'malformed frame');
+    return [];
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * What one turn says on the watches of a connection, collected so that one message serves many of
+ * them: the store gives all watches of a range the same list of events. A watch hears things in
+ * their order: it joins no list that stands before one it has, and events and progress are never
+ * collected at the same time.
+ */
+import type { ProtoWriter } from '../../../base/encoding/proto-writer';
+import type { Revision } from '../../kv';
+import { eventsBytes, WIRE_LIMITS } from '../flow-control';
+import type { ServerBody } from '../messages';
+import { writeServerMessage } from '../codec/server-codec';
+
+/** A part of what a watch gets; with `more` the rest of its revision follows. */
+export type WatchEvents = Pick<
+  Extract<ServerBody, { readonly kind: 'events' }>,
+  'revision' | 'events' | 'more'
+>;
+
+interface EventsGroup extends WatchEvents {
+  readonly watchIds: number[];
+  readonly place: number;
+}
+
+/** Collects until {@link WatchOutbox.flush}. */
+export class WatchOutbox {
+  readonly #writer: ProtoWriter;
+  /** By the list of events, in the order in which they will be written. */
+  readonly #events = new Map<WatchEvents['events'], EventsGroup>();
+  /** Where the newest list stands that a watch has; only those behind the first are noted. */
+  readonly #places = new Map<number, number>();
+  #eventsBytes = 0;
+  /** By the request that asked for the word. */
+  readonly #progress = new Map<number, { revision: Revision; watchIds: number[] }>();
+
+  constructor(writer: ProtoWriter) {
+    this.#writer = writer;
+  }
+
+  addEvents(watchId: number, part: WatchEvents): void {
+    if (this.#progress.size > 0) this.flush();
+    let group = this.#events.get(part.events);
+    // One that began in the middle of a list has got a list of its own for the rest of that.
+    const isLate = group !== undefined && group.place < (this.#places.get(watchId) ?? 0);
+    // What is only collected does not count as written, so it must stay small (S38).
+    const isFull = group === undefined && this.#eventsBytes > WIRE_LIMITS.frameBytesSoft;
+    if (isLate || isFull) this.flush();
+    if (group === undefined || isLate) {
+      group = { ...part, watchIds: [], place: this.#events.size };
+      this.#eventsBytes += eventsBytes(part.events);
+      this.#events.set(part.events, group);
+    }
+    group.watchIds.push(watchId);
+    if (group.place > 0) this.#places.set(watchId, group.place);
+  }
+
+  addProgress(requestId: number, watchId: number, revision: Revision): void {
+    const group = this.#progress.get(requestId);
+    if (group?.revision === revision) {
+      group.watchIds.push(watchId);
+      return;
+    }
+    if (group !== undefined || this.#events.size > 0) this.flush();
+    this.#progress.set(requestId, { revision, watchIds: [watchId] });
+  }
+
+  /** Writes all that was collected. */
+  flush(): void {
+    for (const group of this.#events.values()) {
+      writeServerMessage(this.#writer, 0, { kind: 'events', ...group });
+    }
+    for (const [requestId, group] of this.#progress) {
+      writeServerMessage(this.#writer, requestId, { kind: 'progress', ...group });
+    }
+    this.#events.clear();
+    this.#places.clear();
+    this.#eventsBytes = 0;
+    this.#progress.clear();
+  }
+}
