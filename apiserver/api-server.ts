@@ -41,7 +41,7 @@ import {
   type ApiMetrics,
   type AuditLog,
 } from './http';
-import { customResourcesOf } from './custom-resources';
+import { customResourcesOf } from './crd/serving';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
 import { Loopback } from './loopback';
 import type { ApiHandler, ApiRequest } from './machinery/api-handler';

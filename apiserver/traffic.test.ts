@@ -4,7 +4,7 @@ import { nullLogger, type LogFields, type Logger } from '../base/ports/logger';
 import { parseAuditPolicy } from './audit';
 import type { AuthorizationAttributes, Authorizer } from './auth';
 import type { AuditLog } from './http';
-import { FairSeats, type Seating } from './http/fair-seats';
+import { FairSeats, type Seating } from './http/filters/fair-seats';
 import { ManualClock } from './storage/testing/manual-clock';
 import { startTestApi, type TestAnswer } from './testing/test-api';
 

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import { readNames, withNamesJudged, type ResourceNames } from '../crd';
+import { readNames, withNamesJudged, type ResourceNames } from '../crd/schema';
 import type { Loopback } from '../loopback';
 import { objectAt, textAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';

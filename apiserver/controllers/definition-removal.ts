@@ -9,7 +9,7 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import { hasCondition } from '../crd';
+import { hasCondition } from '../crd/schema';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';

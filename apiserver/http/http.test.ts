@@ -5,14 +5,14 @@ import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
 import { loadBuiltinTypes } from '../schema';
 import { ManualClock } from '../storage/testing/manual-clock';
-import { readObject } from './body';
-import { compressed } from './compress';
-import { RequestMeter } from './measure';
-import { apiMetrics } from './metrics';
-import { isPretty, negotiate, PLAIN } from './negotiate';
+import { readObject } from './encoding/body';
+import { compressed } from './filters/compress';
+import { RequestMeter } from './filters/measure';
+import { apiMetrics } from './filters/metrics';
+import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
 import type { RequestContext } from './request-context';
 import { isLongRunning, requestInfoOf } from './request-info';
-import { Warnings } from './warnings';
+import { Warnings } from './encoding/warnings';
 
 const infoOf = (method: string, url: string): ReturnType<typeof requestInfoOf> => {
   const [path = '', query = ''] = url.split('?');

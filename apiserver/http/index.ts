@@ -1,8 +1,8 @@
 /** The API over HTTP (floor 7): pipeline, router, handlers, and the server with its sockets. */
-export type { AuditLog } from './audit-stage';
+export type { AuditLog } from './filters/audit-stage';
 export { DiscoveryEndpoint } from './discovery';
-export type { HealthCheck } from './health';
-export { apiMetrics, type ApiMetrics } from './metrics';
+export type { HealthCheck } from './endpoints/health';
+export { apiMetrics, type ApiMetrics } from './filters/metrics';
 export {
   discoveryEndpoint,
   healthEndpoint,
@@ -10,11 +10,11 @@ export {
   openapiEndpoint,
   rootEndpoint,
   versionEndpoint,
-} from './endpoints';
-export { OpenapiEndpoint, type CustomOpenapiDocument } from './openapi-endpoint';
-export { openapiV2Endpoint } from './openapi-v2-endpoint';
-export { openidEndpoint } from './openid-endpoint';
-export { OpenWatches } from './open-watches';
+} from './endpoints/endpoints';
+export { OpenapiEndpoint, type CustomOpenapiDocument } from './endpoints/openapi-endpoint';
+export { openapiV2Endpoint } from './endpoints/openapi-v2-endpoint';
+export { openidEndpoint } from './endpoints/openid-endpoint';
+export { OpenWatches } from './filters/open-watches';
 export { pipeline, type PipelineParts } from './pipeline';
 export { requestInfoOf, type RequestInfo } from './request-info';
 export {
@@ -24,5 +24,5 @@ export {
   type RoutedResource,
 } from './router';
 export type { HandlerParts, ServedResource } from './served-resource';
-export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server';
-export { DEFAULT_PRINTER } from './default-printer';
+export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
+export { DEFAULT_PRINTER } from './encoding/default-printer';

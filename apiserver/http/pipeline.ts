@@ -23,19 +23,19 @@ import {
   unauthorized,
 } from '../machinery/status';
 import { newUid } from '../registry';
-import { audited, type AuditLog } from './audit-stage';
-import { authorizationAttributes, demand, refusal } from './authorization';
-import { acceptsGzip, compressed } from './compress';
-import { isProbe } from './health';
-import { InFlight } from './in-flight';
-import { RequestMeter, targetLabels } from './measure';
-import { userLabel, type ApiMetrics } from './metrics';
+import { audited, type AuditLog } from './filters/audit-stage';
+import { authorizationAttributes, demand, refusal } from './filters/authorization';
+import { acceptsGzip, compressed } from './filters/compress';
+import { isProbe } from './endpoints/health';
+import { InFlight } from './filters/in-flight';
+import { RequestMeter, targetLabels } from './filters/measure';
+import { userLabel, type ApiMetrics } from './filters/metrics';
 import { isLongRunning, requestInfoOf } from './request-info';
 import type { Handler, OpenContext, RequestContext } from './request-context';
-import { newRequestRecord } from './request-record';
-import { errorResponse, textResponse, withHeaders } from './respond';
-import { StorePatience } from './store-patience';
-import { Warnings } from './warnings';
+import { newRequestRecord } from './filters/request-record';
+import { errorResponse, textResponse, withHeaders } from './encoding/respond';
+import { StorePatience } from './filters/store-patience';
+import { Warnings } from './encoding/warnings';
 
 /** What the stages are made of. */
 export interface PipelineParts {

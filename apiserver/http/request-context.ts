@@ -2,8 +2,8 @@
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
-import type { RequestRecord } from './request-record';
-import type { Warnings } from './warnings';
+import type { RequestRecord } from './filters/request-record';
+import type { Warnings } from './encoding/warnings';
 
 /** One request on its way down. There is one for each request, which the stages fill in. */
 export interface RequestContext {

@@ -26,7 +26,7 @@ import { handleUpdate } from './handlers/update';
 import { handleWatch } from './handlers/watch';
 import type { Handler, RequestContext, ResourceRequestContext } from './request-context';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
-import { textResponse } from './respond';
+import { textResponse } from './encoding/respond';
 import { servedKind, type HandlerParts, type ServedResource } from './served-resource';
 
 /** Answers a non-resource path, or says that it is not its own. */

@@ -15,9 +15,9 @@ import type { TablePrinter } from '../machinery/table';
 import { SCALE_KIND, type RegistryStore, type ResourceDefinition } from '../registry';
 import type { BuiltinTypes } from '../schema';
 import type { SelectableField, StoredObject } from '../storage';
-import type { BodyType } from './body';
-import type { OpenWatches } from './open-watches';
-import type { ApiMetrics } from './metrics';
+import type { BodyType } from './encoding/body';
+import type { OpenWatches } from './filters/open-watches';
+import type { ApiMetrics } from './filters/metrics';
 
 /** What all handlers share. */
 export interface HandlerParts {

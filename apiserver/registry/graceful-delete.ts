@@ -8,7 +8,7 @@
  *                              └─ DELETE again: keep, unless it shortens the grace or wants
  *                                 something else for the dependents
  */
-import { withCondition, type DefinitionCondition } from '../crd';
+import { withCondition, type DefinitionCondition } from '../crd/schema';
 import { isJsonObject, sameJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
 import {

@@ -20,7 +20,7 @@ export {
   type KeptObject,
 } from './bootstrap/objects';
 export type { BeginClaims } from './claims';
-export { customResources, PresentForm, presentForm, PresentStorage } from './custom-resources';
+export { customResources, PresentForm, presentForm, PresentStorage } from '../crd/registry';
 export type { DeletionRequest, DeletionResult } from './delete-object';
 export {
   DEFINITION_FINALIZER,

@@ -10,7 +10,7 @@ import type {
   KubernetesObject,
 } from '../machinery/object';
 import type { TablePrinter } from '../machinery/table';
-import type { ScalePaths } from '../crd';
+import type { ScalePaths } from '../crd/schema';
 import type { DecodeResult, StructuralSchema } from '../schema';
 import type { Strategy } from './strategy';
 

@@ -3,7 +3,7 @@
  * Deployments, replicasets, statefulsets and replicationcontrollers keep both numbers in the same
  * places; only the form of the selector differs. A custom resource says where it has them.
  */
-import type { ScalePaths } from '../crd';
+import type { ScalePaths } from '../crd/schema';
 import { objectAt, valueAt } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../machinery/object';

@@ -8,7 +8,7 @@ import {
 } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { ApiHttpServer } from '../http';
-import { errorResponse } from '../http/respond';
+import { errorResponse } from '../http/encoding/respond';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest } from '../machinery/api-handler';
 import type { ApiError } from '../machinery/status';

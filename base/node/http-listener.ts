@@ -1,7 +1,7 @@
 /**
  * The replica's small HTTP servers: one under its WebSockets, where clients of etcd may be served
  * too, and an optional one for health and metrics. The Kubernetes API has a server of its own
- * (`apiserver/http/server.ts`).
+ * (`apiserver/http/server/server.ts`).
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import * as https from 'node:https';

@@ -2,7 +2,7 @@
  * Asks the ValidatingAdmissionPolicies that are bound to a write, and refuses it, warns, or notes
  * it, as the binding says (K74). The texts are those of Kubernetes.
  */
-import { valueForRules } from '../../crd';
+import { valueForRules } from '../../crd/schema';
 import { objectAt, textAt, textsAt, valueAt } from '../../machinery/fields';
 import { requirementsOf } from '../../machinery/match-labels';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';

@@ -7,9 +7,9 @@ import { isJsonObject, parseJson } from '../../machinery/json';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
-import type { ScalePaths } from '../../crd';
+import type { ScalePaths } from '../../crd/schema';
 import { applyScale, SCALE_KIND } from '../../registry';
-import { decodeObject } from '../body';
+import { decodeObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import {
   bodyTypeOf,
@@ -18,7 +18,7 @@ import {
   type HandlerParts,
   type ServedResource,
 } from '../served-resource';
-import { isForced, parseWriteOptions, type FieldValidation } from '../write-options';
+import { isForced, parseWriteOptions, type FieldValidation } from '../encoding/write-options';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { writeContext } from './write-context';

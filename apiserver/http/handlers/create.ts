@@ -1,8 +1,8 @@
 /** POST (K42): a new object of a collection. */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { readObject } from '../body';
+import { readObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
-import { representationFor } from '../respond';
+import { representationFor } from '../encoding/respond';
 import {
   bodyTypeOf,
   toServed,
@@ -11,7 +11,7 @@ import {
   type ServedResource,
 } from '../served-resource';
 import { nameOfPath } from '../../storage';
-import { parseWriteOptions } from '../write-options';
+import { parseWriteOptions } from '../encoding/write-options';
 import { SERVABLE_OBJECT, showObject } from './show';
 import { checkNamespace, withNamespace, writeContext } from './write-context';
 

@@ -1,9 +1,9 @@
 /** DELETE of a collection (K49): the list of what was deleted comes back. */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectList } from '../../machinery/list-options';
-import { policyWarning, readDeleteOptions } from '../delete-options';
+import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
 import type { ResourceRequestContext } from '../request-context';
-import { representationFor } from '../respond';
+import { representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { SERVABLE_LIST, showList } from './list';
 import { selectionOf } from './selection';

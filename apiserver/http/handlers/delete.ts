@@ -1,9 +1,9 @@
 /** DELETE of one object (K47, K48). */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { Status } from '../../machinery/status';
-import { policyWarning, readDeleteOptions } from '../delete-options';
+import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../respond';
+import { documentResponse, representationFor } from '../encoding/respond';
 import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 import { writeContext } from './write-context';

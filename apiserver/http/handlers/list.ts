@@ -8,9 +8,9 @@ import { parseListOptions, selectList } from '../../machinery/list-options';
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import { partialObjectMetadata, tableOf } from '../../machinery/table';
 import { withoutKind, type StoredList } from '../../storage';
-import { isPretty, type Representation, type Servable } from '../negotiate';
+import { isPretty, type Representation, type Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { bytesResponse, representationFor } from '../respond';
+import { bytesResponse, representationFor } from '../encoding/respond';
 import {
   isServedAsStored,
   toServed,

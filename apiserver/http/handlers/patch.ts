@@ -7,8 +7,8 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import { isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { applyScale, scaleOf } from '../../registry';
-import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../body';
-import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../patch-document';
+import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
+import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../encoding/patch-document';
 import type { ResourceRequestContext } from '../request-context';
 import {
   bodyTypeOf,
@@ -17,7 +17,7 @@ import {
   type HandlerParts,
   type ServedResource,
 } from '../served-resource';
-import { parseWriteOptions, type FieldValidation } from '../write-options';
+import { parseWriteOptions, type FieldValidation } from '../encoding/write-options';
 import { handleApply } from './apply';
 import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';

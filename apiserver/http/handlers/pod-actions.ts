@@ -8,13 +8,13 @@ import type { GroupVersionKind, KubernetesObject } from '../../machinery/object'
 import { badRequest } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import { bound, checkBinding, evictPod, type RegistryStore } from '../../registry';
-import { readObject } from '../body';
-import { deleteOptionsOf } from '../delete-options';
-import { PLAIN } from '../negotiate';
+import { readObject } from '../encoding/body';
+import { deleteOptionsOf } from '../encoding/delete-options';
+import { PLAIN } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../respond';
+import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
-import { parseWriteOptions, type WriteOptions } from '../write-options';
+import { parseWriteOptions, type WriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
 import { checkNamespace, withNamespace, writeContext } from './write-context';
 

@@ -2,12 +2,12 @@
 import type { Review } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
-import { readObject } from '../body';
-import { PLAIN } from '../negotiate';
+import { readObject } from '../encoding/body';
+import { PLAIN } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../respond';
+import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
-import { parseWriteOptions } from '../write-options';
+import { parseWriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
 
 /** Answers the review of the body. */

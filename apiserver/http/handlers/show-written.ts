@@ -2,9 +2,9 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { scaleOf, type UpdateResult } from '../../registry';
-import { PLAIN, type Representation } from '../negotiate';
+import { PLAIN, type Representation } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { bytesResponse, representationFor } from '../respond';
+import { bytesResponse, representationFor } from '../encoding/respond';
 import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 

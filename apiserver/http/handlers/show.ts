@@ -4,9 +4,9 @@ import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { partialObjectMetadata, tableOf, type TableObjectPolicy } from '../../machinery/table';
 import { badRequest } from '../../machinery/status';
-import type { Representation, Servable } from '../negotiate';
+import type { Representation, Servable } from '../encoding/negotiate';
 import type { RequestContext } from '../request-context';
-import { bytesResponse } from '../respond';
+import { bytesResponse } from '../encoding/respond';
 import type { HandlerParts, ServedObject, ServedResource } from '../served-resource';
 
 /** What one object can be turned into. */

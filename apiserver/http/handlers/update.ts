@@ -3,7 +3,7 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import type { KubernetesObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { applyScale, type ResourceDefinition, type UpdateTarget } from '../../registry';
-import { readObject } from '../body';
+import { readObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import {
   bodyTypeOf,
@@ -12,7 +12,7 @@ import {
   type HandlerParts,
   type ServedResource,
 } from '../served-resource';
-import { parseWriteOptions } from '../write-options';
+import { parseWriteOptions } from '../encoding/write-options';
 import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkNamespace, withNamespace, writeContext } from './write-context';

@@ -2,12 +2,12 @@
 import { LightAbortController } from '../../../base/async/light-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectWatch } from '../../machinery/list-options';
-import { targetLabels } from '../measure';
-import type { Servable } from '../negotiate';
+import { targetLabels } from '../filters/measure';
+import type { Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { representationFor } from '../respond';
+import { representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
-import { watchFrames } from '../watch-stream';
+import { watchFrames } from '../encoding/watch-stream';
 import { selectionOf } from './selection';
 import { includeObjectOf } from './show';
 

@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { withMetadata, type ResourceDefinition, type WriteContext } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
-import { fieldManagerOf } from '../write-options';
+import { fieldManagerOf } from '../encoding/write-options';
 import { inertWarning } from './inert-kinds';
 
 /** User, namespace and dry run of a request; whoever writes what has no effect is told so. */

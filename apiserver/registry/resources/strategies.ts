@@ -2,7 +2,7 @@
  * What is special about each built-in resource, as tables (K43 to K48, K80, K93); defaults are in
  * `defaults/`. Facts of k8s pkg/registry/…/strategy.go.
  */
-import { definitionWarnings } from '../../crd';
+import { definitionWarnings } from '../../crd/schema';
 import { sameJson } from '../../machinery/json';
 import type { NameRule } from '../../machinery/name-validation';
 import type { KubernetesObject } from '../../machinery/object';

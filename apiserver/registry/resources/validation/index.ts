@@ -3,7 +3,7 @@
  * of kinds, put together from the checks of `check.ts`. Paths and texts are Kubernetes' own, since
  * clients and people match on them; where its code names a path oddly, so do we.
  */
-import { definitionErrors } from '../../../crd';
+import { definitionErrors } from '../../../crd/schema';
 import { invalidField } from '../../../machinery/field-error';
 import type { KubernetesObject } from '../../../machinery/object';
 import { accessValidations } from './access';

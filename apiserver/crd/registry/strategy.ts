@@ -1,0 +1,151 @@
+/**
+ * The strategy of a custom resource in one version (K43 to K46, K89): what its definition says
+ * stands where Kubernetes has code for built-in kinds. k8s: apiextensions-apiserver/pkg/registry/
+ * customresource.
+ */
+import {
+  duplicateItems,
+  embeddedResourceErrors,
+  hasRules,
+  validateRules,
+  validateValue,
+  type DefinitionVersion,
+  type ScalePaths,
+} from '../schema';
+import { invalidField, type FieldError } from '../../machinery/field-error';
+import { valueAt, withoutFields } from '../../machinery/fields';
+import { sameJson } from '../../machinery/json';
+import type { Json, KubernetesObject } from '../../machinery/object';
+import type { StructuralSchema } from '../../schema';
+import { withOwnersOf } from '../../registry/object-meta';
+import { strategyOf, type Strategy } from '../../registry/strategy';
+
+type Errors = readonly FieldError[];
+
+/** Makes the strategy of a version. */
+export function customStrategy(version: DefinitionVersion): Strategy {
+  const { schema, hasStatus, scale } = version;
+  return strategyOf({
+    allowUnconditionalUpdate: false,
+    hasGeneration: true,
+    hasStatus,
+    changesGeneration: (object, old) =>
+      !sameJson(withoutFields(object, 'metadata'), withoutFields(old, 'metadata')),
+    prepareForCreate: (object) => (hasStatus ? withStatus(object, undefined) : object),
+    prepareForUpdate: (object, old) => (hasStatus ? withStatus(object, old['status']) : object),
+    prepareForStatusUpdate: (object, old) =>
+      withStatus(withOwnersOf(old, object), object['status']),
+    validate: (object, old) =>
+      withRules(schema, { object, old }, [
+        ...validateValue(schema, object, { old }),
+        ...replicasErrors(object, scale?.specReplicasPath),
+        ...statusScaleErrors(object, scale),
+        ...embeddedResourceErrors(schema, object),
+        ...newDuplicates(version, object, old),
+      ]),
+    warnings: (object, old) => finalizerWarnings(object, old),
+    validateStatusUpdate: (object, old) =>
+      withRules(schema, { object, old }, [
+        ...statusErrors(version, object['status'], old['status']),
+        ...statusScaleErrors(object, scale),
+        ...newDuplicates(version, object, old),
+      ]),
+  });
+}
+
+/** Faults after which a rule could only stumble over the same value. */
+const blocking: readonly string[] = [
+  ...['FieldValueNotSupported', 'FieldValueRequired', 'FieldValueTooLong'],
+  ...['FieldValueTooMany', 'FieldValueTypeInvalid'],
+];
+
+/** The errors with those of the schema's rules, which are asked last. */
+function withRules(
+  schema: StructuralSchema,
+  {
+    object,
+    old,
+  }: { readonly object: KubernetesObject; readonly old?: KubernetesObject | undefined },
+  errors: Errors,
+): Errors {
+  if (!errors.some(({ reason }) => blocking.includes(reason))) {
+    return [...errors, ...validateRules(schema, object, old)];
+  }
+  if (!hasRules(schema)) return errors;
+  const text =
+    'some validation rules were not checked because the object was invalid; ' +
+    'correct the existing errors to complete validation';
+  return [...errors, invalidField('<nil>', null, text)];
+}
+
+function withStatus(object: KubernetesObject, status: Json | undefined): KubernetesObject {
+  const { metadata } = object;
+  if (status !== undefined) return { ...object, status };
+  return 'status' in object ? { ...withoutFields(object, 'status'), metadata } : object;
+}
+
+function statusErrors(
+  { schema }: DefinitionVersion,
+  status: Json | undefined,
+  old: Json | undefined,
+): Errors {
+  const own = schema.properties?.['status'];
+  if (own === undefined || status === undefined) return [];
+  return validateValue(own, status, { old, prefix: 'status' });
+}
+
+/** Lists that had an item twice before may have it still. */
+function newDuplicates(
+  { schema }: DefinitionVersion,
+  object: KubernetesObject,
+  old: KubernetesObject | undefined,
+): Errors {
+  const errors = duplicateItems(schema, object);
+  const isForgiven =
+    errors.length > 0 && old !== undefined && duplicateItems(schema, old).length > 0;
+  return isForgiven ? [] : errors;
+}
+
+const plainFinalizers = ['foregroundDeletion', 'kubernetes', 'orphan'];
+
+/** k8s: a finalizer that does not say whose it is may be somebody else's too. */
+function finalizerWarnings(
+  { metadata }: KubernetesObject,
+  old: KubernetesObject | undefined,
+): readonly string[] {
+  const known = [...plainFinalizers, ...(old?.metadata.finalizers ?? [])];
+  return (metadata.finalizers ?? [])
+    .filter((finalizer) => !finalizer.includes('/') && !known.includes(finalizer))
+    .map((finalizer) => {
+      const path = finalizer.includes('.') ? ' including a path (/)' : '';
+      const reason = 'to avoid accidental conflicts with other finalizer writers';
+      const advice = `prefer a domain-qualified finalizer name${path} ${reason}`;
+      return `metadata.finalizers: ${JSON.stringify(finalizer)}: ${advice}`;
+    });
+}
+
+const int32Max = 2_147_483_647;
+
+function replicasErrors(object: KubernetesObject, path: string | undefined): Errors {
+  const replicas = path === undefined ? undefined : valueAt(object, ...path.split('.'));
+  if (path === undefined || replicas === undefined) return [];
+  if (typeof replicas !== 'number') {
+    const text = `.${path} accessor error: ${JSON.stringify(replicas)} is not of the type int64`;
+    return [invalidField(`.${path}`, 0, text)];
+  }
+  if (replicas < 0) return [invalidField(`.${path}`, replicas, 'should be a non-negative integer')];
+  if (replicas <= int32Max) return [];
+  const text = `should be less than or equal to ${String(int32Max)}`;
+  return [invalidField(`.${path}`, replicas, text)];
+}
+
+function statusScaleErrors(object: KubernetesObject, scale: ScalePaths | undefined): Errors {
+  if (scale === undefined) return [];
+  const { statusReplicasPath, labelSelectorPath } = scale;
+  const errors = replicasErrors(object, statusReplicasPath);
+  const selector = labelSelectorPath === '' ? '' : valueAt(object, ...labelSelectorPath.split('.'));
+  if (selector === undefined || typeof selector === 'string') return errors;
+  const place = `.${labelSelectorPath}`;
+  const text = `${place} accessor error: ${JSON.stringify(selector)} is not of the type string`;
+  return [...errors, invalidField(place, '', text)];
+}

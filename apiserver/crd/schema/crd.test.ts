@@ -1,0 +1,169 @@
+/** Names, conditions, columns and versions of custom resources. */
+import t from 'tap';
+import { objectAt, objectsAt, textAt } from '../../machinery/fields';
+import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
+import {
+  customPrinter,
+  deprecationWarningOf,
+  readDefinition,
+  readNames,
+  withNamesJudged,
+  type ResourceNames,
+} from './index';
+import { parseJsonPath } from './json-path';
+import { widgetDefinition } from './testing/definitions';
+import { compareVersions } from './version-order';
+
+function conditionsOf(definition: KubernetesObject): readonly string[] {
+  return objectsAt(definition, 'status', 'conditions').map(
+    (each) =>
+      `${textAt(each, 'type')} ${textAt(each, 'status')} ${textAt(each, 'reason')}: ` +
+      textAt(each, 'message'),
+  );
+}
+
+function namesOf(definition: KubernetesObject): ResourceNames {
+  return readNames(objectAt(definition, 'status', 'acceptedNames'));
+}
+
+t.test('names belong to whoever had them first in the group', (t) => {
+  const first = withNamesJudged(widgetDefinition([{}]), [], '2024-01-01T00:00:00Z');
+  t.same(conditionsOf(first), [
+    'NamesAccepted True NoConflicts: no conflicts found',
+    'Established True InitialNamesAccepted: the initial names have been accepted',
+  ]);
+  t.equal(withNamesJudged(first, [], '2025-01-01T00:00:00Z'), first, 'nothing to write');
+  const names = { plural: 'gadgets', singular: 'widgets', kind: 'Widget', shortNames: ['g'] };
+  const second = widgetDefinition([{}], { names });
+  const judged = withNamesJudged(second, [namesOf(first)], '2024-01-01T00:00:00Z');
+  t.same(conditionsOf(judged), [
+    'NamesAccepted False KindConflict: "Widget" is already in use',
+    'Established False NotAccepted: not all names are accepted',
+  ]);
+  t.same(objectAt(judged, 'status', 'acceptedNames'), {
+    kind: '',
+    plural: 'gadgets',
+    shortNames: ['g'],
+  });
+  t.end();
+});
+
+t.test('a condition keeps its time while its status stays', (t) => {
+  const first = withNamesJudged(widgetDefinition([{}]), [], 'then');
+  const taken = withNamesJudged(
+    widgetDefinition([{}], { names: { plural: 'gadgets', kind: 'Gadget', shortNames: ['w'] } }),
+    [],
+    'then',
+  );
+  const names = { plural: 'widgets', kind: 'Widget', shortNames: ['w'] };
+  const renamed = { ...first, spec: { ...objectAt(first, 'spec'), names } };
+  const judged = withNamesJudged(renamed, [namesOf(taken)], 'now');
+  const times = objectsAt(judged, 'status', 'conditions').map((each) => each['lastTransitionTime']);
+  t.same(times, ['now', 'then'], 'it stays established');
+  t.end();
+});
+
+const pod = {
+  metadata: { name: 'a', creationTimestamp: '1970-01-01T00:00:00Z', annotations: { 'a.b/c': 'x' } },
+  spec: {
+    replicas: 2,
+    big: 1.5,
+    on: true,
+    list: [
+      { n: 1, s: 'a' },
+      { n: 2, s: 'b' },
+    ],
+    '*': 1,
+  },
+  status: {
+    conditions: [
+      { type: 'Ready', status: 'True' },
+      { type: 'Old', status: 'False' },
+    ],
+  },
+} as const;
+
+t.test('the paths of columns', (t) => {
+  const cases: readonly (readonly [string, ...Json[]])[] = [
+    ['.spec.replicas', 2],
+    ['.metadata.annotations.a\\.b/c', 'x'],
+    [".metadata.annotations['a.b/c']", 'x'],
+    ['.status.conditions[?(@.type=="Ready")].status', 'True'],
+    [".status.conditions[?(@.type != 'Ready')].status", 'False'],
+    ['.spec.list[?(@.n>1)].s', 'b'],
+    ['.spec.list[?(@.s)].n', 1, 2],
+    ['.spec.list[*].s', 'a', 'b'],
+    ['.spec.list[-1].s', 'b'],
+    ['.spec.list[0:1].s', 'a'],
+    ['.spec.list[0,1].n', 1, 2],
+    ['..type', 'Ready', 'Old'],
+    ['.spec.none.at.all'],
+    ['.spec.list[7].s'],
+    ['.spec.replicas[0]'],
+  ];
+  for (const [path, ...wanted] of cases) t.same(parseJsonPath(path)?.(pod), wanted, path);
+  const deep = Array.from({ length: 40 }).reduce<Json>((inner) => ({ a: inner }), 0);
+  t.same(parseJsonPath(`${'.'.repeat(12)}b`)?.(deep), [], 'no value is looked at again and again');
+  for (const path of ['spec', '.spec[', '.spec[?(@.a=~"x")]', '.spec[a]']) {
+    t.equal(parseJsonPath(path), undefined, path);
+  }
+  t.end();
+});
+
+t.test('cells have the type of their column (K36)', (t) => {
+  const column = (type: string, jsonPath: string): JsonObject => ({ name: type, type, jsonPath });
+  const additionalPrinterColumns = [
+    column('integer', '.spec.big'),
+    column('string', '.spec.list[0]'),
+    column('string', '.spec.on'),
+    column('boolean', '.spec.replicas'),
+    column('number', '.spec.big'),
+    { ...column('date', '.metadata.creationTimestamp'), priority: 1 },
+    column('date', '.metadata.name'),
+    column('string', '.spec.none'),
+  ];
+  const definition = readDefinition(widgetDefinition([{ additionalPrinterColumns }]));
+  const printer = customPrinter(definition.versions[0]?.columns ?? []);
+  t.same(printer.cells(pod, 300_000), [
+    'a',
+    1,
+    '{"n":1,"s":"a"}',
+    'true',
+    null,
+    1.5,
+    '5m',
+    '<invalid>',
+    null,
+  ]);
+  t.equal(printer.columns[6]?.priority, 1);
+  t.same(
+    customPrinter([]).columns.map(({ name }) => name),
+    ['Name', 'Age'],
+  );
+  t.end();
+});
+
+t.test('versions of a group, the preferred one first', (t) => {
+  const versions = ['v1alpha1', 'foo10', 'v11alpha2', 'v10', 'v1', 'v3beta1', 'foo1', 'v2'];
+  const wanted = ['v10', 'v2', 'v1', 'v3beta1', 'v11alpha2', 'v1alpha1', 'foo1', 'foo10'];
+  t.same(versions.sort(compareVersions), wanted);
+  t.end();
+});
+
+t.test('a deprecated version says which one to use', (t) => {
+  const definition = readDefinition({
+    ...widgetDefinition([
+      { name: 'v1beta1', deprecated: true },
+      { name: 'v1' },
+      { name: 'v2alpha1', deprecated: true, deprecationWarning: 'gone soon' },
+    ]),
+    status: { acceptedNames: { kind: 'Widget' } },
+  });
+  const warnings = definition.versions.map((version) => deprecationWarningOf(definition, version));
+  t.same(warnings, [
+    'example.com/v1beta1 Widget is deprecated; use example.com/v1 Widget',
+    undefined,
+    'gone soon',
+  ]);
+  t.end();
+});

@@ -1,0 +1,153 @@
+/**
+ * A CustomResourceDefinition as the server uses it: what was validated when it was written, read
+ * once. Names are the accepted ones, not those that are asked for.
+ */
+import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../machinery/fields';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import type { StructuralSchema } from '../../schema';
+import { compareVersions } from './version-order';
+
+/** Names under which a custom resource is served. */
+export interface ResourceNames {
+  readonly plural: string;
+  readonly singular: string;
+  readonly kind: string;
+  readonly listKind: string;
+  readonly shortNames: readonly string[];
+  readonly categories: readonly string[];
+}
+
+/** Where the number of replicas is, as dotted paths; an absent selector is empty. */
+export interface ScalePaths {
+  readonly specReplicasPath: string;
+  readonly statusReplicasPath: string;
+  readonly labelSelectorPath: string;
+}
+
+/** A column of `kubectl get`. */
+export interface PrinterColumn {
+  readonly name: string;
+  readonly type: string;
+  readonly format: string;
+  readonly description: string;
+  readonly priority: number;
+  readonly jsonPath: string;
+}
+
+/** One version of a custom resource. */
+export interface DefinitionVersion {
+  readonly name: string;
+  readonly isServed: boolean;
+  readonly isStored: boolean;
+  readonly isDeprecated: boolean;
+  /** What to tell those who use a deprecated version; empty: the usual sentence. */
+  readonly deprecationWarning: string;
+  readonly schema: StructuralSchema;
+  readonly hasStatus: boolean;
+  readonly scale: ScalePaths | undefined;
+  readonly columns: readonly PrinterColumn[];
+  /** Paths without the first dot. */
+  readonly selectableFields: readonly string[];
+}
+
+/** A definition whose names are accepted. */
+export interface CustomResourceDefinition {
+  readonly name: string;
+  readonly uid: string;
+  readonly generation: number;
+  readonly group: string;
+  readonly isNamespaced: boolean;
+  readonly names: ResourceNames;
+  readonly versions: readonly DefinitionVersion[];
+  /** Whether its objects are served. */
+  readonly isEstablished: boolean;
+  /** Whether it is being deleted: no new object is taken. */
+  readonly isTerminating: boolean;
+}
+
+/** Reads a definition. */
+export function readDefinition(object: KubernetesObject): CustomResourceDefinition {
+  const spec = objectAt(object, 'spec');
+  const { name = '', uid = '', generation = 0 } = object.metadata;
+  return {
+    ...{ name, uid, generation },
+    group: textAt(spec, 'group'),
+    isNamespaced: textAt(spec, 'scope') === 'Namespaced',
+    names: readNames(objectAt(object, 'status', 'acceptedNames')),
+    versions: objectsAt(spec, 'versions').map(readVersion),
+    isEstablished: hasCondition(object, 'Established'),
+    isTerminating: hasCondition(object, 'Terminating'),
+  };
+}
+
+/** The warning that all requests for a deprecated version get; undefined for any other version. */
+export function deprecationWarningOf(
+  { group, names, versions }: CustomResourceDefinition,
+  version: DefinitionVersion,
+): string | undefined {
+  if (!version.isDeprecated) return undefined;
+  if (version.deprecationWarning !== '') return version.deprecationWarning;
+  const [better] = versions
+    .filter((each) => each.isServed && !each.isDeprecated)
+    .filter((each) => compareVersions(each.name, version.name) < 0)
+    .sort((a, b) => compareVersions(a.name, b.name));
+  const hint = better === undefined ? '' : `; use ${group}/${better.name} ${names.kind}`;
+  return `${group}/${version.name} ${names.kind} is deprecated${hint}`;
+}
+
+/** Whether a condition of a definition is true. */
+export function hasCondition(object: KubernetesObject, type: string): boolean {
+  return objectsAt(object, 'status', 'conditions').some(
+    (condition) => condition['type'] === type && condition['status'] === 'True',
+  );
+}
+
+/** The names of a definition's spec or status. */
+export function readNames(names: JsonObject): ResourceNames {
+  return {
+    plural: textAt(names, 'plural'),
+    singular: textAt(names, 'singular'),
+    kind: textAt(names, 'kind'),
+    listKind: textAt(names, 'listKind'),
+    shortNames: textsAt(names, 'shortNames'),
+    categories: textsAt(names, 'categories'),
+  };
+}
+
+function readVersion(version: JsonObject): DefinitionVersion {
+  const subresources = objectAt(version, 'subresources');
+  const scale = objectAt(subresources, 'scale');
+  return {
+    name: textAt(version, 'name'),
+    isServed: isTrueAt(version, 'served'),
+    isStored: isTrueAt(version, 'storage'),
+    isDeprecated: isTrueAt(version, 'deprecated'),
+    deprecationWarning: textAt(version, 'deprecationWarning'),
+    schema: objectAt(version, 'schema', 'openAPIV3Schema'),
+    hasStatus: subresources['status'] !== undefined,
+    scale:
+      subresources['scale'] === undefined
+        ? undefined
+        : {
+            specReplicasPath: textAt(scale, 'specReplicasPath').slice(1),
+            statusReplicasPath: textAt(scale, 'statusReplicasPath').slice(1),
+            labelSelectorPath: textAt(scale, 'labelSelectorPath').slice(1),
+          },
+    columns: objectsAt(version, 'additionalPrinterColumns').map(readColumn),
+    selectableFields: objectsAt(version, 'selectableFields').map((field) =>
+      textAt(field, 'jsonPath').slice(1),
+    ),
+  };
+}
+
+function readColumn(column: JsonObject): PrinterColumn {
+  const { priority } = column;
+  return {
+    name: textAt(column, 'name'),
+    type: textAt(column, 'type'),
+    format: textAt(column, 'format'),
+    description: textAt(column, 'description'),
+    priority: typeof priority === 'number' ? priority : 0,
+    jsonPath: textAt(column, 'jsonPath'),
+  };
+}

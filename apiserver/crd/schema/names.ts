@@ -1,0 +1,137 @@
+/**
+ * Which names a custom resource gets, and what its conditions say (k8s: naming_controller.go and
+ * establishing_controller.go). A name belongs to whoever had it first in its group; a definition
+ * that asks for a taken one keeps those it has and says `NamesAccepted: False`.
+ */
+import { objectAt, objectsAt } from '../../machinery/fields';
+import { sameJson } from '../../machinery/json';
+import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
+import { readNames, type ResourceNames } from './definition';
+
+/** A condition of a definition, without its time. */
+export interface DefinitionCondition {
+  readonly type: 'Established' | 'NamesAccepted' | 'Terminating';
+  readonly status: 'False' | 'True';
+  readonly reason: string;
+  readonly message: string;
+}
+
+/**
+ * The status that a definition should have if the others of its group have these names; `now` is
+ * the time of conditions that change. The same object if that is its status already.
+ */
+export function withNamesJudged(
+  definition: KubernetesObject,
+  taken: readonly ResourceNames[],
+  now: string,
+): KubernetesObject {
+  const { names, conflict } = judgeNames(definition, taken);
+  const accepted = conflict ?? noConflict;
+  const judged = withCondition(withNames(definition, names), accepted, now);
+  const isEstablished = conditionOf(definition, 'Established')?.['status'] === 'True';
+  if (isEstablished) return judged;
+  return withCondition(judged, conflict === undefined ? established : notEstablished, now);
+}
+
+/** The definition with a condition set; its time stays if its status does. */
+export function withCondition(
+  definition: KubernetesObject,
+  condition: DefinitionCondition,
+  now: string,
+): KubernetesObject {
+  const known = conditionOf(definition, condition.type);
+  const isSame =
+    known?.['status'] === condition.status &&
+    known['reason'] === condition.reason &&
+    known['message'] === condition.message;
+  if (isSame) return definition;
+  const isTimeKept = known?.['status'] === condition.status;
+  const lastTransitionTime: Json = isTimeKept ? (known['lastTransitionTime'] ?? now) : now;
+  const status = objectAt(definition, 'status');
+  const conditions = objectsAt(status, 'conditions');
+  const changed: JsonObject = { lastTransitionTime, ...condition };
+  const all =
+    known === undefined
+      ? [...conditions, changed]
+      : conditions.map((each) => (each === known ? changed : each));
+  return { ...definition, status: { ...status, conditions: all } };
+}
+
+const noConflict: DefinitionCondition = {
+  type: 'NamesAccepted',
+  status: 'True',
+  reason: 'NoConflicts',
+  message: 'no conflicts found',
+};
+
+const established: DefinitionCondition = {
+  type: 'Established',
+  status: 'True',
+  reason: 'InitialNamesAccepted',
+  message: 'the initial names have been accepted',
+};
+
+const notEstablished: DefinitionCondition = {
+  type: 'Established',
+  status: 'False',
+  reason: 'NotAccepted',
+  message: 'not all names are accepted',
+};
+
+function conditionOf(definition: KubernetesObject, type: string): JsonObject | undefined {
+  return objectsAt(definition, 'status', 'conditions').find((each) => each['type'] === type);
+}
+
+/** Keeps the definition if it has these names, so that nothing is written for nothing. */
+function withNames(definition: KubernetesObject, names: JsonObject): KubernetesObject {
+  const status = objectAt(definition, 'status');
+  if (sameJson(objectAt(status, 'acceptedNames'), names)) return definition;
+  return { ...definition, status: { ...status, acceptedNames: names } };
+}
+
+/** The names it gets; the last conflict is the one that is told, as in Kubernetes. */
+function judgeNames(
+  definition: KubernetesObject,
+  taken: readonly ResourceNames[],
+): { readonly names: JsonObject; readonly conflict: DefinitionCondition | undefined } {
+  const asked = readNames(objectAt(definition, 'spec', 'names'));
+  const had = readNames(objectAt(definition, 'status', 'acceptedNames'));
+  const resources = new Set(
+    taken.flatMap(({ plural, singular, shortNames }) => [plural, singular, ...shortNames]),
+  );
+  const kinds = new Set(taken.flatMap(({ kind, listKind }) => [kind, listKind]));
+  let conflict: DefinitionCondition | undefined;
+  const refuse = (reason: string, names: readonly string[]): void => {
+    const texts = names.map((name) => `${JSON.stringify(name)} is already in use`);
+    const message = texts.length === 1 ? texts.join('') : `[${texts.join(', ')}]`;
+    conflict = { type: 'NamesAccepted', status: 'False', reason, message };
+  };
+  const judge = (
+    field: 'kind' | 'listKind' | 'plural' | 'singular',
+    used: ReadonlySet<string>,
+    reason: string,
+  ): string => {
+    const name = asked[field];
+    if (name === had[field] || !used.has(name)) return name;
+    refuse(reason, [name]);
+    return had[field];
+  };
+  const plural = judge('plural', resources, 'PluralConflict');
+  const singular = judge('singular', resources, 'SingularConflict');
+  const short = asked.shortNames.filter(
+    (name) => !had.shortNames.includes(name) && resources.has(name),
+  );
+  if (short.length > 0) refuse('ShortNamesConflict', short);
+  const kind = judge('kind', kinds, 'KindConflict');
+  const listKind = judge('listKind', kinds, 'ListKindConflict');
+  const { categories } = asked;
+  const shortNames = short.length > 0 ? had.shortNames : asked.shortNames;
+  const names = {
+    ...{ kind, plural },
+    ...(listKind === '' ? {} : { listKind }),
+    ...(singular === '' ? {} : { singular }),
+    ...(shortNames.length === 0 ? {} : { shortNames }),
+    ...(categories.length === 0 ? {} : { categories }),
+  };
+  return { names, conflict };
+}

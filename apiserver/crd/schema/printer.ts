@@ -1,0 +1,86 @@
+/** The table of a custom resource (K36): its name, then the columns its definition has. */
+import { stringifyJson } from '../../machinery/json';
+import { JsonNumber, type Json } from '../../machinery/object';
+import type { TableCells, TableColumn, TablePrinter } from '../../machinery/table';
+import { humanDuration, parseTime } from '../../machinery/time';
+import type { PrinterColumn } from './definition';
+import { parseJsonPath, type JsonPath } from './json-path';
+
+const nameColumn: TableColumn = {
+  name: 'Name',
+  type: 'string',
+  format: 'name',
+  description:
+    'Name must be unique within a namespace. Is required when creating resources, although some ' +
+    'resources may allow a client to request the generation of an appropriate name ' +
+    'automatically. Name is primarily intended for creation idempotence and configuration ' +
+    'definition. Cannot be updated. More info: https://kubernetes.io/docs/concepts/overview/' +
+    'working-with-objects/names#names',
+  priority: 0,
+};
+
+/** What is shown of a resource whose definition names no columns. */
+const ageColumn: PrinterColumn = {
+  name: 'Age',
+  type: 'date',
+  format: '',
+  description:
+    'CreationTimestamp is a timestamp representing the server time when this object was created. ' +
+    'It is not guaranteed to be set in happens-before order across separate operations. Clients ' +
+    'may not set this value. It is represented in RFC3339 form and is in UTC.',
+  priority: 0,
+  jsonPath: '.metadata.creationTimestamp',
+};
+
+/** The printer of a version; columns from the first unreadable path on are left out, as in k8s. */
+export function customPrinter(columns: readonly PrinterColumn[]): TablePrinter {
+  const readable: { readonly column: PrinterColumn; readonly path: JsonPath }[] = [];
+  for (const column of columns.length === 0 ? [ageColumn] : columns) {
+    const path = parseJsonPath(column.jsonPath);
+    if (path === undefined) break;
+    readable.push({ column, path });
+  }
+  return {
+    columns: [nameColumn, ...readable.map(({ column }) => tableColumn(column))],
+    cells: (object, nowMs): TableCells => [
+      object.metadata.name ?? '',
+      ...readable.map(({ column, path }) => cellOf(column.type, path(object)[0], nowMs)),
+    ],
+  };
+}
+
+function tableColumn({ jsonPath, ...column }: PrinterColumn): TableColumn {
+  const usual = `Custom resource definition column (in JSONPath format): ${jsonPath}`;
+  const description = column.description === '' ? usual : column.description;
+  return { ...column, type: column.type as TableColumn['type'], description };
+}
+
+/** A value that is not of the column's type shows nothing. */
+function cellOf(type: string, value: Json | undefined, nowMs: number): TableCells[number] {
+  if (value === undefined || value === null) return null;
+  switch (type) {
+    case 'integer': {
+      const number = numberOf(value);
+      return number === undefined ? null : Math.trunc(number);
+    }
+    case 'number':
+      return numberOf(value) ?? null;
+    case 'boolean':
+      return typeof value === 'boolean' ? value : null;
+    case 'date':
+      return typeof value === 'string' ? ageOf(value, nowMs) : null;
+    default:
+      return typeof value === 'string' ? value : stringifyJson(value);
+  }
+}
+
+function numberOf(value: Json): number | undefined {
+  if (value instanceof JsonNumber) return Number(value.text);
+  return typeof value === 'number' ? value : undefined;
+}
+
+function ageOf(time: string, nowMs: number): string {
+  if (time === '') return '<unknown>';
+  const at = parseTime(time);
+  return at === undefined ? '<invalid>' : humanDuration(nowMs - at);
+}

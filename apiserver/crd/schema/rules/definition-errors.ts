@@ -1,0 +1,85 @@
+/** What is wrong with the expressions of a definition's rules. */
+import { invalidField, type FieldError } from '../../../machinery/field-error';
+import type { JsonObject } from '../../../machinery/object';
+import type { StructuralSchema } from '../../../schema';
+import { compiledRules } from './compile';
+import { hasRules } from './has-rules';
+import { costErrors, costOfAll, countInside, TotalCost, type Count } from './rule-costs';
+
+/**
+ * The faults of a schema's expressions, and of all schemas in it. What was there before may cost
+ * what it does: `isOld` is a schema that did not change.
+ */
+export function expressionErrors(
+  schema: StructuralSchema,
+  at: string,
+  isOld = false,
+): readonly FieldError[] {
+  const total = new TotalCost();
+  const place = { isRoot: true, uncorrelated: undefined, count: 1, isOld };
+  return [...errorsOf(schema, at, place, total), ...total.errors(at)];
+}
+
+/** Where a schema stands. */
+interface Place {
+  readonly isRoot: boolean;
+  /** The schema around it whose parts cannot be told from one another after a change. */
+  readonly uncorrelated: string | undefined;
+  readonly count: Count;
+  readonly isOld: boolean;
+}
+
+function errorsOf(
+  schema: StructuralSchema,
+  at: string,
+  place: Place,
+  total: TotalCost,
+): readonly FieldError[] {
+  if (!hasRules(schema)) return [];
+  const { items, properties = {}, additionalProperties: values } = schema;
+  const inside = { ...place, isRoot: false, count: countInside(schema, place.count) };
+  const untold = { ...inside, uncorrelated: place.uncorrelated ?? at };
+  const ofItems = schema['x-kubernetes-list-type'] === 'map' ? inside : untold;
+  const ofProperties = schema['x-kubernetes-map-type'] === 'atomic' ? untold : inside;
+  const errors = Object.entries(properties).flatMap(([name, each]) =>
+    errorsOf(each, `${at}.properties[${name}]`, ofProperties, total),
+  );
+  if (typeof values === 'object') {
+    errors.push(...errorsOf(values, `${at}.additionalProperties`, inside, total));
+  }
+  if (items !== undefined) errors.push(...errorsOf(items, `${at}.items`, ofItems, total));
+  return [...errors, ...ownErrors(schema, at, place, total)];
+}
+
+function ownErrors(
+  schema: StructuralSchema,
+  at: string,
+  place: Place,
+  total: TotalCost,
+): readonly FieldError[] {
+  const { isRoot, uncorrelated, count, isOld } = place;
+  return compiledRules(schema, isRoot).flatMap((compiled, i) => {
+    const { rule, problem, messageProblem, usesOldSelf, messageCost } = compiled;
+    const here = `${at}.x-kubernetes-validations[${String(i)}]`;
+    const shown: JsonObject = { ...rule };
+    const cost = costOfAll(compiled.cost, schema, count);
+    total.add(`${here}.rule`, cost);
+    total.add(`${here}.messageExpression`, messageCost);
+    const errors: FieldError[] = isOld ? [] : [...costErrors('rule', `${here}.rule`, cost)];
+    if (problem !== undefined) errors.push(invalidField(`${here}.rule`, shown, problem));
+    if (messageProblem !== undefined) {
+      errors.push(invalidField(`${here}.messageExpression`, shown, messageProblem));
+    } else if (!isOld) {
+      errors.push(...costErrors('messageExpression', `${here}.messageExpression`, messageCost));
+    }
+    if (usesOldSelf && uncorrelated !== undefined) {
+      const text = 'oldSelf cannot be used on the uncorrelatable portion of the schema within';
+      errors.push(invalidField(`${here}.rule`, rule.rule, `${text} ${uncorrelated}`));
+    }
+    if (!usesOldSelf && problem === undefined && rule.optionalOldSelf !== undefined) {
+      const text = 'may not be set if oldSelf is not used in rule';
+      errors.push(invalidField(`${here}.optionalOldSelf`, rule.optionalOldSelf, text));
+    }
+    return errors;
+  });
+}

@@ -1,0 +1,18 @@
+/** Most schemas have no rules in most of their parts. */
+import type { StructuralSchema } from '../../../schema';
+
+const withRules = new WeakMap<StructuralSchema, boolean>();
+
+/** Whether a schema has rules, itself or somewhere in it. */
+export function hasRules(schema: StructuralSchema): boolean {
+  const known = withRules.get(schema);
+  if (known !== undefined) return known;
+  const { items, properties, additionalProperties: values } = schema;
+  const found =
+    (schema['x-kubernetes-validations'] ?? []).length > 0 ||
+    (items !== undefined && hasRules(items)) ||
+    (typeof values === 'object' && hasRules(values)) ||
+    (properties !== undefined && Object.values(properties).some(hasRules));
+  withRules.set(schema, found);
+  return found;
+}

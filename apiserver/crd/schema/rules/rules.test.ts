@@ -1,0 +1,240 @@
+import t from 'tap';
+import type { Json, JsonObject } from '../../../machinery/object';
+import type { StructuralSchema, ValidationRule } from '../../../schema';
+import { compiledRules } from './compile';
+import { expressionErrors, validateRules } from './index';
+
+/** A schema whose spec has these rules. */
+function withRules(
+  rules: readonly ValidationRule[],
+  spec: StructuralSchema = {},
+): StructuralSchema {
+  const schema: StructuralSchema = {
+    type: 'object',
+    properties: {
+      min: { type: 'integer' },
+      max: { type: 'integer' },
+      'a-b': { type: 'string' },
+      port: { 'x-kubernetes-int-or-string': true },
+      when: { type: 'string', format: 'date-time' },
+      tags: { type: 'array', 'x-kubernetes-list-type': 'set', items: { type: 'string' } },
+    },
+    ...spec,
+    'x-kubernetes-validations': rules,
+  };
+  return { type: 'object', properties: { spec: schema } };
+}
+
+function faults(rule: ValidationRule, spec: JsonObject, old?: JsonObject): readonly string[] {
+  const schema = withRules([rule]);
+  t.same(expressionErrors(schema, 'schema'), [], rule.rule ?? '');
+  const before: Json | undefined = old === undefined ? undefined : { spec: old };
+  const errors = validateRules(schema, { spec }, before);
+  return errors.map(({ field, message }) => `${field}: ${message}`);
+}
+
+t.test('rules are enforced in the words of Kubernetes (K89)', (t) => {
+  const rule = 'self.min <= self.max';
+  t.same(faults({ rule }, { min: 1, max: 2 }), []);
+  t.same(faults({ rule }, { min: 3, max: 2 }), [`spec: Invalid value: failed rule: ${rule}`]);
+  t.same(faults({ rule, message: 'min is too large' }, { min: 3, max: 2 }), [
+    'spec: Invalid value: min is too large',
+  ]);
+  const messageExpression = "'min is over %d'.format([self.max])";
+  t.same(faults({ rule, messageExpression }, { min: 3, max: 2 }), [
+    'spec: Invalid value: min is over 2',
+  ]);
+  const reason = 'FieldValueForbidden';
+  t.same(faults({ rule, message: 'no', reason, fieldPath: '.min' }, { min: 3, max: 2 }), [
+    'spec.min: Forbidden: no',
+  ]);
+  t.same(faults({ rule }, { min: 3 }), [
+    `spec: Invalid value: "object": no such key: max evaluating rule: ${rule}`,
+  ]);
+  t.end();
+});
+
+t.test('values have the types and names that the schema gives them', (t) => {
+  const port = "type(self.port) == int ? self.port > 0 : self.port == 'http'";
+  t.same(faults({ rule: port }, { port: 80 }), []);
+  t.same(faults({ rule: port }, { port: 'http' }), []);
+  t.equal(faults({ rule: port }, { port: 'x' }).length, 1);
+  t.same(faults({ rule: "self.a__dash__b == 'x'" }, { 'a-b': 'x' }), []);
+  t.same(faults({ rule: '!has(self.min)' }, { min: null }), [], 'null is absent');
+  const when = 'self.when.getFullYear() == 2026';
+  t.same(faults({ rule: when }, { when: '2026-01-31T12:00:00Z' }), []);
+  t.end();
+});
+
+t.test('rules may compare with what was there; what did not change is forgiven', (t) => {
+  const fixed = { rule: 'self.tags == oldSelf.tags', message: 'tags are fixed' };
+  t.same(faults(fixed, { tags: ['a', 'b'] }), [], 'nothing to compare with');
+  t.same(faults(fixed, { tags: ['a', 'b'] }, { tags: ['b', 'a'] }), [], 'a set has no order');
+  t.same(faults(fixed, { tags: ['a'] }, { tags: ['b'] }), ['spec: Invalid value: tags are fixed']);
+  const sum = { rule: "self.tags + ['b', 'c', 'c'] == ['a', 'b', 'c']" };
+  t.same(faults(sum, { tags: ['a', 'b'] }), [], 'to a set only what is new is added');
+  const ports = {
+    type: 'array',
+    'x-kubernetes-list-type': 'map',
+    'x-kubernetes-list-map-keys': ['name'],
+    items: { type: 'object', properties: { name: { type: 'string' }, n: { type: 'integer' } } },
+  } as const;
+  const merged = [{ rule: '(self.old + self.ports).map(p, p.n) == [1, 5, 3]' }];
+  const schema = withRules(merged, { properties: { old: ports, ports } });
+  const [a, b] = [
+    { name: 'a', n: 1 },
+    { name: 'b', n: 2 },
+  ];
+  const spec = {
+    old: [a, b],
+    ports: [
+      { name: 'b', n: 5 },
+      { name: 'c', n: 3 },
+    ],
+  };
+  t.same(validateRules(schema, { spec }), [], 'items with the same keys are replaced');
+  const optional = { rule: 'oldSelf.hasValue() || self.min == 0', optionalOldSelf: true };
+  t.equal(faults(optional, { min: 1 }).length, 1);
+  t.same(faults(optional, { min: 1 }, { min: 0 }), []);
+  const rule = { rule: 'self.min < 5' };
+  t.same(faults(rule, { min: 7 }, { min: 7 }), []);
+  t.equal(faults(rule, { min: 8 }, { min: 7 }).length, 1);
+  t.end();
+});
+
+t.test('a definition with a rule that cannot work is refused', (t) => {
+  const cases: readonly [ValidationRule, string][] = [
+    [{ rule: 'self.nothing == 1' }, "rule: .*compilation failed: ERROR: <input>:1:.*'nothing'"],
+    [{ rule: 'self.min' }, 'rule: .*cel expression must evaluate to a bool'],
+    [{ rule: 'self.min > 0 &&' }, 'rule: .*compilation failed: .*Syntax error'],
+    [
+      { rule: 'true', messageExpression: 'self.min' },
+      'messageExpression: .*messageExpression must evaluate to a string',
+    ],
+    [{ rule: 'true', optionalOldSelf: true }, 'optionalOldSelf: .*may not be set if oldSelf'],
+  ];
+  for (const [rule, text] of cases) {
+    const errors = expressionErrors(withRules([rule]), 'schema');
+    const shown = errors.map(({ field, message }) => `${field}: ${message}`);
+    t.equal(shown.length, 1, rule.rule ?? '');
+    t.match(
+      shown[0],
+      new RegExp(`^schema.properties\\[spec\\].x-kubernetes-validations\\[0\\].${text}`),
+    );
+  }
+  const items = {
+    type: 'object',
+    'x-kubernetes-validations': [{ rule: 'self == oldSelf' }],
+  } as const;
+  const list = { type: 'object', properties: { list: { type: 'array', items } } } as const;
+  t.match(expressionErrors(list, 's')[0]?.message, /uncorrelatable portion of the schema within s/);
+  t.end();
+});
+
+t.test('what a rule costs at most is what Kubernetes says it costs', (t) => {
+  const text = { type: 'string' } as const;
+  const list = (items: StructuralSchema, maxItems?: number): StructuralSchema => ({
+    ...{ type: 'array', items },
+    ...(maxItems === undefined ? {} : { maxItems }),
+  });
+  const map = (values: StructuralSchema): StructuralSchema => ({
+    ...{ type: 'object', additionalProperties: values },
+  });
+  const named = { type: 'object', properties: { a: text, b: text }, required: ['a'] } as const;
+  const number = { type: 'number' } as const;
+  const cases: readonly (readonly [StructuralSchema, string, number])[] = [
+    [list(number), 'self.all(x, true)', 4_718_591],
+    [list(number, 10), 'self.all(x, true)', 32],
+    [list(number, 10), 'self.all(x, self.all(y, true))', 352],
+    [list({ type: 'string', format: 'date-time' }), 'self.all(x, true)', 428_963],
+    [
+      list({ type: 'object', properties: { required: text }, required: ['required'] }),
+      'self.all(x, true)',
+      555_128,
+    ],
+    [map(text), 'self.all(x, x.contains(self[x]))', 2_752_507],
+    [map({ type: 'string', format: 'duration' }), "self['c'] == self['d']", 8],
+    [text, "self.contains('test')", 314_574],
+    [{ ...text, maxLength: 10 }, "self.contains('test')", 5],
+    [{ ...text, enum: ['A', 'LongValue'] }, "self.contains('A')", 2],
+    [text, "size(self + 'hello') > size('hello')", 314_578],
+    [{ ...text, maxLength: 50 }, "self.matches('x')", 22],
+    [text, "self.find('[0-9]+') == ''", 629_147],
+    [list({ ...text, maxLength: 10 }, 10), "self.join(' ') == 'aa bb'", 43],
+    [list({ ...text, maxLength: 10 }, 10), 'self.isSorted() == true', 52],
+    [{ 'x-kubernetes-int-or-string': true }, 'isQuantity(self)', 314_574],
+    [named, 'self.a.split(self.b) == []', 629_160],
+  ];
+  for (const [schema, rule, cost] of cases) {
+    const [compiled] = compiledRules({ ...schema, 'x-kubernetes-validations': [{ rule }] }, false);
+    t.equal(compiled?.cost, cost, `${rule} of ${JSON.stringify(schema)}`);
+  }
+  t.end();
+});
+
+t.test('rules that can cost too much are refused when they are written (K89)', (t) => {
+  const each = { rule: 'self.all(x, self.all(y, x == y))' };
+  const tags = (maxItems?: number): StructuralSchema => ({
+    ...{ type: 'array', items: { type: 'string', maxLength: 100 } },
+    ...(maxItems === undefined ? {} : { maxItems }),
+    'x-kubernetes-validations': [each],
+  });
+  const errorsOf = (schema: StructuralSchema, isOld?: boolean): readonly string[] =>
+    expressionErrors(
+      { type: 'object', properties: schema.properties ?? { tags: schema } },
+      's',
+      isOld,
+    ).map(({ field, message }) => `${field}: ${message}`);
+  const advice =
+    '(try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, ' +
+    'maps, and strings are declared)';
+  const at = 's.properties[tags].x-kubernetes-validations[0].rule';
+  t.same(errorsOf(tags(10)), []);
+  t.same(errorsOf(tags(600)), [
+    `${at}: Forbidden: estimated rule cost exceeds budget by factor of 1.6x ${advice}`,
+  ]);
+  const whole = 'x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema';
+  t.same(errorsOf(tags()), [
+    `${at}: Forbidden: estimated rule cost exceeds budget by factor of more than 100x ${advice}`,
+    `${at}: Forbidden: contributed to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema`,
+    `s: Forbidden: ${whole} exceeds budget by factor of more than 100x ${advice}`,
+  ]);
+  t.same(errorsOf(tags(600), true), [], 'what is there may stay');
+  const many = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`t${i}`, tags(450)]));
+  const errors = errorsOf({ properties: many });
+  t.equal(errors.length, 5, 'the four most expensive, and the schema');
+  t.match(errors.at(-1), /^s: Forbidden: x-kubernetes-validations estimated rule cost total/);
+  const messageExpression = "self.map(x, self.join(',')).join(',')";
+  const dear = { ...tags(500), 'x-kubernetes-validations': [{ rule: 'true', messageExpression }] };
+  t.match(
+    errorsOf(dear)[0],
+    /messageExpression: Forbidden: estimated messageExpression cost exceeds/,
+  );
+  t.end();
+});
+
+t.test('a rule can look at a long list or map for each of its items', (t) => {
+  const schema: StructuralSchema = {
+    type: 'object',
+    properties: {
+      list: { type: 'array', items: { type: 'integer' } },
+      map: { type: 'object', additionalProperties: { type: 'integer' } },
+    },
+    'x-kubernetes-validations': [
+      { rule: 'self.list.all(i, x, self.list[i] == x && self.list.size() == 40000)' },
+      { rule: 'self.map.all(k, self.map.size() == 40000)' },
+    ],
+  };
+  const list = Array.from({ length: 40_000 }, (_, i) => i);
+  const map = Object.fromEntries(list.map((i) => [`k${i}`, i]));
+  t.same(validateRules(schema, { list, map }), []);
+  t.end();
+});
+
+t.test('the rules of one write share a budget', (t) => {
+  const all = 'self.tags.all(a, self.tags.all(b, self.tags.all(c, a + b + c != "")))';
+  const tags = Array.from({ length: 300 }, (_, i) => String(i));
+  const [error] = validateRules(withRules([{ rule: all }]), { spec: { tags } });
+  t.match(error?.message, /actual cost limit exceeded.*no further validation rules will be run/);
+  t.end();
+});

@@ -1,0 +1,133 @@
+/**
+ * The types that rules see in a schema, with the most that their values can hold: by that the cost
+ * of a rule is estimated (k8s: apiserver/pkg/cel/common/schemas.go).
+ */
+import { typeNamed, type Type } from '../../../cel';
+import type { StructuralSchema } from '../../../schema';
+import { escapedName } from './field-names';
+
+/** k8s: the largest request; what has no bounds is as large as fits into it. */
+export const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
+/** What a text can hold beside its quotes, and a list or map beside its brackets. */
+const CONTENT_BYTES_MAX = REQUEST_BYTES_MAX - 2;
+/** A name that is written in metadata. */
+const NAME_LENGTH_MAX = 253;
+
+/** The type of a schema's values; undefined for what rules do not see. */
+export function typeOfSchema(schema: StructuralSchema, isResource = false): Type | undefined {
+  const { items, properties = {}, additionalProperties: values, maxLength } = schema;
+  if (schema['x-kubernetes-int-or-string'] === true) {
+    const most = maxLength === undefined ? CONTENT_BYTES_MAX : charactersMax(maxLength);
+    return { ...typeNamed('dyn'), most };
+  }
+  switch (schema.type) {
+    case 'array': {
+      const item = items === undefined ? undefined : typeOfSchema(items, isEmbedded(items));
+      if (items === undefined || item === undefined) return undefined;
+      const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(items) + 1));
+      return { ...typeNamed('list', item), most: schema.maxItems ?? fitting };
+    }
+    case 'object': {
+      if (typeof values === 'object') {
+        const type = typeOfSchema(values, isEmbedded(values));
+        if (type === undefined) return undefined;
+        // A key has quotes, a colon and a comma around it.
+        const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(values) + 6));
+        const map = typeNamed('map', typeNamed('string'), type);
+        return { ...map, most: schema.maxProperties ?? fitting };
+      }
+      return { ...typeNamed('object'), fields: fieldsOf(properties, isResource) };
+    }
+    case 'string':
+      return textType(schema);
+    case 'boolean':
+      return typeNamed('bool');
+    case 'integer':
+      return typeNamed('int');
+    case 'number':
+      return typeNamed('double');
+    default:
+      return undefined;
+  }
+}
+
+function fieldsOf(
+  properties: NonNullable<StructuralSchema['properties']>,
+  isResource: boolean,
+): ReadonlyMap<string, Type> {
+  const fields = new Map(isResource ? resourceFields : []);
+  for (const [name, property] of Object.entries(properties)) {
+    const [escaped, type] = [escapedName(name), typeOfSchema(property, isEmbedded(property))];
+    const isKnown = isResource && fields.has(name);
+    if (escaped !== undefined && type !== undefined && !isKnown) fields.set(escaped, type);
+  }
+  return fields;
+}
+
+/** Whether a schema describes a whole resource. */
+export function isEmbedded(schema: StructuralSchema): boolean {
+  return schema['x-kubernetes-embedded-resource'] === true;
+}
+
+const text: Type = { ...typeNamed('string'), most: CONTENT_BYTES_MAX };
+const resourceName: Type = { ...text, most: charactersMax(NAME_LENGTH_MAX) };
+/** Of the metadata, rules see the name alone. */
+const resourceFields: ReadonlyMap<string, Type> = new Map([
+  ['apiVersion', text],
+  ['kind', text],
+  [
+    'metadata',
+    {
+      ...typeNamed('object'),
+      fields: new Map([
+        ['name', resourceName],
+        ['generateName', resourceName],
+      ]),
+    },
+  ],
+]);
+
+/** Sizes of texts are told in bytes, and a character can have four. */
+function charactersMax(length: number): number {
+  return Math.max(0, length) * 4;
+}
+
+function textType({ format = '', maxLength, enum: values = [] }: StructuralSchema): Type {
+  const timed = timedTexts[format];
+  if (timed !== undefined) return { ...typeNamed(timed.type), most: timed.most };
+  if (format === 'byte') return { ...typeNamed('bytes'), most: maxLength ?? CONTENT_BYTES_MAX };
+  if (maxLength !== undefined) return { ...text, most: charactersMax(maxLength) };
+  if (values.length === 0) return text;
+  const lengths = values.map((each) => (typeof each === 'string' ? Buffer.byteLength(each) : 0));
+  return { ...text, most: Math.max(...lengths) };
+}
+
+/** Texts that rules see as something else, with the least and the most that they are written in. */
+const timedTexts: Readonly<
+  Record<string, { readonly type: string; readonly least: number; readonly most: number }>
+> = {
+  date: { type: 'timestamp', least: 12, most: 12 },
+  'date-time': { type: 'timestamp', least: 21, most: 32 },
+  duration: { type: 'duration', least: 3, most: 32 },
+};
+
+/** The shortest JSON of a schema's values, in bytes. */
+export function leastBytes(schema: StructuralSchema): number {
+  const { type, format = '', properties = {}, required = [] } = schema;
+  switch (schema['x-kubernetes-int-or-string'] === true ? 'integer' : type) {
+    case 'boolean':
+      return 4;
+    case 'integer':
+    case 'number':
+      return 1;
+    case 'string':
+      return timedTexts[format]?.least ?? 2;
+    case 'object':
+      // What has a default need not be written.
+      return Object.entries(properties)
+        .filter(([name, each]) => required.includes(name) && each.default === undefined)
+        .reduce((sum, [name, each]) => sum + name.length + leastBytes(each) + 4, 2);
+    default:
+      return 2;
+  }
+}

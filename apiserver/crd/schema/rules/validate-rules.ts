@@ -1,0 +1,216 @@
+/**
+ * Validates an object by the rules of its schema (k8s: schema/cel/validation.go). All rules of one
+ * write share a budget, so that no object and no rule can hold up the server.
+ */
+import {
+  CostExceeded,
+  EvaluationError,
+  Evaluator,
+  none,
+  type CelValue,
+  type Node,
+  type Scope,
+} from '../../../cel';
+import {
+  duplicateField,
+  forbiddenField,
+  invalidField,
+  requiredField,
+  type FieldError,
+} from '../../../machinery/field-error';
+import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
+import type { Json } from '../../../machinery/object';
+import type { StructuralSchema, ValidationRule } from '../../../schema';
+import { oldItemsOf } from '../values';
+import { compiledRules, type CompiledRule } from './compile';
+import { normalizedPath } from './field-path';
+import { hasRules } from './has-rules';
+import { valueForRules } from './schema-values';
+
+type Errors = readonly FieldError[];
+
+/** k8s: celconfig.PerCallLimit. A write may cost ten of these there, in another thread. */
+const ruleBudget = 1_000_000;
+const writeBudget = 2_000_000;
+const messageLengthMax = 5 * 1024;
+
+/** What the rules of a custom resource's schema find; `old` is undefined for a new object. */
+export function validateRules(schema: StructuralSchema, value: Json, old?: Json): Errors {
+  if (!hasRules(schema)) return [];
+  return errorsOf((run) => {
+    run.visit(schema, { value, old }, { path: '', isRoot: true, isSame: false });
+  });
+}
+
+/** What they find in the schema's own defaults, which share a budget too. */
+export function validateDefaultsByRules(schema: StructuralSchema, at: string): Errors {
+  return errorsOf((run) => {
+    const visit = (each: StructuralSchema, place: string): void => {
+      if (!hasRules(each)) return;
+      const { items, properties = {}, default: value } = each;
+      if (value !== undefined) {
+        const path = `${place}.default`;
+        run.visit(each, { value, old: undefined }, { path, isRoot: false, isSame: false });
+      }
+      if (items !== undefined) visit(items, `${place}.items`);
+      for (const [name, property] of Object.entries(properties)) {
+        visit(property, `${place}.properties[${name}]`);
+      }
+    };
+    visit(schema, at);
+  });
+}
+
+/** What a run finds until it has used up its budget. */
+function errorsOf(visit: (run: RuleRun) => void): Errors {
+  const run = new RuleRun();
+  try {
+    visit(run);
+  } catch (error) {
+    if (!(error instanceof CostExceeded)) throw error;
+  }
+  return run.errors;
+}
+
+interface Change {
+  readonly value: Json;
+  readonly old: Json | undefined;
+}
+
+interface Place {
+  readonly path: string;
+  readonly isRoot: boolean;
+  /** Whether this is part of something that did not change: its faults are forgiven. */
+  readonly isSame: boolean;
+}
+
+class RuleRun {
+  readonly errors: FieldError[] = [];
+  #left = writeBudget;
+
+  visit(schema: StructuralSchema, { value, old }: Change, place: Place): void {
+    if (value === null || !hasRules(schema)) return;
+    const isSame = place.isSame || (old !== undefined && sameJson(old, value));
+    const here = { ...place, isSame };
+    const rules = compiledRules(schema, place.isRoot);
+    if (rules.length > 0) this.#checkAll(schema, rules, { value, old }, here);
+    const inside = { isSame, isRoot: false };
+    if (isJsonArray(value) && schema.items !== undefined) {
+      const oldItemOf = oldItemsOf(schema, old);
+      for (const [i, item] of value.entries()) {
+        const change = { value: item, old: oldItemOf(item) };
+        this.visit(schema.items, change, { ...inside, path: `${place.path}[${String(i)}]` });
+      }
+    }
+    if (!isJsonObject(value)) return;
+    const { properties = {}, additionalProperties } = schema;
+    for (const [name, field] of Object.entries(value)) {
+      const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
+      const own = property ?? additionalProperties;
+      if (typeof own !== 'object' || field === undefined) continue;
+      const child = place.path === '' ? name : `${place.path}.${name}`;
+      const path = property === undefined ? `${place.path}[${name}]` : child;
+      const change = { value: field, old: isJsonObject(old) ? old[name] : undefined };
+      this.visit(own, change, { ...inside, path });
+    }
+  }
+
+  #checkAll(
+    schema: StructuralSchema,
+    rules: readonly CompiledRule[],
+    { value, old }: Change,
+    place: Place,
+  ): void {
+    const self = valueForRules(value, schema);
+    const before = old === undefined || old === null ? undefined : valueForRules(old, schema);
+    for (const compiled of rules) {
+      const { rule, usesOldSelf } = compiled;
+      const isOptional = rule.optionalOldSelf === true;
+      if (usesOldSelf && before === undefined && !isOptional) continue;
+      const optional: CelValue = before === undefined ? none : { kind: 'optional', value: before };
+      const oldSelf = isOptional ? optional : (before ?? null);
+      const scope = new Map([
+        ['self', self],
+        ['oldSelf', oldSelf],
+      ]);
+      this.#check(compiled, { schema, value, scope }, place);
+    }
+  }
+
+  #check(
+    { rule, expression, problem, message, usesOldSelf }: CompiledRule,
+    { schema, value, scope }: { schema: StructuralSchema; value: Json; scope: Scope },
+    { path, isSame }: Place,
+  ): void {
+    const at = path === '' ? '<nil>' : path;
+    const fail = (text: string): void => {
+      this.errors.push(invalidField(at, schema.type ?? '', text));
+    };
+    if (expression === undefined) {
+      fail(`rule compile error: ${problem ?? ''}`);
+      return;
+    }
+    const name = (rule.message ?? rule.rule ?? '').trim();
+    const result = this.#evaluate(expression, scope);
+    if (result instanceof CostExceeded) {
+      const reason = 'no further validation rules will be run due to call cost exceeds limit';
+      fail(`'${result.message}': ${reason} for rule: ${name}`);
+      throw result;
+    }
+    if (result instanceof EvaluationError) {
+      const isOverload = result.message.startsWith('no such overload');
+      const reason = 'call arguments did not match a supported operator, function or macro';
+      if (isOverload) fail(`'${result.message}': ${reason} signature for rule: ${name}`);
+      else fail(`${result.message} evaluating rule: ${name}`);
+      return;
+    }
+    if (result === true || (isSame && !usesOldSelf)) return;
+    const own = message === undefined ? undefined : this.#message(message, scope);
+    const text = own ?? (rule.message === undefined ? `failed rule: ${name}` : name);
+    const below = normalizedPath(schema, rule.fieldPath ?? '') ?? '';
+    const field = below === '' ? at : path === '' ? below : `${path}.${below}`;
+    this.errors.push(ruleError(rule, { field, value, text }));
+  }
+
+  #evaluate(expression: Node, scope: Scope): CelValue | EvaluationError | CostExceeded {
+    const budget = Math.min(ruleBudget, this.#left);
+    const evaluator = new Evaluator(budget);
+    try {
+      return evaluator.evaluate(expression, scope);
+    } catch (error) {
+      if (error instanceof EvaluationError || error instanceof CostExceeded) return error;
+      throw error;
+    } finally {
+      this.#left -= budget - Math.max(0, evaluator.left);
+    }
+  }
+
+  /** What the rule's own expression says about it, if that is a message. */
+  #message(expression: Node, scope: Scope): string | undefined {
+    const text = this.#evaluate(expression, scope);
+    if (text instanceof CostExceeded) throw text;
+    const trimmed = typeof text === 'string' ? text.trim() : '';
+    const isMessage = trimmed !== '' && !trimmed.includes('\n');
+    return isMessage && trimmed.length <= messageLengthMax ? trimmed : undefined;
+  }
+}
+
+function ruleError(
+  { reason }: ValidationRule,
+  { field, value, text }: { field: string; value: Json; text: string },
+): FieldError {
+  switch (reason) {
+    case 'FieldValueForbidden':
+      return forbiddenField(field, text);
+    case 'FieldValueRequired':
+      return requiredField(field, text);
+    case 'FieldValueDuplicate':
+      return duplicateField(field, value);
+    default: {
+      const found = invalidField(field, value, text);
+      // k8s: objects and lists are not shown.
+      const isLarge = typeof value === 'object' && value !== null;
+      return isLarge ? { ...found, message: `Invalid value: ${text}` } : found;
+    }
+  }
+}

@@ -1,0 +1,209 @@
+/**
+ * What Kubernetes refuses of a CustomResourceDefinition (K89), in its words and with its paths. It
+ * looks at schemas, columns and subresources above the versions if all versions have the same
+ * ones, so a definition with one version is told about `spec.validation`, not `spec.versions[0]`.
+ */
+import {
+  invalidField,
+  requiredField,
+  unsupportedField,
+  type FieldError,
+} from '../../../machinery/field-error';
+import { isTrueAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
+import { isJsonObject, sameJson } from '../../../machinery/json';
+import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
+import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
+import { approvalErrors } from './approval';
+import { columnErrors, selectableFieldErrors, subresourceErrors } from './columns';
+import { missingNames, nameErrors } from './names';
+import { schemaErrors } from './schema';
+
+type Errors = readonly FieldError[];
+
+/** What is wrong with a definition; `old` is what it replaces. */
+export function definitionErrors(definition: KubernetesObject, old?: KubernetesObject): Errors {
+  const spec = objectAt(definition, 'spec');
+  const name = `${textAt(spec, 'names', 'plural')}.${textAt(spec, 'group')}`;
+  const { metadata } = definition;
+  const nameText = 'must be spec.names.plural+"."+spec.group';
+  return [
+    ...(metadata.name === name ? [] : [invalidField('metadata.name', metadata.name, nameText)]),
+    ...groupErrors(spec),
+    ...versionErrors(spec, old),
+    ...missingNames(spec['names'], 'spec.names'),
+    ...nameErrors(spec['names'], 'spec.names'),
+    ...conversionErrors(spec),
+    ...preserveErrors(spec),
+    ...(old === undefined ? [] : changeErrors(spec, old)),
+    ...storedVersionErrors(definition),
+    ...approvalErrors(textAt(spec, 'group'), metadata.annotations, old?.metadata.annotations),
+  ];
+}
+
+function groupErrors(spec: JsonObject): Errors {
+  const group = textAt(spec, 'group');
+  const scope = textAt(spec, 'scope');
+  const errors: FieldError[] = [];
+  const problems = dnsSubdomainProblems(group);
+  if (group === '') errors.push(requiredField('spec.group', ''));
+  else if (problems.length > 0) errors.push(invalidField('spec.group', group, problems.join(',')));
+  else if (!group.includes('.')) {
+    errors.push(invalidField('spec.group', group, 'should be a domain with at least one dot'));
+  }
+  const scopes = ['Cluster', 'Namespaced'];
+  if (scope === '') errors.push(requiredField('spec.scope', ''));
+  else if (!scopes.includes(scope)) errors.push(unsupportedField('spec.scope', scope, scopes));
+  return errors;
+}
+
+function versionErrors(spec: JsonObject, old: KubernetesObject | undefined): Errors {
+  const versions = objectsAt(spec, 'versions');
+  const errors: FieldError[] = [];
+  for (const [i, version] of versions.entries()) {
+    const at = `spec.versions[${String(i)}]`;
+    const name = textAt(version, 'name');
+    if (objectAt(version, 'schema')['openAPIV3Schema'] === undefined) {
+      errors.push(requiredField(`${at}.schema.openAPIV3Schema`, ''));
+    }
+    const problems = dns1035LabelProblems(name);
+    if (problems.length > 0) errors.push(invalidField(`${at}.name`, name, problems.join(',')));
+    errors.push(...deprecationErrors(version, at));
+  }
+  const shown = versions.map(({ name, served, storage }): Json => ({ name, served, storage }));
+  if (new Set(versions.map((version) => textAt(version, 'name'))).size < versions.length) {
+    errors.push(invalidField('spec.versions', shown, 'must contain unique version names'));
+  }
+  if (versions.filter((version) => isTrueAt(version, 'storage')).length !== 1) {
+    const text = 'must have exactly one version marked as storage version';
+    errors.push(invalidField('spec.versions', shown, text));
+  }
+  return [...errors, ...partErrors(versions, objectsAt(old, 'spec', 'versions'))];
+}
+
+function deprecationErrors(version: JsonObject, at: string): Errors {
+  const warning = valueAt(version, 'deprecationWarning');
+  if (typeof warning !== 'string') return [];
+  const place = `${at}.deprecationWarning`;
+  if (!isTrueAt(version, 'deprecated')) {
+    return [invalidField(place, warning, 'can only be set for deprecated versions')];
+  }
+  const problems = [
+    ...(warning.length > 256 ? ['must be <= 256 characters long'] : []),
+    ...(warning === '' ? ['must not be an empty string'] : []),
+    ...(/\p{C}/u.test(warning) ? ['must only contain printable UTF-8 characters'] : []),
+  ];
+  return problems.map((problem) => invalidField(place, warning, problem));
+}
+
+/** A part that versions have, and where Kubernetes finds it. */
+interface Part {
+  readonly version: JsonObject;
+  readonly value: Json | undefined;
+  readonly at: string;
+}
+
+/** One part above the versions if all have the same, else one for each version. */
+function partsOf(
+  versions: readonly JsonObject[],
+  name: string,
+  sharedName: string,
+): readonly Part[] {
+  const [first] = versions;
+  if (first === undefined) return [];
+  if (versions.every((version) => sameJson(version[name], first[name]))) {
+    return [{ version: first, value: first[name], at: `spec.${sharedName}` }];
+  }
+  return versions.map((version, i) => {
+    return { version, value: version[name], at: `spec.versions[${String(i)}].${name}` };
+  });
+}
+
+function partErrors(versions: readonly JsonObject[], old: readonly JsonObject[]): Errors {
+  const hasStatus = (version: JsonObject): boolean =>
+    isJsonObject(objectAt(version, 'subresources')['status']);
+  const schemas = partsOf(versions, 'schema', 'validation');
+  return [
+    ...schemas.flatMap(({ version, value, at }) => {
+      const schema = objectAt(value)['openAPIV3Schema'];
+      if (!isJsonObject(schema)) return [];
+      const before = old.find(({ name }) => name === version['name']);
+      return schemaErrors(schema, `${at}.openAPIV3Schema`, {
+        hasStatus: schemas.length === 1 ? versions.some(hasStatus) : hasStatus(version),
+        isOld: before !== undefined && sameJson(before['schema'], value),
+      });
+    }),
+    ...partsOf(versions, 'subresources', 'subresources').flatMap(({ value, at }) =>
+      subresourceErrors(value, at),
+    ),
+    ...partsOf(versions, 'additionalPrinterColumns', 'additionalPrinterColumns').flatMap(
+      ({ value, at }) => columnErrors(value, at),
+    ),
+    ...partsOf(versions, 'selectableFields', 'selectableFields').flatMap(({ version, value, at }) =>
+      selectableFieldErrors(value, objectAt(version, 'schema', 'openAPIV3Schema'), at),
+    ),
+  ];
+}
+
+/** Objects of several versions can only be renamed: no webhook is called to convert them. */
+function conversionErrors(spec: JsonObject): Errors {
+  const strategy = textAt(spec, 'conversion', 'strategy');
+  const webhook = valueAt(spec, 'conversion', 'webhook');
+  const at = 'spec.conversion';
+  if (strategy === '') return [requiredField(`${at}.strategy`, '')];
+  if (strategy !== 'None' && strategy !== 'Webhook') {
+    return [unsupportedField(`${at}.strategy`, strategy, ['None', 'Webhook'])];
+  }
+  if (strategy === 'None') {
+    if (webhook === undefined) return [];
+    const text = 'should not be set when strategy is not set to Webhook';
+    return [invalidField(`${at}.webhookClientConfig`, webhook, text)];
+  }
+  if (valueAt(webhook, 'clientConfig') === undefined) {
+    const text = 'required when strategy is set to Webhook';
+    return [requiredField(`${at}.webhookClientConfig`, text)];
+  }
+  const used = objectsAt(spec, 'versions').filter(
+    (version) => isTrueAt(version, 'served') || isTrueAt(version, 'storage'),
+  );
+  if (used.length < 2) return [];
+  const text = 'keelson does not call conversion webhooks yet: several versions need None';
+  return [invalidField(`${at}.strategy`, strategy, text)];
+}
+
+function preserveErrors(spec: JsonObject): Errors {
+  if (!isTrueAt(spec, 'preserveUnknownFields')) return [];
+  const text =
+    'cannot set to true, set x-kubernetes-preserve-unknown-fields to true in ' +
+    'spec.versions[*].schema instead';
+  return [invalidField('spec.preserveUnknownFields', true, text)];
+}
+
+/** What the objects in the store depend on cannot change. */
+function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
+  const isEstablished = objectsAt(old, 'status', 'conditions').some(
+    ({ type, status }) => type === 'Established' && status === 'True',
+  );
+  const paths = [
+    ...(isEstablished ? [['scope'], ['names', 'kind']] : []),
+    ...[['group'], ['names', 'plural']],
+  ];
+  return paths
+    .filter((path) => !sameJson(valueAt(spec, ...path), valueAt(old, 'spec', ...path)))
+    .map((path) => {
+      const value = valueAt(spec, ...path);
+      return invalidField(`spec.${path.join('.')}`, value, 'field is immutable');
+    });
+}
+
+/** A version in which objects may still be stored has to stay. */
+function storedVersionErrors(definition: KubernetesObject): Errors {
+  const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
+  return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {
+    if (names.includes(stored)) return [];
+    const text =
+      `missing from spec.versions; ${stored} was previously a storage version, and must remain ` +
+      'in spec.versions until a storage migration ensures no data remains persisted in ' +
+      `${stored} and removes ${stored} from status.storedVersions`;
+    return [invalidField(`status.storedVersions[${String(i)}]`, stored, text)];
+  });
+}

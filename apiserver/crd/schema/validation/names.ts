@@ -1,0 +1,42 @@
+/** Names of a custom resource, as they are asked for and as they were accepted. */
+import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
+import { textAt, textsAt } from '../../../machinery/fields';
+import { dns1035LabelProblems } from '../../../machinery/name-validation';
+import type { Json } from '../../../machinery/object';
+
+/** What is wrong with names; those that are missing are not. */
+export function nameErrors(names: Json | undefined, at: string): readonly FieldError[] {
+  const errors: FieldError[] = [];
+  const check = (name: string, place: string): void => {
+    const problems = name === '' ? [] : dns1035LabelProblems(name);
+    if (problems.length > 0) errors.push(invalidField(place, name, problems.join(',')));
+  };
+  check(textAt(names, 'plural'), `${at}.plural`);
+  check(textAt(names, 'singular'), `${at}.singular`);
+  for (const field of ['kind', 'listKind']) {
+    const kind = textAt(names, field);
+    const problems = kind === '' ? [] : dns1035LabelProblems(kind.toLowerCase());
+    if (problems.length === 0) continue;
+    const text = `may have mixed case, but should otherwise match: ${problems.join(',')}`;
+    errors.push(invalidField(`${at}.${field}`, kind, text));
+  }
+  for (const [i, name] of textsAt(names, 'shortNames').entries()) {
+    check(name, `${at}.shortNames[${String(i)}]`);
+  }
+  const listKind = textAt(names, 'listKind');
+  if (listKind !== '' && listKind === textAt(names, 'kind')) {
+    const text = 'kind and listKind may not be the same';
+    errors.push(invalidField(`${at}.listKind`, listKind, text));
+  }
+  for (const [i, name] of textsAt(names, 'categories').entries()) {
+    check(name, `${at}.categories[${String(i)}]`);
+  }
+  return errors;
+}
+
+/** The names that must be asked for. */
+export function missingNames(names: Json | undefined, at: string): readonly FieldError[] {
+  return ['plural', 'singular', 'kind', 'listKind']
+    .filter((name) => textAt(names, name) === '')
+    .map((name) => requiredField(`${at}.${name}`, ''));
+}

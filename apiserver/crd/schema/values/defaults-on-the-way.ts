@@ -1,0 +1,12 @@
+/** Defaults that decide the value of one field. */
+import type { Json } from '../../../machinery/object';
+import type { StructuralSchema } from '../../../schema';
+
+/** The defaults of a field, given by its dotted path, and of all that it is in. */
+export function defaultsOnTheWay(schema: StructuralSchema, path: string): readonly Json[] {
+  let current: StructuralSchema | undefined = schema;
+  return path.split('.').map((name) => {
+    current = current?.properties?.[name];
+    return current?.default ?? null;
+  });
+}

@@ -1,0 +1,89 @@
+/**
+ * Whole resources inside of others (`x-kubernetes-embedded-resource`): kind, apiVersion and
+ * metadata follow the rules of any object. k8s: apiextensions-apiserver/pkg/apiserver/schema/
+ * objectmeta.
+ */
+import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
+import { isJsonArray, isJsonObject } from '../../../machinery/json';
+import { annotationErrors, labelErrors } from '../../../machinery/label-validation';
+import {
+  dns1035LabelProblems,
+  labelKeyProblems,
+  pathSegmentProblems,
+} from '../../../machinery/name-validation';
+import { textAt, textsAt } from '../../../machinery/fields';
+import type { Json, JsonObject } from '../../../machinery/object';
+import type { StructuralSchema } from '../../../schema';
+
+/** What is wrong with the resources embedded in a value. */
+export function embeddedResourceErrors(
+  schema: StructuralSchema,
+  value: Json,
+  at = '',
+): readonly FieldError[] {
+  if (isJsonArray(value)) {
+    const { items } = schema;
+    if (items === undefined) return [];
+    return value.flatMap((item, i) => embeddedResourceErrors(items, item, `${at}[${String(i)}]`));
+  }
+  if (!isJsonObject(value)) return [];
+  const { properties = {}, additionalProperties } = schema;
+  const isResource = schema['x-kubernetes-embedded-resource'] === true;
+  const below = Object.entries(value).flatMap(([name, field]) => {
+    const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    const own = property ?? additionalProperties;
+    if (typeof own !== 'object' || field === undefined) return [];
+    return embeddedResourceErrors(
+      own,
+      field,
+      property === undefined ? `${at}[${name}]` : child(at, name),
+    );
+  });
+  return [...(isResource ? resourceErrors(value, at) : []), ...below];
+}
+
+function resourceErrors(resource: JsonObject, at: string): readonly FieldError[] {
+  const kind = kindErrors(resource, child(at, 'kind'));
+  const apiVersion = apiVersionErrors(resource, child(at, 'apiVersion'));
+  return [...apiVersion, ...kind, ...metadataErrors(resource['metadata'], child(at, 'metadata'))];
+}
+
+function apiVersionErrors({ apiVersion }: JsonObject, at: string): readonly FieldError[] {
+  if (apiVersion === undefined) return [requiredField(at, '')];
+  if (typeof apiVersion !== 'string') return [invalidField(at, apiVersion, 'must be a string')];
+  if (apiVersion === '') return [invalidField(at, '', 'must not be empty')];
+  if (apiVersion.split('/').length <= 2) return [];
+  return [invalidField(at, apiVersion, `unexpected GroupVersion string: ${apiVersion}`)];
+}
+
+function kindErrors({ kind }: JsonObject, at: string): readonly FieldError[] {
+  if (kind === undefined) return [requiredField(at, '')];
+  if (typeof kind !== 'string') return [invalidField(at, kind, 'must be a string')];
+  if (kind === '') return [invalidField(at, '', 'must not be empty')];
+  const problems = dns1035LabelProblems(kind.toLowerCase());
+  if (problems.length === 0) return [];
+  const text = `may have mixed case, but should otherwise match: ${problems.join(',')}`;
+  return [invalidField(at, kind, text)];
+}
+
+function metadataErrors(metadata: Json | undefined, at: string): readonly FieldError[] {
+  if (!isJsonObject(metadata)) return [];
+  const named = ['name', 'generateName'].flatMap((field) => {
+    const name = textAt(metadata, field);
+    const problems = pathSegmentProblems(name, field === 'generateName');
+    return problems.map((problem) => invalidField(`${at}.${field}`, name, problem));
+  });
+  const finalizers = textsAt(metadata, 'finalizers').flatMap((finalizer) =>
+    labelKeyProblems(finalizer).map((each) => invalidField(`${at}.finalizers`, finalizer, each)),
+  );
+  return [
+    ...named,
+    ...labelErrors(metadata['labels'], `${at}.labels`),
+    ...annotationErrors(metadata['annotations'], `${at}.annotations`),
+    ...finalizers,
+  ];
+}
+
+function child(at: string, name: string): string {
+  return at === '' ? name : `${at}.${name}`;
+}

@@ -1,0 +1,229 @@
+/**
+ * OpenAPI validation of a value by a structural schema, with the findings of Kubernetes (K89). An
+ * update forgives what was wrong before (k8s: ratcheting): the faults of a value that did not
+ * change do not count, so that a schema can become stricter without locking objects.
+ */
+import type { FieldError } from '../../../machinery/field-error';
+import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
+import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
+import type { SpendSteps } from '../../../machinery/pattern-program';
+import { limitedSteps } from '../../../machinery/re2';
+import type { StructuralSchema } from '../../../schema';
+import {
+  addFault,
+  addForbidden,
+  addRequired,
+  addTooMany,
+  addUnsupported,
+  addWithoutField,
+  newFindings,
+  UndecidedPattern,
+  type Findings,
+  type Place,
+} from './faults';
+import { oldItemsOf } from './list-types';
+import { checkNumber, checkText, checkType } from './scalars';
+
+/** What a value is validated with. */
+export interface ValidationOptions {
+  /** What it replaces; undefined if it is new. */
+  readonly old?: Json | undefined;
+  /** Stands before the names of fields: the value is a part of an object. */
+  readonly prefix?: string;
+  /** Pays for patterns; those of one value may cost {@link PATTERN_STEPS_MAX} if it is left out. */
+  readonly spend?: SpendSteps;
+}
+
+/** Steps that the patterns of one write may take: 0.2 s, or three for each character of it. */
+export const PATTERN_STEPS_MAX = 10_000_000;
+
+/** What is wrong with a value; each fault once. */
+export function validateValue(
+  schema: StructuralSchema,
+  value: Json,
+  { old, prefix = '', spend = limitedSteps(PATTERN_STEPS_MAX) }: ValidationOptions = {},
+): readonly FieldError[] {
+  const findings = newFindings(spend);
+  try {
+    validateChild(schema, { value, old }, { prefix, name: '' }, findings);
+  } catch (error) {
+    if (!(error instanceof UndecidedPattern)) throw error;
+    findings.errors.push(error.fault);
+  }
+  const seen = new Set<string>();
+  return findings.errors.filter(({ field, message }) => {
+    const text = `${field}: ${message}`;
+    return !seen.has(text) && seen.add(text);
+  });
+}
+
+/** A value with the one it replaces, where that is known. */
+interface Change {
+  readonly value: Json;
+  readonly old: Json | undefined;
+}
+
+/** Forgives the faults of what did not change. */
+function validateChild(
+  schema: StructuralSchema,
+  change: Change,
+  place: Place,
+  findings: Findings,
+): void {
+  const { errors } = findings;
+  const before = errors.length;
+  validate(schema, change, place, findings);
+  if (errors.length === before || change.old === undefined) return;
+  if (sameJson(change.old, change.value)) errors.length = before;
+}
+
+function validate(
+  schema: StructuralSchema,
+  change: Change,
+  place: Place,
+  findings: Findings,
+): void {
+  const { value } = change;
+  checkType(schema, value, place, findings);
+  if (value !== null) {
+    validateCombinations(schema, value, place, findings);
+    if (typeof value === 'string') checkText(schema, value, place, findings);
+    else if (typeof value === 'number' || value instanceof JsonNumber) {
+      checkNumber(schema, value, place, findings);
+    } else if (isJsonArray(value)) {
+      validateList(schema, { value, old: change.old }, place, findings);
+    } else if (isJsonObject(value)) {
+      validateObject(schema, { value, old: change.old }, place, findings);
+    }
+  }
+  const { enum: allowed = [] } = schema;
+  findings.checks++;
+  if (allowed.length > 0 && !allowed.some((each) => sameJson(each, value))) {
+    addUnsupported(findings, place, value, allowed);
+  }
+}
+
+function validateList(
+  schema: StructuralSchema,
+  { value: list, old }: { readonly value: readonly Json[]; readonly old: Json | undefined },
+  place: Place,
+  findings: Findings,
+): void {
+  const { items, minItems, maxItems } = schema;
+  findings.checks++;
+  if (items !== undefined) {
+    const oldItemOf = oldItemsOf(schema, old);
+    for (const [index, value] of list.entries()) {
+      const change = { value, old: oldItemOf(value) };
+      const name = `${place.name}[${String(index)}]`;
+      validateChild(items, change, { ...place, name }, findings);
+    }
+  }
+  if (minItems !== undefined && list.length < minItems) {
+    const text = `should have at least ${String(minItems)} items`;
+    addFault(findings, place, list.length, text);
+  }
+  if (maxItems !== undefined && list.length > maxItems) {
+    addTooMany(findings, place, { actual: list.length, most: maxItems });
+  }
+}
+
+function validateObject(
+  schema: StructuralSchema,
+  { value: object, old }: { readonly value: JsonObject; readonly old: Json | undefined },
+  place: Place,
+  findings: Findings,
+): void {
+  const { properties = {}, additionalProperties, required = [] } = schema;
+  const { minProperties, maxProperties } = schema;
+  const names = Object.keys(object).filter((name) => object[name] !== undefined);
+  if (minProperties !== undefined && names.length < minProperties) {
+    const text = `should have at least ${String(minProperties)} properties`;
+    addFault(findings, place, names.length, text);
+  }
+  if (maxProperties !== undefined && names.length > maxProperties) {
+    addTooMany(findings, place, { actual: names.length, most: maxProperties });
+  }
+  for (const name of names) {
+    const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    const own = property ?? additionalProperties;
+    if (own === false) addForbidden(findings, place, name);
+    if (typeof own !== 'object') continue;
+    const isNamed = property !== undefined && place.name === '';
+    const at = { ...place, name: isNamed ? name : `${place.name}.${name}` };
+    const change = { value: object[name] ?? null, old: oldFieldOf(old, name, at) };
+    validateChild(own, change, at, findings);
+  }
+  for (const name of required) {
+    if (Object.hasOwn(object, name) && object[name] !== undefined) continue;
+    addRequired(findings, { ...place, name: `${place.name}.${name}` });
+  }
+}
+
+/** Kind, apiVersion and metadata of an object are never forgiven: they are the same in any case. */
+function oldFieldOf(old: Json | undefined, field: string, { name }: Place): Json | undefined {
+  if (!isJsonObject(old) || !Object.hasOwn(old, field)) return undefined;
+  return name === 'kind' || name === 'apiVersion' || name === 'metadata' ? undefined : old[field];
+}
+
+/**
+ * `anyOf`, `oneOf`, `allOf` and `not`; k8s reports these without a field. In them nothing is
+ * forgiven: one alternative too many would be valid, and what `not` forbids would be found.
+ */
+function validateCombinations(
+  schema: StructuralSchema,
+  value: Json,
+  place: Place,
+  findings: Findings,
+): void {
+  const { anyOf = [], oneOf = [], allOf = [], not } = schema;
+  const name = JSON.stringify(place.name);
+  const outcomeOf = (each: StructuralSchema): Findings => {
+    const found = newFindings(findings.spend);
+    validate(each, { value, old: undefined }, place, found);
+    return found;
+  };
+  const complain = (text: string): void => {
+    addWithoutField(findings, place.prefix, `${name} must ${text}`);
+  };
+  if (anyOf.length > 0) {
+    const outcomes = anyOf.map(outcomeOf);
+    const valid = outcomes.find(isValid);
+    if (valid === undefined) complain('validate at least one schema (anyOf)');
+    merge(findings, valid ?? nearest(outcomes));
+  }
+  if (oneOf.length > 0) {
+    const outcomes = oneOf.map(outcomeOf);
+    const valid = outcomes.filter(isValid);
+    if (valid.length !== 1) {
+      const count = `Found ${String(valid.length)} valid alternatives`;
+      const found = valid.length === 0 ? 'Found none valid' : count;
+      complain(`validate one and only one schema (oneOf). ${found}`);
+    }
+    if (valid.length < 2) merge(findings, valid[0] ?? nearest(outcomes));
+  }
+  if (allOf.length > 0) {
+    const outcomes = allOf.map(outcomeOf);
+    for (const outcome of outcomes) merge(findings, outcome);
+    const valid = outcomes.filter(isValid).length;
+    if (valid < outcomes.length) {
+      complain(`validate all the schemas (allOf)${valid === 0 ? '. None validated' : ''}`);
+    }
+  }
+  if (not !== undefined && isValid(outcomeOf(not))) complain('not validate the schema (not)');
+  findings.checks++;
+}
+
+function isValid({ errors }: Findings): boolean {
+  return errors.length === 0;
+}
+
+/** The first of those with the most checks done. */
+function nearest(outcomes: readonly Findings[]): Findings {
+  return outcomes.reduce((best, each) => (each.checks > best.checks ? each : best));
+}
+
+function merge(findings: Findings, { errors, checks }: Findings): void {
+  findings.errors.push(...errors);
+  findings.checks += checks;
+}

@@ -1,0 +1,182 @@
+/**
+ * All custom resources of one API server (K89). It follows the definitions in the store, as every
+ * API server does for itself, so a resource is served everywhere as soon as it is established.
+ *
+ *   definitions ── watch ──► resources with caches ──► router, discovery, OpenAPI, controllers
+ *
+ * A definition that cannot be served is logged and left out; nothing else suffers.
+ */
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { compareVersions, hasCondition } from '../schema';
+import type { ServedResource } from '../../http';
+import { apiVersionOf, type GroupVersionResource } from '../../machinery/object';
+import type { ResourceDefinition } from '../../registry';
+import { everything, type Storage, type StoredObject } from '../../storage';
+import { CustomResource, type CustomResourceParts } from './custom-resource';
+
+/** What the service is made of. */
+export interface CustomResourcesOptions extends CustomResourceParts {
+  /** The storage of the definitions. */
+  readonly definitions: Storage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Whether a group version is built in, so that no definition can add to it. */
+  readonly isBuiltin: (groupVersion: string) => boolean;
+  /** Called with all that is served whenever something has come, gone or changed. */
+  readonly changed: (served: readonly ServedCustomResource[]) => void;
+}
+
+/** One version of a custom resource, with the resource that it belongs to. */
+export interface ServedCustomResource {
+  readonly resource: CustomResource;
+  readonly version: ServedResource;
+}
+
+interface Followed {
+  readonly resourceVersion: string;
+  /** Undefined if the definition cannot be served. */
+  readonly resource: CustomResource | undefined;
+}
+
+const WHOLE = { namespace: undefined, name: undefined };
+/** After the watch of the definitions has ended, which it does when its cache starts over. */
+const WATCH_AGAIN_MS = 100;
+
+/** The service. */
+export class CustomResources {
+  readonly #options: CustomResourcesOptions;
+  #byUid: ReadonlyMap<string, Followed> = new Map();
+  #served: ReadonlyMap<string, ServedCustomResource> = new Map();
+  #refreshed: Promise<void> = Promise.resolve();
+
+  constructor(options: CustomResourcesOptions) {
+    this.#options = options;
+  }
+
+  /** The definition that serves its requests; undefined if there is none. */
+  definitionOf(target: GroupVersionResource): ResourceDefinition | undefined {
+    return this.#served.get(keyOf(target))?.version.definition;
+  }
+
+  /**
+   * The resource of a request, with a filled cache; undefined if there is none. Before it says so
+   * it asks the store: another server may have established the definition a moment ago.
+   */
+  async find(
+    target: GroupVersionResource,
+    signal: AbortSignal,
+  ): Promise<ServedResource | undefined> {
+    if (!this.#served.has(keyOf(target))) await this.#lookAgain(target, signal);
+    const found = this.#served.get(keyOf(target));
+    await found?.resource.whenReady(signal);
+    return found?.version;
+  }
+
+  /** Follows the definitions until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#options;
+    while (!signal.aborted) {
+      await this.#follow(signal).catch((error: unknown) => {
+        if (signal.aborted) return;
+        const cause = error instanceof Error ? error.message : String(error);
+        logger.warn('the watch of custom resource definitions ended', { cause });
+      });
+      await delay(clock, WATCH_AGAIN_MS, signal);
+    }
+    await Promise.all([...this.#byUid.values()].map(async ({ resource }) => resource?.close()));
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { definitions } = this.#options;
+    await definitions.whenReady(signal);
+    const events = await definitions.watch({
+      scope: WHOLE,
+      start: { kind: 'now', freshness: { kind: 'any' } },
+      predicate: everything,
+      bookmarks: false,
+      initialEventsEnd: false,
+      signal,
+    });
+    await this.#refresh();
+    for await (const event of events) if (event.kind !== 'bookmark') await this.#refresh();
+  }
+
+  async #lookAgain({ group, resource }: GroupVersionResource, signal: AbortSignal): Promise<void> {
+    const { definitions } = this.#options;
+    const name = `${resource}.${group}`;
+    const stored = await definitions.get(name, { kind: 'consistent' }, signal);
+    if (stored === undefined || !hasCondition(stored.object, 'Established')) return;
+    const { resourceVersion } = stored;
+    await definitions.get(name, { kind: 'notOlderThan', resourceVersion }, signal);
+    await this.#refresh();
+  }
+
+  /** One after the other, so that an older state never comes last. */
+  #refresh(): Promise<void> {
+    const refreshed = this.#refreshed.then(async () => {
+      const { items } = await this.#options.definitions.list({
+        scope: WHOLE,
+        freshness: { kind: 'any' },
+        predicate: everything,
+        limit: 0,
+        continueToken: undefined,
+      });
+      this.#update(items);
+    });
+    this.#refreshed = refreshed.catch(() => undefined);
+    return refreshed;
+  }
+
+  #update(definitions: readonly StoredObject[]): void {
+    const before = this.#byUid;
+    const now = definitions.map((stored): readonly [string, Followed] => {
+      const { uid = '' } = stored.object.metadata;
+      const known = before.get(uid);
+      if (known?.resourceVersion === stored.resourceVersion) return [uid, known];
+      return [uid, this.#followed(stored, known?.resource)];
+    });
+    this.#byUid = new Map(now);
+    const gone = [...before].filter(([uid]) => !this.#byUid.has(uid));
+    for (const [, { resource }] of gone) void resource?.close();
+    if (gone.length === 0 && now.every(([uid, each]) => before.get(uid) === each)) return;
+    const served = this.#inOrder();
+    const known = this.#served;
+    this.#served = new Map(served.map((each) => [keyOf(each.version.definition), each]));
+    // A definition that is not established yet changes nothing for anybody.
+    const isKnown = [...this.#served].every(
+      ([key, each]) => known.get(key)?.version === each.version,
+    );
+    if (!isKnown || known.size !== this.#served.size) this.#options.changed(served);
+  }
+
+  /** As discovery shows them: by group, the newest version first. */
+  #inOrder(): readonly ServedCustomResource[] {
+    return [...this.#byUid.values()]
+      .flatMap(({ resource }) => resource ?? [])
+      .flatMap((resource) => resource.served.map((version) => ({ resource, version })))
+      .filter(({ version }) => !this.#options.isBuiltin(apiVersionOf(version.definition)))
+      .sort(({ version: { definition: a } }, { version: { definition: b } }) => {
+        if (a.group !== b.group) return a.group < b.group ? -1 : 1;
+        return compareVersions(a.version, b.version) || (a.resource < b.resource ? -1 : 1);
+      });
+  }
+
+  #followed({ object, resourceVersion }: StoredObject, known?: CustomResource): Followed {
+    const { logger } = this.#options;
+    try {
+      if (known !== undefined) known.follow(object);
+      const resource = known ?? new CustomResource(object, this.#options);
+      return { resourceVersion, resource };
+    } catch (error) {
+      const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      logger.error('a custom resource cannot be served', { name: object.metadata.name, cause });
+      void known?.close();
+      return { resourceVersion, resource: undefined };
+    }
+  }
+}
+
+function keyOf(target: GroupVersionResource): string {
+  return `${apiVersionOf(target)}/${target.resource}`;
+}

@@ -1,0 +1,73 @@
+/**
+ * The OpenAPI documents of custom resources (K60), one for each group version. A document is made
+ * when a client asks for it; its hash is that of the definitions it is made from, which is the same
+ * on all API servers.
+ */
+import { utf8 } from '../../../base/encoding/bytes';
+import { emptyHash128, hash128, hash128ToHex } from '../../../base/encoding/hash128';
+import { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from '../schema';
+import type { CustomOpenapiDocument } from '../../http';
+import { objectAt, withoutFields } from '../../machinery/fields';
+import { encodeJson } from '../../machinery/json';
+import type { JsonObject } from '../../machinery/object';
+import type { ResourceDefinition } from '../../registry';
+import { openapiV2Document } from '../../schema';
+import type { ServedCustomResource } from './custom-resources';
+
+/** What all documents share. */
+export interface SharedSchemas {
+  readonly kubernetesVersion: string;
+  /** The schemas of a document that has Scale and metadata. */
+  readonly schemas: () => JsonObject;
+}
+
+/** The documents of all that is served. */
+export function customDocuments(
+  served: readonly ServedCustomResource[],
+  shared: SharedSchemas,
+): readonly CustomOpenapiDocument[] {
+  const byPath = new Map<string, ServedCustomResource[]>();
+  for (const each of served) {
+    const path = openapiPathOf(each.version.definition);
+    byPath.set(path, [...(byPath.get(path) ?? []), each]);
+  }
+  return [...byPath].map(([path, members]) => documentOf(path, members, shared));
+}
+
+function documentOf(
+  path: string,
+  members: readonly ServedCustomResource[],
+  { kubernetesVersion, schemas }: SharedSchemas,
+): CustomOpenapiDocument {
+  const facts = members.map(({ resource: { definition } }) => {
+    const { uid, generation, names } = definition;
+    return `${uid} ${String(generation)} ${names.kind} ${names.listKind} ${names.plural}`;
+  });
+  const make = (): JsonObject => {
+    const resources = members.map(({ version }) => documented(version.definition));
+    return customOpenapiDocument(kubernetesVersion, resources, schemas());
+  };
+  let bytes: Uint8Array | undefined;
+  return {
+    path,
+    hash: hashOf([kubernetesVersion, ...facts].join('\n')),
+    read: () => (bytes ??= encodeJson(make())),
+    readV2: () => {
+      const { paths, definitions } = openapiV2Document([make()]);
+      // The document that this becomes a part of has the schemas which all resources share.
+      const own = withoutFields(objectAt(definitions), ...Object.keys(schemas()));
+      return { paths: objectAt(paths), definitions: own };
+    },
+  };
+}
+
+function documented(definition: ResourceDefinition): DocumentedCustomResource {
+  const { schema = {}, selectableFields = [] } = definition.custom ?? {};
+  return { ...definition, schema, selectableFields };
+}
+
+function hashOf(text: string): string {
+  const hash = emptyHash128();
+  hash128(utf8(text), hash);
+  return hash128ToHex(hash).toUpperCase();
+}

@@ -1,0 +1,79 @@
+/** Custom resources wired into one API server: where their objects are, and who hears of them. */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { ResourceTable } from '../../controllers';
+import type { DiscoveryEndpoint, OpenapiEndpoint } from '../../http';
+import { objectAt } from '../../machinery/fields';
+import type { SelectableField } from '../../machinery/field-selector';
+import { apiVersionOf, type JsonObject, type KubernetesObject } from '../../machinery/object';
+import type { ResourceDefinition } from '../../registry';
+import type { BuiltinTypes } from '../../schema';
+import {
+  servedResource,
+  sharedFields,
+  type Storages,
+  type StoreOptions,
+} from '../../served-resources';
+import { CustomResources } from './custom-resources';
+import { customDocuments } from './openapi-documents';
+
+/** The parts of the server that custom resources are built from or appear in. */
+export interface Surroundings {
+  /** The built-in resources. */
+  readonly definitions: readonly ResourceDefinition[];
+  readonly storages: Storages;
+  readonly types: BuiltinTypes;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly readApiFile: (name: string) => string;
+  readonly forStores: StoreOptions;
+  readonly discovery: DiscoveryEndpoint;
+  readonly openapi: OpenapiEndpoint;
+  readonly resources: ResourceTable;
+}
+
+/** Makes the service; it does nothing before it runs. */
+export function customResourcesOf(parts: Surroundings): CustomResources {
+  const { definitions, storages, types, forStores } = parts;
+  const builtin = new Set(definitions.map(apiVersionOf));
+  const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
+  return new CustomResources({
+    ...{ types, clock: parts.clock, logger: parts.logger },
+    definitions: storages.of({
+      group: 'apiextensions.k8s.io',
+      resource: 'customresourcedefinitions',
+    }),
+    isBuiltin: (groupVersion) => builtin.has(groupVersion),
+    open: (resource, versions, formOf) =>
+      storages.open(
+        resource,
+        sharedFields(versions).map((field) => presentField(field, formOf)),
+      ),
+    serve: (definition, shared) => servedResource(definition, shared, forStores),
+    changed: (served) => {
+      const all = [...definitions, ...served.map(({ version }) => version.definition)];
+      parts.discovery.replaceResources(all);
+      parts.openapi.replaceCustom(() => customDocuments(served, shared));
+      parts.resources.replace(all);
+    },
+  });
+}
+
+/** A field as objects have it now: a default may be younger than the object (K24). */
+function presentField(
+  field: SelectableField,
+  formOf: (object: KubernetesObject) => KubernetesObject,
+): SelectableField {
+  if (field.name.startsWith('metadata.')) return field;
+  return { ...field, valueOf: (object) => field.valueOf(formOf(object)) };
+}
+
+/** The schemas of a built-in document that has Scale and metadata, read when first needed. */
+function sharedSchemas({ types, readApiFile }: Surroundings): () => JsonObject {
+  const file = types.openapi.find(({ path }) => path === 'apis/apps/v1')?.file ?? '';
+  let schemas: JsonObject | undefined;
+  return () => {
+    schemas ??= objectAt(JSON.parse(readApiFile(file)) as JsonObject, 'components', 'schemas');
+    return schemas;
+  };
+}

@@ -1,0 +1,203 @@
+/**
+ * Request bodies: media type, size, syntax, then the typed object (K30, K32, K50). Every fault has
+ * the text that Kubernetes gives it.
+ */
+import { textAt } from '../../machinery/fields';
+import {
+  isJsonArray,
+  isJsonObject,
+  parseJson,
+  stringifyJson,
+  type JsonParseResult,
+} from '../../machinery/json';
+import {
+  apiVersionOf,
+  type GroupVersionKind,
+  type Json,
+  type JsonObject,
+  type KubernetesObject,
+} from '../../machinery/object';
+import { invalidField } from '../../machinery/field-error';
+import { badRequest, invalid, unsupportedMediaType } from '../../machinery/status';
+import { parseYaml } from '../../machinery/yaml';
+import type { CustomVersion } from '../../registry';
+import { decodeTyped, parseProtobuf, type BuiltinTypes } from '../../schema';
+import type { RequestContext } from '../request-context';
+import type { FieldValidation } from './write-options';
+
+/** How many bytes of a bad body its error shows. */
+const SUMMARY_BYTES = 30;
+
+/** What a body holds. */
+export interface BodyType {
+  readonly kind: GroupVersionKind;
+  /** Set for custom resources. */
+  readonly custom?: CustomVersion | undefined;
+}
+
+/** What a body may be. */
+export interface ParseOptions extends BodyType {
+  readonly types: BuiltinTypes;
+}
+
+/** What turns a body into an object. */
+export interface DecodeOptions extends ParseOptions {
+  readonly fieldValidation: FieldValidation;
+}
+
+/** A parsed body that is not typed yet, with what the parser noticed. */
+export interface ParsedBody {
+  readonly value: JsonObject;
+  readonly duplicateFields: readonly string[];
+}
+
+/** An invalid body has the text that follows what was expected. */
+type ObjectParseResult =
+  | ({ readonly kind: 'parsed' } & ParsedBody)
+  | { readonly kind: 'invalid'; readonly message: string };
+
+type Parser = (bytes: Uint8Array) => ObjectParseResult;
+
+/** Reads and parses a body as a typed object; unknown and duplicate fields warn or fail. */
+export async function readObject(
+  context: RequestContext,
+  bytesMax: number,
+  options: DecodeOptions,
+): Promise<KubernetesObject> {
+  const { kind } = options;
+  const parse = parserFor(context, options);
+  const bytes = await context.request.readBody(bytesMax);
+  const parsed = parse(bytes);
+  if (parsed.kind === 'invalid') {
+    throw badRequest(
+      `the object provided is unrecognized (must be of type ${kind.kind}): ` +
+        `${parsed.message} (${summary(bytes)})`,
+    );
+  }
+  context.record.requestObject = parsed.value;
+  checkKind(parsed.value, options);
+  return decodeObject(context, parsed, options);
+}
+
+/** Makes the typed object; used for bodies and for what a patch computed. */
+export function decodeObject(
+  context: RequestContext,
+  parsed: ParsedBody,
+  { types, kind, custom, fieldValidation }: DecodeOptions,
+): KubernetesObject {
+  const { value } = parsed;
+  const decoded = custom === undefined ? decodeTyped(types, kind, value) : custom.decode(value);
+  if (decoded.kind === 'invalid') throw badRequest(decoded.message);
+  const faults = [
+    ...parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`),
+    ...decoded.unknownFields,
+  ];
+  if (fieldValidation === 'Strict' && faults.length > 0) {
+    throw badRequest(
+      `${kind.kind} in version ${JSON.stringify(kind.version)} cannot be handled as a ` +
+        `${kind.kind}: strict decoding error: ${faults.join(', ')}`,
+    );
+  }
+  if (fieldValidation === 'Warn') for (const fault of faults) context.warnings.add(fault);
+  const { metadata } = decoded.object;
+  return {
+    ...decoded.object,
+    kind: kind.kind,
+    apiVersion: apiVersionOf(kind),
+    metadata: { ...(isJsonObject(metadata) ? metadata : {}), ...forgottenOwners(parsed.value) },
+  };
+}
+
+/** Parses a body that may be empty, as DeleteOptions may: undefined then. */
+export async function readOptionalObject(
+  context: RequestContext,
+  bytesMax: number,
+  options: ParseOptions,
+): Promise<JsonObject | undefined> {
+  const bytes = await context.request.readBody(bytesMax);
+  if (bytes.length === 0) return undefined;
+  const parsed = parserFor(context, options)(bytes);
+  if (parsed.kind === 'invalid') throw badRequest(`${parsed.message} (${summary(bytes)})`);
+  context.record.requestObject = parsed.value;
+  return parsed.value;
+}
+
+/** The media type of the body, in lower case and without parameters; JSON if it is not given. */
+export function bodyMediaType(context: RequestContext): string {
+  const type = (context.request.headers['content-type'] ?? '').split(';')[0] ?? '';
+  return type.trim().toLowerCase() || 'application/json';
+}
+
+/** K30: the parser of the body's media type, chosen before a byte is read. */
+function parserFor(context: RequestContext, { types, kind }: ParseOptions): Parser {
+  const type = bodyMediaType(context);
+  if (type === 'application/json') return (bytes) => objectOf(parseJson(bytes));
+  if (type === 'application/yaml') return (bytes) => objectOf(parseYaml(bytes));
+  // K31: custom resources have no protobuf.
+  const isBuiltin = types.schemaName(kind) !== undefined;
+  if (!isBuiltin) throw unsupportedMediaType(['application/json', 'application/yaml']);
+  if (type !== 'application/vnd.kubernetes.protobuf') throw unsupportedMediaType();
+  return (bytes) => parseProtobuf(types, kind, bytes);
+}
+
+function objectOf(parsed: JsonParseResult): ObjectParseResult {
+  const head = "couldn't get version/kind; json parse error:";
+  if (parsed.kind === 'invalid') return { kind: 'invalid', message: `${head} ${parsed.message}` };
+  const { value, duplicateFields } = parsed;
+  if (isJsonObject(value)) return { kind: 'parsed', value, duplicateFields };
+  const message = `${head} json: cannot unmarshal ${goTypeOf(value)} into Go value of type struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }`;
+  return { kind: 'invalid', message };
+}
+
+/**
+ * What is there of kind and apiVersion must be right (K30, K42). Built-in resources may leave them
+ * out; custom resources, which Kubernetes reads without types, may not.
+ */
+export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
+  const apiVersion = textAt(value, 'apiVersion');
+  const given = textAt(value, 'kind');
+  const expected = apiVersionOf(kind);
+  const version = kind.version;
+  if (given === '' && custom !== undefined) {
+    throw badRequest(
+      `${kind.kind} in version ${JSON.stringify(version)} cannot be handled as a ${kind.kind}: ` +
+        `Object 'Kind' is missing in '${stringifyJson(value)}'`,
+    );
+  }
+  if (apiVersion !== expected && (apiVersion !== '' || custom !== undefined)) {
+    throw badRequest(
+      `the API version in the data (${apiVersion}) does not match the expected API version (${expected})`,
+    );
+  }
+  if (given !== '' && given !== kind.kind) {
+    if (custom !== undefined) {
+      const name = textAt(value, 'metadata', 'name');
+      throw invalid(kind, name, [{ ...invalidField('kind', given, `must be ${kind.kind}`) }]);
+    }
+    throw badRequest(
+      `${given} in version ${JSON.stringify(version)} cannot be handled as a ${kind.kind}: ` +
+        `converting (${version}.${given}) to (${version}.${kind.kind}): unknown conversion`,
+    );
+  }
+}
+
+/** An empty list of owners says something (K54); all other empty lists are as good as none. */
+function forgottenOwners({ metadata }: JsonObject): { readonly managedFields?: Json } {
+  const managedFields = isJsonObject(metadata) ? metadata['managedFields'] : undefined;
+  return isJsonArray(managedFields) && managedFields.length === 0 ? { managedFields } : {};
+}
+
+function goTypeOf(value: Json): string {
+  if (Array.isArray(value)) return 'array';
+  if (typeof value === 'boolean') return 'bool';
+  return typeof value === 'object' ? 'number' : typeof value;
+}
+
+/** k8s: summarizeData; hexadecimal unless it looks like JSON. */
+function summary(bytes: Uint8Array): string {
+  if (bytes.length === 0) return '<empty>';
+  const isCut = bytes.length > SUMMARY_BYTES;
+  const head = Buffer.from(bytes.subarray(0, SUMMARY_BYTES));
+  const text = bytes[0] === 0x7b ? head.toString('utf8') : head.toString('hex');
+  return isCut ? `${text} ...` : text;
+}

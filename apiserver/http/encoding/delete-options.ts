@@ -1,0 +1,130 @@
+/** DeleteOptions, from the body or else from the query (K47). */
+import { invalidField, unsupportedField, type FieldError } from '../../machinery/field-error';
+import { isJsonObject } from '../../machinery/json';
+import type { GroupResource, Json, JsonObject } from '../../machinery/object';
+import { badRequest } from '../../machinery/status';
+import { isOrphanedByDefault, type PropagationPolicy } from '../../registry';
+import type { Preconditions } from '../../storage';
+import { readOptionalObject } from './body';
+import type { RequestContext } from '../request-context';
+import type { HandlerParts } from '../served-resource';
+import { dryRunErrors, invalidOptions } from './write-options';
+
+/** A deletion as the client wants it. */
+export interface DeleteOptions {
+  readonly gracePeriodSeconds: number | undefined;
+  readonly propagationPolicy: PropagationPolicy | undefined;
+  readonly orphanDependents: boolean | undefined;
+  readonly preconditions: Preconditions;
+  readonly isDryRun: boolean;
+}
+
+const KIND = { group: 'meta.k8s.io', version: 'v1', kind: 'DeleteOptions' };
+
+/** Reads and checks them; a body replaces the query altogether, as in Kubernetes. */
+export async function readDeleteOptions(
+  context: RequestContext,
+  { types, limits }: Pick<HandlerParts, 'types' | 'limits'>,
+): Promise<DeleteOptions> {
+  const body = await readOptionalObject(context, limits.requestBodyBytesMax, { types, kind: KIND });
+  if (body !== undefined) checkKind(body);
+  return deleteOptionsOf(body ?? fromQuery(context.request.query));
+}
+
+/** The same from a document that has them as a part. */
+export function deleteOptionsOf(source: JsonObject): DeleteOptions {
+  const dryRun = stringsOf(source['dryRun']);
+  const policy = source['propagationPolicy'] ?? undefined;
+  const orphanDependents = source['orphanDependents'];
+  const errors: FieldError[] = [...dryRunErrors(dryRun)];
+  if (policy !== undefined && !isPolicy(policy)) {
+    errors.push(unsupportedField('propagationPolicy', policy, [...POLICIES, 'nil']));
+  }
+  if (policy !== undefined && typeof orphanDependents === 'boolean') {
+    const text = 'orphanDependents and deletionPropagation cannot be both set';
+    errors.push(invalidField('propagationPolicy', policy, text));
+  }
+  if (errors.length > 0) throw invalidOptions('DeleteOptions', errors);
+  return {
+    gracePeriodSeconds: graceOf(source['gracePeriodSeconds']),
+    propagationPolicy:
+      policy !== undefined && isPolicy(policy) ? policy : formerPolicy(orphanDependents),
+    orphanDependents: typeof orphanDependents === 'boolean' ? orphanDependents : undefined,
+    preconditions: preconditionsOf(source['preconditions']),
+    isDryRun: dryRun.length > 0,
+  };
+}
+
+/** A body that is something else was not meant as options: deleting would be a wrong answer. */
+function checkKind(body: JsonObject): void {
+  const kind = textOf(body['kind']) ?? '';
+  const apiVersion = textOf(body['apiVersion']) ?? '';
+  // Typed clients name the group and version of what they delete: `autoscaling/v2`.
+  const isKnownVersion = apiVersion === '' || /(^|\/)v\d\w*$/.test(apiVersion);
+  if ((kind === '' || kind === 'DeleteOptions') && isKnownVersion) return;
+  throw badRequest(
+    `the object provided is unrecognized (must be of type DeleteOptions): received kind ` +
+      `${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}`,
+  );
+}
+
+/** k8s: who deletes a job and says nothing of its pods is told that they stay. */
+export function policyWarning(
+  resource: GroupResource,
+  { propagationPolicy }: DeleteOptions,
+): string | undefined {
+  if (propagationPolicy !== undefined || resource.group !== 'batch') return undefined;
+  if (!isOrphanedByDefault(resource)) return undefined;
+  return (
+    'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background ' +
+    'to remove them or set propagationPolicy=Orphan to suppress this warning'
+  );
+}
+
+const POLICIES = ['Foreground', 'Background', 'Orphan'] as const;
+
+/** `orphanDependents` is the older way to say it. */
+function formerPolicy(orphanDependents: Json | undefined): PropagationPolicy | undefined {
+  if (typeof orphanDependents !== 'boolean') return undefined;
+  return orphanDependents ? 'Orphan' : 'Background';
+}
+
+function isPolicy(value: Json): value is PropagationPolicy {
+  return POLICIES.some((policy) => policy === value);
+}
+
+function fromQuery(query: URLSearchParams): JsonObject {
+  const grace = query.get('gracePeriodSeconds');
+  const policy = query.get('propagationPolicy');
+  const orphan = query.get('orphanDependents');
+  return {
+    ...(grace === null || grace === '' ? {} : { gracePeriodSeconds: graceNumber(grace) }),
+    ...(policy === null || policy === '' ? {} : { propagationPolicy: policy }),
+    ...(orphan === null || orphan === '' ? {} : { orphanDependents: orphan === 'true' }),
+    dryRun: query.getAll('dryRun').filter((value) => value !== ''),
+  };
+}
+
+function graceNumber(text: string): number {
+  if (/^[+-]?\d+$/.test(text)) return Number(text);
+  throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
+}
+
+function graceOf(value: Json | undefined): number | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
+  throw badRequest(`gracePeriodSeconds must be a whole number: received ${JSON.stringify(value)}`);
+}
+
+function preconditionsOf(value: Json | undefined): Preconditions {
+  const given = isJsonObject(value) ? value : {};
+  return { uid: textOf(given['uid']), resourceVersion: textOf(given['resourceVersion']) };
+}
+
+function textOf(value: Json | undefined): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}
+
+function stringsOf(value: Json | undefined): readonly string[] {
+  return Array.isArray(value) ? (value as readonly Json[]).map(String) : [];
+}

@@ -1,0 +1,238 @@
+/**
+ * Watch events as frames (K33): one JSON object a line, in the negotiated form. The stream pulls
+ * from storage only when the socket takes more, so backpressure is the socket's (K20); it always
+ * ends between two lines.
+ *
+ *   {"type":"ADDED","object":{…}}\n
+ */
+import { stringifyJson } from '../../machinery/json';
+import { apiVersionOf, type JsonObject } from '../../machinery/object';
+import { internalError, isApiError } from '../../machinery/status';
+import { partialObjectMetadata, tableOf, type TableObjectPolicy } from '../../machinery/table';
+import type { ResourceDefinition } from '../../registry';
+import type { StorageWatchEvent, StoredObject } from '../../storage';
+import type { Form } from './negotiate';
+import { toServed, toServedForm, type HandlerParts, type ServedResource } from '../served-resource';
+
+/** How the frames of one watch look. */
+export interface FrameOptions {
+  readonly resource: ServedResource;
+  readonly form: Form;
+  readonly includeObject: TableObjectPolicy;
+}
+
+const encoder = new TextEncoder();
+
+const TYPES = { added: 'ADDED', modified: 'MODIFIED', deleted: 'DELETED' } as const;
+
+/**
+ * The newest frames of one form: storage gives the same event to all watchers, most of them at
+ * once, so it is written once for all (K20). No more are kept than these: the history holds events
+ * for long, and with their frames it would hold each object twice.
+ */
+class RecentFrames {
+  readonly #frames = new Map<StorageWatchEvent, Uint8Array>();
+  #bytes = 0;
+
+  get(event: StorageWatchEvent): Uint8Array | undefined {
+    return this.#frames.get(event);
+  }
+
+  add(event: StorageWatchEvent, frame: Uint8Array): void {
+    this.#frames.set(event, frame);
+    this.#bytes += frame.length;
+    for (const [oldest, { length }] of this.#frames) {
+      if (this.#bytes <= SHARED_BYTES_MAX || this.#frames.size === 1) return;
+      this.#frames.delete(oldest);
+      this.#bytes -= length;
+    }
+  }
+}
+
+const SHARED_BYTES_MAX = 1024 * 1024;
+
+/** By resource, and by how they look. */
+const sharedFrames = new WeakMap<ResourceDefinition, Map<string, RecentFrames>>();
+
+/** Where the watches of one form find what others of it have written. */
+function framesOf({ resource, form, includeObject }: FrameOptions): RecentFrames {
+  const ofResource = sharedFrames.get(resource.definition) ?? new Map<string, RecentFrames>();
+  sharedFrames.set(resource.definition, ofResource);
+  const look = form.kind === 'object' ? form.kind : [form.kind, form.version, includeObject].join();
+  const known = ofResource.get(look) ?? new RecentFrames();
+  ofResource.set(look, known);
+  return known;
+}
+
+/**
+ * The frames of a watch. A failure becomes one ERROR event and a clean end (K10). `onEnd` is called
+ * when the consumer has them all or walks away, also before any. Not a generator: with a thousand
+ * watchers of a write, what each event passes through is most of its cost.
+ */
+export function watchFrames(
+  events: AsyncIterable<StorageWatchEvent>,
+  options: FrameOptions,
+  parts: HandlerParts,
+  onEnd: () => void,
+): AsyncIterable<Uint8Array> {
+  return {
+    [Symbol.asyncIterator]: () => {
+      const source = events[Symbol.asyncIterator]();
+      const frameOfNext = framer(options, parts);
+      let isOver = false;
+      const end = (): IteratorReturnResult<undefined> => {
+        isOver = true;
+        onEnd();
+        return { value: undefined, done: true };
+      };
+      const onResult = (
+        result: IteratorResult<StorageWatchEvent, unknown>,
+      ): IteratorResult<Uint8Array, undefined> => {
+        if (result.done === true) return end();
+        return { value: frameOfNext(result.value), done: false };
+      };
+      const onFailure = async (error: unknown): Promise<IteratorResult<Uint8Array, undefined>> => {
+        isOver = true;
+        await source.return?.();
+        return { value: failureFrame(error, options, parts), done: false };
+      };
+      return {
+        next: () => {
+          if (isOver) return Promise.resolve(end());
+          return source.next().then(onResult).catch(onFailure);
+        },
+        return: async () => {
+          // First its signal: a generator that waits for an event cannot be returned from.
+          const result = end();
+          await source.return?.();
+          return result;
+        },
+      };
+    },
+  };
+}
+
+/** Makes the frames of one watch, in their order. */
+function framer(
+  options: FrameOptions,
+  parts: HandlerParts,
+): (event: StorageWatchEvent) => Uint8Array {
+  const { group, version, resource } = options.resource.definition;
+  const labels = [group, version, resource];
+  const counts = parts.metrics.watchEvents.series(labels);
+  const sizes = parts.metrics.watchEventSizes.series(labels);
+  const shared = framesOf(options);
+  let isFirst = true;
+  return (event) => {
+    // As a Table, the first event of each watch has the columns (K36).
+    const isShared = !isFirst || options.form.kind !== 'table';
+    const known = isShared ? shared.get(event) : undefined;
+    const frame = known ?? frameOf(event, options, { isFirst, nowMs: parts.clock.wallMs() });
+    if (isShared && known === undefined) shared.add(event, frame);
+    counts.increment();
+    sizes.observe(frame.length);
+    isFirst = false;
+    return frame;
+  };
+}
+
+function failureFrame(error: unknown, options: FrameOptions, parts: HandlerParts): Uint8Array {
+  const failure = isApiError(error) ? error : internalError('the watch failed', error);
+  if (failure !== error) {
+    const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const { resource } = options.resource.definition;
+    parts.logger.error('a watch failed', { resource, cause });
+  }
+  return line({ type: 'ERROR', object: failure.status });
+}
+
+function frameOf(
+  event: StorageWatchEvent,
+  options: FrameOptions,
+  table: { readonly isFirst: boolean; readonly nowMs: number },
+): Uint8Array {
+  if (event.kind === 'bookmark') return bookmarkFrame(event, options, table);
+  return objectFrame(TYPES[event.kind], event.object, options, table);
+}
+
+function objectFrame(
+  type: string,
+  stored: StoredObject,
+  options: FrameOptions,
+  table: { readonly isFirst: boolean; readonly nowMs: number },
+): Uint8Array {
+  const { definition, printer } = options.resource;
+  const { form } = options;
+  switch (form.kind) {
+    case 'object':
+      return rawFrame(type, toServed(definition, stored).json);
+    case 'partial': {
+      const object = toServedForm(definition, stored.object);
+      return line({ type, object: partialObjectMetadata(object, form.version) });
+    }
+    case 'table': {
+      const object = tableOf({
+        printer,
+        objects: [toServedForm(definition, stored.object)],
+        metadata: { resourceVersion: stored.resourceVersion },
+        includeObject: options.includeObject,
+        version: form.version,
+        includeColumns: table.isFirst,
+        nowMs: table.nowMs,
+      });
+      return line({ type, object });
+    }
+  }
+}
+
+/** K15: nothing but kind, apiVersion and metadata; as a Table it is one without rows. */
+function bookmarkFrame(
+  event: StorageWatchEvent & { readonly kind: 'bookmark' },
+  options: FrameOptions,
+  table: { readonly isFirst: boolean; readonly nowMs: number },
+): Uint8Array {
+  const { definition, printer } = options.resource;
+  const { resourceVersion } = event;
+  const metadata = {
+    resourceVersion,
+    ...(event.initialEventsEnd ? { annotations: { 'k8s.io/initial-events-end': 'true' } } : {}),
+  };
+  const { form } = options;
+  switch (form.kind) {
+    case 'object': {
+      const object = { kind: definition.kind, apiVersion: apiVersionOf(definition), metadata };
+      return line({ type: 'BOOKMARK', object });
+    }
+    case 'partial': {
+      const object = partialObjectMetadata({ metadata }, form.version);
+      return line({ type: 'BOOKMARK', object });
+    }
+    case 'table': {
+      const object = tableOf({
+        printer,
+        objects: [],
+        metadata: { resourceVersion },
+        includeObject: options.includeObject,
+        version: form.version,
+        includeColumns: table.isFirst,
+        nowMs: table.nowMs,
+      });
+      return line({ type: 'BOOKMARK', object });
+    }
+  }
+}
+
+function rawFrame(type: string, json: Uint8Array): Uint8Array {
+  const head = `{"type":"${type}","object":`;
+  const frame = new Uint8Array(head.length + json.length + 2);
+  encoder.encodeInto(head, frame);
+  frame.set(json, head.length);
+  frame[head.length + json.length] = 0x7d;
+  frame[head.length + json.length + 1] = 0x0a;
+  return frame;
+}
+
+/** Always one line, `pretty` or not: readers split a watch at line ends. */
+function line(event: JsonObject): Uint8Array {
+  return encoder.encode(`${stringifyJson(event)}\n`);
+}

@@ -1,0 +1,98 @@
+/** The query parameters of writes: dryRun, fieldValidation, fieldManager (K50, K51, K52). */
+import {
+  forbiddenField,
+  invalidField,
+  requiredField,
+  tooLongField,
+  unsupportedField,
+  type FieldError,
+} from '../../machinery/field-error';
+import type { ApiRequest } from '../../machinery/api-handler';
+import { invalid } from '../../machinery/status';
+
+/** What happens to unknown and duplicate fields of a body (K50). */
+export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
+
+/** What every write may carry. */
+export interface WriteOptions {
+  readonly isDryRun: boolean;
+  readonly fieldValidation: FieldValidation;
+}
+
+/** The name under which the faults of a verb's parameters are reported. */
+export type OptionsKind = 'CreateOptions' | 'UpdateOptions' | 'PatchOptions' | 'DeleteOptions';
+
+const FIELD_MANAGER_LENGTH_MAX = 128;
+const UNPRINTABLE = /\p{C}/u;
+const ALL_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
+
+/** Reads and checks the parameters; 422 with all faults at once. */
+export function parseWriteOptions(
+  query: URLSearchParams,
+  kind: OptionsKind | 'ApplyOptions',
+): WriteOptions {
+  const errors: FieldError[] = [];
+  const dryRun = query.getAll('dryRun').filter((value) => value !== '');
+  errors.push(...dryRunErrors(dryRun));
+  const asked = query.get('fieldValidation') ?? '';
+  const fieldValidation = FIELD_VALIDATIONS.get(asked);
+  if (fieldValidation === undefined) {
+    errors.push(unsupportedField('fieldValidation', asked, ['Ignore', 'Strict', 'Warn']));
+  }
+  const fieldManager = query.get('fieldManager') ?? '';
+  if (kind === 'PatchOptions' && query.has('force')) {
+    errors.push(forbiddenField('force', 'may not be specified for non-apply patch'));
+  }
+  if (kind === 'ApplyOptions' && fieldManager === '') {
+    errors.push(requiredField('fieldManager', 'is required for apply patch'));
+  }
+  errors.push(...fieldManagerErrors(fieldManager));
+  if (errors.length > 0 || fieldValidation === undefined) {
+    throw invalidOptions(kind === 'ApplyOptions' ? 'PatchOptions' : kind, errors);
+  }
+  return { isDryRun: dryRun.length > 0, fieldValidation };
+}
+
+/** k8s: any value but `false` and `0` means yes, and so does an empty one. */
+export function isForced(query: URLSearchParams): boolean {
+  const force = query.get('force');
+  return force !== null && force !== '0' && force.toLowerCase() !== 'false';
+}
+
+/** Who owns what a request writes (K54): as it says, else what its user agent begins with. */
+export function fieldManagerOf({ query, headers }: ApiRequest): string {
+  const given = query.get('fieldManager') ?? '';
+  if (given !== '') return given;
+  const program = (headers['user-agent'] ?? '').split('/')[0] ?? '';
+  return program.replace(ALL_UNPRINTABLE, '').slice(0, FIELD_MANAGER_LENGTH_MAX);
+}
+
+/** What is wrong with the values of `dryRun`; also of the one in a DELETE body. */
+export function dryRunErrors(values: readonly string[]): readonly FieldError[] {
+  if (values.every((value) => value === 'All')) return [];
+  return [unsupportedField('dryRun', values, ['All'])];
+}
+
+/** The 422 about a request's own parameters. */
+export function invalidOptions(kind: OptionsKind, errors: readonly FieldError[]): Error {
+  const causes = errors.map((error) => ({ ...error }));
+  return invalid({ group: 'meta.k8s.io', kind }, '', causes);
+}
+
+const FIELD_VALIDATIONS: ReadonlyMap<string, FieldValidation> = new Map([
+  ['', 'Warn'],
+  ['Ignore', 'Ignore'],
+  ['Warn', 'Warn'],
+  ['Strict', 'Strict'],
+]);
+
+function fieldManagerErrors(manager: string): readonly FieldError[] {
+  const errors: FieldError[] = [];
+  if (manager.length > FIELD_MANAGER_LENGTH_MAX) {
+    errors.push(tooLongField('fieldManager', FIELD_MANAGER_LENGTH_MAX));
+  }
+  if (UNPRINTABLE.test(manager)) {
+    errors.push(invalidField('fieldManager', manager, 'should only contain printable characters'));
+  }
+  return errors;
+}

@@ -1,0 +1,40 @@
+/** Runs the checks behind `/healthz`, `/livez` and `/readyz` (K64). */
+import {
+  healthAnswer,
+  healthQuestion,
+  type HealthFinding,
+  type HealthPath,
+} from '../../../base/health';
+import type { ApiResponse } from '../../machinery/api-handler';
+import { textResponse } from '../encoding/respond';
+
+/** One thing that can be wrong; resolves with what is, or undefined. */
+export interface HealthCheck {
+  readonly name: string;
+  /** Which of the three paths ask it. */
+  readonly paths: readonly HealthPath[];
+  check(): Promise<string | undefined>;
+}
+
+/** Whether a path is one that tells how the server is. */
+export function isProbe(path: string): boolean {
+  return /^\/(healthz|livez|readyz)(\/|$)/.test(path);
+}
+
+/** Answers a health path; undefined if it is none, or names a check that there is not. */
+export async function answerHealth(
+  checks: readonly HealthCheck[],
+  path: string,
+  query: URLSearchParams,
+): Promise<ApiResponse | undefined> {
+  const question = healthQuestion(path, query);
+  if (question === undefined) return undefined;
+  const findings: HealthFinding[] = [];
+  for (const check of checks) {
+    const { name, paths } = check;
+    if (!paths.includes(question.path) || (question.name ?? name) !== name) continue;
+    findings.push({ name, problem: question.excluded.has(name) ? undefined : await check.check() });
+  }
+  const answer = healthAnswer(question, findings);
+  return answer && textResponse(answer.status, answer.text);
+}

@@ -1,0 +1,131 @@
+/**
+ * OpenAPI v3: an index with a digest per group version, and the documents themselves (K60). Those
+ * of built-in kinds were made and digested at build time; those of custom resources come and go. A
+ * client that asks with the right digest may keep the answer for a year, one that asks with a stale
+ * digest is sent to the right one.
+ */
+import type { ApiResponse } from '../../machinery/api-handler';
+import { encodeJson } from '../../machinery/json';
+import type { JsonObject } from '../../machinery/object';
+import type { BuiltinOpenapiDocument } from '../../schema';
+
+/** Reads a generated file by name. */
+export type ReadApiFile = (name: string) => string;
+
+/** One document of the index. */
+export interface OpenapiDocument {
+  /** `api/v1`, `apis/apps/v1`. */
+  readonly path: string;
+  /** Another one whenever the content is. */
+  readonly hash: string;
+  readonly read: () => Uint8Array;
+}
+
+/** The document of a group version of custom resources. */
+export interface CustomOpenapiDocument extends OpenapiDocument {
+  /** The same in OpenAPI v2, without what built-in resources have too. */
+  readonly readV2: () => OpenapiV2Part;
+}
+
+/** What a document of OpenAPI v2 has for some resources. */
+export interface OpenapiV2Part {
+  readonly paths: JsonObject;
+  readonly definitions: JsonObject;
+}
+
+/** What matters of a request for OpenAPI. */
+export interface OpenapiRequest {
+  /** Decoded, one leading slash, none at the end. */
+  readonly path: string;
+  /** The `hash` parameter; null if absent. */
+  readonly hash: string | null;
+  readonly ifNoneMatch: string | undefined;
+}
+
+/** All that is served, from one change to the next. */
+interface Documents {
+  readonly custom: readonly CustomOpenapiDocument[];
+  readonly byPath: ReadonlyMap<string, OpenapiDocument>;
+  readonly index: Uint8Array;
+}
+
+const root = '/openapi/v3';
+const yearSeconds = 31_536_000;
+
+/** The OpenAPI documents of one API server. */
+export class OpenapiEndpoint {
+  readonly #builtin: readonly OpenapiDocument[];
+  #makeCustom: () => readonly CustomOpenapiDocument[] = () => [];
+  #known: Documents | undefined;
+
+  constructor(documents: readonly BuiltinOpenapiDocument[], readApiFile: ReadApiFile) {
+    this.#builtin = documents.map(({ path, hash, file }) => ({
+      ...{ path, hash },
+      read: () => new TextEncoder().encode(readApiFile(file)),
+    }));
+  }
+
+  /** The documents of custom resources. */
+  get custom(): readonly CustomOpenapiDocument[] {
+    return this.#documents.custom;
+  }
+
+  /**
+   * Serves these beside the built-in documents from now on. They are made when somebody asks: many
+   * definitions often come one after the other.
+   */
+  replaceCustom(make: () => readonly CustomOpenapiDocument[]): void {
+    this.#makeCustom = make;
+    this.#known = undefined;
+  }
+
+  get #documents(): Documents {
+    if (this.#known !== undefined) return this.#known;
+    const custom = this.#makeCustom();
+    const all = [...this.#builtin, ...custom];
+    const byPath = new Map(all.map((each) => [each.path, each]));
+    this.#known = { custom, byPath, index: encodeJson(indexOf(all)) };
+    return this.#known;
+  }
+
+  /** The answer; undefined if there is nothing at this path (404). */
+  answer(request: OpenapiRequest): ApiResponse | undefined {
+    if (request.path === root) {
+      return {
+        status: 200,
+        headers: { 'content-type': 'application/json' },
+        body: this.#documents.index,
+      };
+    }
+    if (!request.path.startsWith(`${root}/`)) return undefined;
+    const document = this.#documents.byPath.get(request.path.slice(root.length + 1));
+    return document === undefined ? undefined : this.#answerDocument(document, request);
+  }
+
+  #answerDocument(document: OpenapiDocument, request: OpenapiRequest): ApiResponse {
+    const etag = `"${document.hash}"`;
+    if (request.hash !== null && request.hash !== '' && request.hash !== document.hash) {
+      return { status: 301, headers: { location: urlOf(document) }, body: new Uint8Array(0) };
+    }
+    const isPinned = request.hash === document.hash;
+    const headers = {
+      etag,
+      vary: 'Accept',
+      'content-type': 'application/json',
+      'cache-control': isPinned
+        ? `public, immutable, max-age=${String(yearSeconds)}`
+        : 'no-cache, private',
+    };
+    if (request.ifNoneMatch === etag) return { status: 304, headers, body: new Uint8Array(0) };
+    return { status: 200, headers, body: document.read() };
+  }
+}
+
+function urlOf(document: OpenapiDocument): string {
+  return `${root}/${document.path}?hash=${document.hash}`;
+}
+
+function indexOf(documents: readonly OpenapiDocument[]): JsonObject {
+  const paths = documents.map((each) => [each.path, { serverRelativeURL: urlOf(each) }] as const);
+  return { paths: Object.fromEntries(paths) };
+}

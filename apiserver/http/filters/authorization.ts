@@ -1,0 +1,39 @@
+/** A request in the authorizer's terms, and its refusal in the client's (K39, K72). */
+import { refusalText, type AuthorizationAttributes, type Authorizer } from '../../auth';
+import { forbidden, type ApiError } from '../../machinery/status';
+import type { RequestContext } from '../request-context';
+
+/** What the authorizer is asked. */
+export function authorizationAttributes({ info, user }: RequestContext): AuthorizationAttributes {
+  if (info.kind === 'nonResource') {
+    return { user, verb: info.verb, target: { kind: 'nonResource', path: info.path } };
+  }
+  const { verb, group, version, resource, subresource, namespace, name } = info;
+  const target = {
+    kind: 'resource',
+    group,
+    version,
+    resource,
+    subresource,
+    namespace,
+    name,
+  } as const;
+  return { user, verb, target };
+}
+
+/** The 403 that a client gets. */
+export function refusal(attributes: AuthorizationAttributes, reason: string): ApiError {
+  const { target } = attributes;
+  const text = refusalText(attributes, reason);
+  if (target.kind === 'nonResource') return forbidden({ group: '', resource: '' }, '', text);
+  return forbidden(target, target.name, text);
+}
+
+/** Resolves if the authorizer allows it; else throws the 403. */
+export async function demand(
+  authorizer: Authorizer,
+  attributes: AuthorizationAttributes,
+): Promise<void> {
+  const { isAllowed, reason } = await authorizer.authorize(attributes);
+  if (!isAllowed) throw refusal(attributes, reason);
+}

@@ -1,0 +1,61 @@
+/**
+ * What is counted about turns, under Kubernetes' names (K65, K71). The priority levels here are
+ * `readOnly` and `mutating`, and each has the one flow schema of its name.
+ */
+import type { Counter, Gauge, Histogram, MetricOptions, MetricsRegistry } from '../../../base/metrics';
+
+/** The metrics of the queues before the seats of one API server. */
+export interface FlowMetrics {
+  readonly waits: Histogram;
+  readonly executions: Histogram;
+  readonly dispatched: Counter;
+  readonly refusals: Counter;
+  readonly executing: Gauge;
+  readonly waiting: Gauge;
+  readonly limits: Gauge;
+}
+
+/** Labels of a priority level, without what else a metric has. */
+export function flowLabels(level: string): readonly string[] {
+  return [level, level];
+}
+
+/** Declares the metrics in a registry; once per API server. */
+export function flowMetrics(registry: MetricsRegistry): FlowMetrics {
+  const described = (name: string, help: string, ...more: string[]): MetricOptions => ({
+    name: `apiserver_flowcontrol_${name}`,
+    help,
+    labelNames: ['priority_level', 'flow_schema', ...more],
+  });
+  return {
+    waits: registry.histogram({
+      ...described(
+        'request_wait_duration_seconds',
+        'Time in the queue, by whether the request was served after it.',
+        'execute',
+      ),
+      buckets: [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
+    }),
+    executions: registry.histogram({
+      ...described('request_execution_seconds', 'Time from the turn to the answer.'),
+      buckets: [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
+    }),
+    dispatched: registry.counter(
+      described('dispatched_requests_total', 'Requests that got their turn.'),
+    ),
+    refusals: registry.counter(
+      described('rejected_requests_total', 'Requests that got no turn, by reason.', 'reason'),
+    ),
+    executing: registry.gauge(
+      described('current_executing_requests', 'Requests that have their turn.'),
+    ),
+    waiting: registry.gauge(
+      described('current_inqueue_requests', 'Requests that wait for their turn.'),
+    ),
+    limits: registry.gauge({
+      name: 'apiserver_flowcontrol_nominal_limit_seats',
+      help: 'Requests that may have their turn at once.',
+      labelNames: ['priority_level'],
+    }),
+  };
+}

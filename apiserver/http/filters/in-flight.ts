@@ -1,0 +1,91 @@
+/**
+ * The stage that bounds how many requests are served at once, readers and writers apart, with a
+ * fair queue before each (K71). Exempt are long-running requests, which would hold their seats for
+ * ever, `system:masters`, who must get through to mend things, and probes, which would have a busy
+ * server restarted.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import type { Gauge } from '../../../base/metrics';
+import { WELL_KNOWN } from '../../auth';
+import type { ApiServerLimits } from '../../limits';
+import type { ApiResponse } from '../../machinery/api-handler';
+import { FairSeats } from './fair-seats';
+import { flowLabels, flowMetrics, type FlowMetrics } from './flow-metrics';
+import { isProbe } from '../endpoints/health';
+import type { ApiMetrics } from './metrics';
+import type { Handler, RequestContext } from '../request-context';
+import { isLongRunning } from '../request-info';
+import { textResponse } from '../encoding/respond';
+
+const KINDS = ['readOnly', 'mutating'] as const;
+
+/** Verbs that change nothing; of other paths the methods that change nothing. */
+const READS = new Set(['get', 'list', 'watch', 'head', 'options']);
+
+/** What the stage is made of. */
+export interface InFlightParts {
+  readonly clock: Clock;
+  readonly limits: ApiServerLimits;
+  readonly metrics: ApiMetrics;
+}
+
+/** The requests in flight of one API server. */
+export class InFlight {
+  readonly #clock: Clock;
+  readonly #metrics: FlowMetrics;
+  readonly #seats: Readonly<Record<(typeof KINDS)[number], FairSeats>>;
+
+  constructor({ clock, limits, metrics }: InFlightParts) {
+    this.#clock = clock;
+    this.#metrics = flowMetrics(metrics.registry);
+    const queues = {
+      clock,
+      waitingPerFlowMax: limits.requestsQueuedPerUserMax,
+      waitingMax: limits.requestsQueuedMax,
+      waitMsMax: limits.requestQueueWaitMsMax,
+    };
+    this.#seats = {
+      readOnly: new FairSeats({ ...queues, seatsMax: limits.readRequestsInFlightMax }),
+      mutating: new FairSeats({ ...queues, seatsMax: limits.writeRequestsInFlightMax }),
+    };
+    this.#metrics.limits.set(['readOnly'], limits.readRequestsInFlightMax);
+    this.#metrics.limits.set(['mutating'], limits.writeRequestsInFlightMax);
+    const show = (gauge: Gauge, labels: typeof flowLabels, what: 'taken' | 'waiting'): void =>
+      gauge.onExpose(() => {
+        for (const kind of KINDS) gauge.set(labels(kind), this.#seats[kind][what]);
+      });
+    show(metrics.inFlight, (kind) => [kind], 'taken');
+    show(metrics.inQueue, (kind) => [kind], 'waiting');
+    show(this.#metrics.executing, flowLabels, 'taken');
+    show(this.#metrics.waiting, flowLabels, 'waiting');
+  }
+
+  /** Goes on when the user's turn has come; 429 if the queue is full or the wait too long. */
+  async serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
+    const { info, user, signal } = context;
+    if (isExempt(context)) return next(context);
+    const kind = READS.has(info.verb) ? 'readOnly' : 'mutating';
+    const startMs = this.#clock.monotonicMs();
+    const seating = await this.#seats[kind].take(user.name, signal);
+    const seatedMs = this.#clock.monotonicMs();
+    const labels = flowLabels(kind);
+    const isSeated = seating.kind === 'seated';
+    this.#metrics.waits.observe([...labels, String(isSeated)], (seatedMs - startMs) / 1000);
+    if (seating.kind === 'refused') {
+      this.#metrics.refusals.increment([...labels, seating.reason]);
+      const text = 'Too many requests, please try again later.';
+      return textResponse(429, text, { 'retry-after': '1' });
+    }
+    this.#metrics.dispatched.increment(labels);
+    try {
+      return await next(context);
+    } finally {
+      this.#metrics.executions.observe(labels, (this.#clock.monotonicMs() - seatedMs) / 1000);
+      seating.release();
+    }
+  }
+}
+
+function isExempt({ info, user }: RequestContext): boolean {
+  return isLongRunning(info) || isProbe(info.path) || user.groups.includes(WELL_KNOWN.mastersGroup);
+}

@@ -1,0 +1,141 @@
+/** The outermost stage: every answer is counted, timed and logged, whatever stage gave it (K65). */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
+import type { ApiResponse } from '../../machinery/api-handler';
+import type { ApiMetrics } from './metrics';
+import { observedBody } from './observed-body';
+import type { Handler, RequestContext } from '../request-context';
+import { isLongRunning, type RequestInfo, type ResourceRequestInfo } from '../request-info';
+
+/** What measuring needs. */
+export interface MeasureParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: ApiMetrics;
+  readonly isKnown: (info: RequestInfo) => boolean;
+}
+
+/** What is counted for one target of requests. */
+interface TargetSeries {
+  readonly labels: readonly string[];
+  /** By dry run and code. */
+  readonly requests: Map<string, CounterSeries>;
+  readonly durations: HistogramSeries;
+  readonly sliDurations: HistogramSeries;
+  readonly responseSizes: HistogramSeries;
+}
+
+/** The outermost stage. It keeps each target's series: finding them costs more than counting. */
+export class RequestMeter {
+  readonly #parts: MeasureParts;
+  readonly #targets = new Map<string, TargetSeries>();
+
+  constructor(parts: MeasureParts) {
+    this.#parts = parts;
+  }
+
+  /** Runs the rest of the way and counts it. */
+  async serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
+    const { clock } = this.#parts;
+    const startMs = clock.monotonicMs();
+    const response = await next(context);
+    const seconds = (clock.monotonicMs() - startMs) / 1000;
+    const target = this.#target(context.info);
+    const dryRun = context.request.query.get('dryRun') === 'All' ? 'All' : '';
+    this.#count(target, dryRun, response.status);
+    target.durations.observe(seconds);
+    logRequest(this.#parts, context, { status: response.status, seconds });
+    if (isLongRunning(context.info)) return response;
+    target.sliDurations.observe(seconds);
+    return withSize(response, (bytes) => target.responseSizes.observe(bytes));
+  }
+
+  #target(info: RequestInfo): TargetSeries {
+    const { metrics, isKnown } = this.#parts;
+    const labels = targetLabels(info, isKnown(info));
+    const key = labels.join(' ');
+    const known = this.#targets.get(key);
+    if (known !== undefined) return known;
+    const series = {
+      labels,
+      requests: new Map<string, CounterSeries>(),
+      durations: metrics.durations.series(labels),
+      sliDurations: metrics.sliDurations.series(labels),
+      responseSizes: metrics.responseSizes.series(labels),
+    };
+    this.#targets.set(key, series);
+    return series;
+  }
+
+  #count({ labels, requests }: TargetSeries, dryRun: string, status: number): void {
+    const key = `${dryRun}${String(status)}`;
+    let series = requests.get(key);
+    if (series === undefined) {
+      series = this.#parts.metrics.requests.series([...labels, dryRun, String(status)]);
+      requests.set(key, series);
+    }
+    series.increment();
+  }
+}
+
+/** Tells the size of an answer, of a streamed one when it is over. */
+function withSize(response: ApiResponse, tell: (bytes: number) => void): ApiResponse {
+  const { body } = response;
+  if (body instanceof Uint8Array) {
+    tell(body.length);
+    return response;
+  }
+  let bytes = 0;
+  const onChunk = (chunk: Uint8Array): void => {
+    bytes += chunk.length;
+  };
+  return { ...response, body: observedBody(body, { onChunk, onEnd: () => tell(bytes) }) };
+}
+
+/** One line a request, which its `Audit-Id` finds again; what the server failed at is a warning. */
+function logRequest(
+  { logger }: MeasureParts,
+  { request, info, auditId, record }: RequestContext,
+  { status, seconds }: { readonly status: number; readonly seconds: number },
+): void {
+  const fields = {
+    auditId,
+    verb: info.verb,
+    path: info.path,
+    status,
+    seconds,
+    user: record.user?.name,
+    client: request.remoteAddress,
+    userAgent: request.headers['user-agent'],
+  };
+  if (status >= 500) logger.warn('a request failed', fields);
+  else logger.debug('a request was answered', fields);
+}
+
+/** Labels of a request; clients choose paths, so what is not served gets no label of its own. */
+export function targetLabels(info: RequestInfo, isKnown: boolean): readonly string[] {
+  const verb = VERBS.has(info.verb) ? info.verb.toUpperCase() : 'OTHER';
+  if (info.kind === 'nonResource' || !isKnown) return [verb, '', '', '', '', '', 'apiserver'];
+  const { group, version, resource, subresource } = info;
+  return [verb, group, version, resource, subresource, scopeOf(info), 'apiserver'];
+}
+
+function scopeOf({ isNamed, namespace }: ResourceRequestInfo): string {
+  if (isNamed) return 'resource';
+  return namespace === '' ? 'cluster' : 'namespace';
+}
+
+const VERBS = new Set([
+  'get',
+  'list',
+  'watch',
+  'create',
+  'update',
+  'patch',
+  'delete',
+  'deletecollection',
+  'head',
+  'post',
+  'put',
+]);

@@ -1,0 +1,30 @@
+/**
+ * What is learnt about a request only to be written down.
+ */
+import type { UserInfo } from '../../auth';
+import type { Json } from '../../machinery/object';
+
+/** Filled while the request goes its way; never decides anything. */
+export interface RequestRecord {
+  /** Who asked; undefined until authentication has passed. */
+  user: UserInfo | undefined;
+  /** Whom that user acts as. */
+  impersonatedUser: UserInfo | undefined;
+  /** The name that a created object got. */
+  objectName: string | undefined;
+  /** What the body says, whatever its media type was; undefined if it cannot be read. */
+  requestObject: Json | undefined;
+  /** Of the audit event: `authorization.k8s.io/decision`, … */
+  readonly annotations: Record<string, string>;
+}
+
+/** An empty record. */
+export function newRequestRecord(): RequestRecord {
+  return {
+    user: undefined,
+    impersonatedUser: undefined,
+    objectName: undefined,
+    requestObject: undefined,
+    annotations: {},
+  };
+}

@@ -1,0 +1,183 @@
+/** One request over HTTP/2: its body as it comes, and the answer as fast as the client takes it. */
+import type { CommonDeadline } from '../../../base/async/common-deadline';
+import {
+  encodeHeaders,
+  type Http2Headers,
+  type Http2Stream,
+  type StreamReader,
+} from '../../../base/http2';
+import { LightAbortController } from '../../../base/async/light-abort';
+import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
+import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
+import type { Peer } from './client-certificate';
+import { splitUrl } from './request-head';
+import { errorResponse } from '../encoding/respond';
+
+/** What all requests of a server share. */
+export interface ExchangeOptions {
+  readonly handle: ApiHandler;
+  /** Of answers that nobody reads (K20). */
+  readonly unread: CommonDeadline;
+  /** The present time as HTTP writes it. */
+  readonly date: () => string;
+}
+
+/** Whoever reads a body. */
+interface BodyReader {
+  readonly bytesMax: number;
+  readonly resolve: (body: Uint8Array) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** What waits for a client before the next piece of a stream is asked for. */
+const QUEUED_BYTES_MAX = 64 * 1024;
+/** The client may send its body. */
+const CONTINUE = encodeHeaders({ ':status': '100' });
+/** Every answer ends in a close: an abort without a reason would make an error each time. */
+const CLOSED = new Error('The client is gone');
+
+/** Between a stream and the handler. */
+export class Http2Exchange implements StreamReader {
+  readonly #options: ExchangeOptions;
+  readonly #stream: Http2Stream;
+  readonly #controller = new LightAbortController();
+  /** What has come of it, and room for more. Copied: a piece may hold many times its memory. */
+  #body: Buffer = Buffer.alloc(0);
+  #bytes = 0;
+  #hasBody = false;
+  /** The answer has begun: what still comes is dropped. */
+  #isAnswered = false;
+  #reader: BodyReader | undefined;
+  /** Whoever waits until the client has taken what was sent. */
+  #taken: (() => void) | undefined;
+
+  constructor(stream: Http2Stream, options: ExchangeOptions) {
+    this.#stream = stream;
+    this.#options = options;
+  }
+
+  /** Has the request answered; `hangUp` is for an answer that ends its connection. */
+  async serve(headers: Http2Headers, peer: Peer, hangUp: () => void): Promise<void> {
+    const request = this.#request(headers, peer);
+    const answer = peer.isCertificateWrong
+      ? errorResponse({ request }, unauthorized())
+      : await this.#options.handle(request);
+    if (answer.headers['connection'] !== undefined) hangUp();
+    await this.#answer(answer, request.method === 'HEAD');
+  }
+
+  onData(piece: Uint8Array): void {
+    if (this.#isAnswered) return;
+    const bytes = this.#bytes + piece.length;
+    if (bytes > this.#body.length) {
+      const larger = Buffer.allocUnsafeSlow(Math.max(bytes, 2 * this.#body.length));
+      larger.set(this.#body.subarray(0, this.#bytes));
+      this.#body = larger;
+    }
+    this.#body.set(piece, this.#bytes);
+    this.#bytes = bytes;
+    if (this.#reader !== undefined) this.#read(this.#reader);
+  }
+
+  onEnd(): void {
+    this.#hasBody = true;
+    if (this.#reader !== undefined) this.#read(this.#reader);
+  }
+
+  onDrain(): void {
+    this.#taken?.();
+  }
+
+  onClose(): void {
+    this.#controller.abort(CLOSED);
+    this.#taken?.();
+    // A client that goes away is no fault of ours.
+    if (!this.#hasBody) {
+      this.#reader?.reject(badRequest('the request ended inside its body'));
+    }
+  }
+
+  #request(headers: Http2Headers, { certificate, address }: Peer): ApiRequest {
+    const [path = '/', query = ''] = splitUrl(headers[':path'] ?? '/');
+    return {
+      method: headers[':method'] ?? '',
+      path,
+      query: new URLSearchParams(query),
+      headers,
+      certificate,
+      remoteAddress: address,
+      readBody: (bytesMax) => this.#readBody(bytesMax, headers),
+      signal: this.#controller.signal,
+    };
+  }
+
+  /** The whole body; beyond the limit the rest is not read and the client gets 413 (K30). */
+  #readBody(bytesMax: number, headers: Http2Headers): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      if (Number(headers['content-length'] ?? '0') > bytesMax) {
+        reject(requestEntityTooLarge({ limit: bytesMax }));
+        return;
+      }
+      this.#reader = { bytesMax, resolve, reject };
+      if (this.#stream.isClosed && !this.#hasBody) this.onClose();
+      else if (headers['expect'] === '100-continue' && this.#bytes === 0 && !this.#hasBody) {
+        this.#stream.respond(CONTINUE);
+      } else this.#read(this.#reader);
+    });
+  }
+
+  #read({ bytesMax, resolve, reject }: BodyReader): void {
+    if (this.#bytes > bytesMax) reject(requestEntityTooLarge({ limit: bytesMax }));
+    else if (!this.#hasBody) this.#stream.grant();
+    else resolve(this.#body.subarray(0, this.#bytes));
+  }
+
+  async #answer({ status, headers, body }: ApiResponse, isHead: boolean): Promise<void> {
+    this.#isAnswered = true;
+    this.#body = Buffer.alloc(0);
+    this.#reader = undefined;
+    const stream = this.#stream;
+    const date = this.#options.date();
+    const all: Record<string, string | readonly string[]> = { ':status': String(status), date };
+    for (const name in headers) {
+      // HTTP/1.1's alone: here a connection is given up as a whole (RFC 9113 8.2.2).
+      if (name !== 'connection') all[name] = headers[name] ?? '';
+    }
+    if (body instanceof Uint8Array) all['content-length'] = String(body.length);
+    stream.respond(encodeHeaders(all));
+    if (body instanceof Uint8Array) {
+      if (!isHead) stream.write(body);
+    } else if (isHead || this.#isOver()) {
+      // Tells it that nobody reads.
+      await body[Symbol.asyncIterator]().return?.();
+    } else {
+      for await (const piece of body) {
+        stream.write(piece);
+        if (stream.queuedBytes > QUEUED_BYTES_MAX) await this.#allTaken();
+        // Gone meanwhile: leaving the loop tells the stream so.
+        if (this.#isOver()) return;
+      }
+    }
+    stream.end();
+    await this.#allTaken();
+  }
+
+  /** Asked anew each time: it changes while the answer is written. */
+  #isOver(): boolean {
+    return this.#stream.isClosed;
+  }
+
+  /**
+   * Resolves when the client has taken what was sent, or is gone, as one is that takes nothing for
+   * as long as a request may last: what waits for it would stay in memory (K20).
+   */
+  async #allTaken(): Promise<void> {
+    if (this.#isOver()) return;
+    const { unread } = this.#options;
+    const expire = (): void => this.#stream.reset('cancel');
+    const due = unread.begin(expire);
+    await new Promise<void>((resolve) => (this.#taken = resolve));
+    this.#taken = undefined;
+    unread.end(due);
+  }
+}

@@ -1,0 +1,356 @@
+/**
+ * The API on a socket: TLS, HTTP/2 by ALPN and HTTP/1.1 on one port (K40), and nothing else. It
+ * maps requests to `ApiRequest`s and writes `ApiResponse`s as fast as the socket takes them. A
+ * client that goes away aborts its request; a stop lets answers finish and tells clients to go
+ * (GOAWAY, `Connection: close`, K41).
+ */
+import { ServerResponse, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { createServer, type Server } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Clock } from '../../../base/ports/clock';
+import { CommonDeadline } from '../../../base/async/common-deadline';
+import { LightAbortController } from '../../../base/async/light-abort';
+import type { Logger } from '../../../base/ports/logger';
+import type { ApiServerLimits } from '../../limits';
+import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
+import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
+import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
+import { Http2Connections } from './http2-connections';
+import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
+import { errorResponse } from '../encoding/respond';
+
+/** A connection whose client asks for another protocol. */
+export interface UpgradeRequest {
+  readonly request: IncomingMessage;
+  readonly socket: Socket;
+  readonly head: Buffer;
+  readonly isProtocol: (name: string) => boolean;
+}
+
+/** What a server is made of. */
+export interface ApiHttpServerOptions {
+  readonly handle: ApiHandler;
+  /** Answers with a WebSocket that carries each chunk as a message (K35). */
+  readonly sendMessages: (
+    upgrade: UpgradeRequest,
+    messages: AsyncIterable<Uint8Array>,
+  ) => Promise<void>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly limits: ApiServerLimits;
+  /** PEM: the serving certificate with its chain, its key, and the CA of client certificates. */
+  readonly certificate: string;
+  readonly key: string;
+  readonly clientCa: string;
+}
+
+/** Where to listen. */
+export interface ListenOptions {
+  readonly host: string;
+  /** 0 for any free port. */
+  readonly port: number;
+}
+
+/** A listening API server. */
+export class ApiHttpServer {
+  readonly #options: ApiHttpServerOptions;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+  /** Those among them whose end nothing but {@link ApiHttpServer.close} brings about. */
+  readonly #http1Sockets = new Set<Socket>();
+  readonly #http2: Http2Connections;
+  readonly #busy = new Set<AbortController>();
+  /** Of answers that nobody reads. */
+  readonly #unread: CommonDeadline;
+  #isStopping = false;
+
+  constructor(options: ApiHttpServerOptions) {
+    this.#options = options;
+    this.#unread = new CommonDeadline(options.clock, options.limits.requestTimeoutMs);
+    this.#http2 = new Http2Connections({ ...options, unread: this.#unread });
+    this.#server = createServer(
+      {
+        ALPNProtocols: ['h2', 'http/1.1'],
+        cert: options.certificate,
+        key: options.key,
+        ca: options.clientCa,
+        requestCert: true,
+        // Judged per request: no certificate is anonymous or a token, a wrong one is 401 (K67).
+        rejectUnauthorized: false,
+        minVersion: 'TLSv1.2',
+        handshakeTimeout: options.limits.requestHeadersMsMax,
+      },
+      (request, response) => void this.#serve(request, response),
+    );
+    this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      this.#upgrade({ request, socket, head, isProtocol: (name) => !isTokenProtocol(name) });
+    });
+    this.#limitHttp1();
+    this.#takeConnections();
+    // A handshake that failed is the client's affair; it has no request to answer.
+    this.#server.on('tlsClientError', () => undefined);
+  }
+
+  /** Listens; resolves with the port. Rejects with the system's error, as `EADDRINUSE`. */
+  listen({ host, port }: ListenOptions): Promise<number> {
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', reject);
+      this.#server.listen(port, host, () => {
+        this.#server.off('error', reject);
+        resolve((this.#server.address() as AddressInfo).port);
+      });
+    });
+  }
+
+  /** Serves from now on with renewed certificates; open connections keep theirs. */
+  renew(certificates: Pick<ApiHttpServerOptions, 'certificate' | 'key' | 'clientCa'>): void {
+    const { certificate: cert, key, clientCa: ca } = certificates;
+    this.#server.setSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
+  }
+
+  /** Accepts nothing new, lets answers finish, then cuts what is left after the grace (K41). */
+  async close(): Promise<void> {
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    this.#http2.close();
+    this.#closeIdle();
+    const cancel = this.#options.clock.after(this.#options.limits.shutdownGraceMs, () => {
+      for (const controller of this.#busy) controller.abort();
+      for (const socket of this.#sockets) socket.destroy();
+    });
+    await closed;
+    cancel();
+  }
+
+  /** For clients that send byte by byte, or nothing; node answers 408 or closes. */
+  #limitHttp1(): void {
+    const { requestHeadersMsMax, requestTimeoutMs, idleConnectionMsMax } = this.#options.limits;
+    Object.assign(this.#server, {
+      headersTimeout: requestHeadersMsMax,
+      requestTimeout: requestTimeoutMs,
+      keepAliveTimeout: idleConnectionMsMax,
+      connectionsCheckingInterval: requestHeadersMsMax / 4,
+    });
+  }
+
+  /** Node's server takes every connection for one of HTTP/1.1. */
+  #takeConnections(): void {
+    const [serveHttp1] = this.#server.listeners('secureConnection');
+    this.#server.removeAllListeners('secureConnection');
+    this.#server.on('secureConnection', (socket: TLSSocket) => {
+      // Watch events are small and must not wait for each other.
+      socket.setNoDelay(true);
+      this.#sockets.add(socket);
+      socket.once('close', () => {
+        this.#sockets.delete(socket);
+        this.#http1Sockets.delete(socket);
+      });
+      if (socket.alpnProtocol === 'h2') {
+        this.#http2.accept(socket);
+        return;
+      }
+      this.#http1Sockets.add(socket);
+      serveHttp1?.call(this.#server, socket);
+    });
+  }
+
+  /** Ends kept-alive HTTP/1.1 connections on which nothing runs; the others end by themselves. */
+  #closeIdle(): void {
+    if (this.#busy.size > 0) return;
+    for (const socket of this.#http1Sockets) socket.destroySoon();
+  }
+
+  /**
+   * A request for another protocol, whose connection is for it alone. A watch may answer by
+   * WebSocket; everything else is answered as if nothing had been asked for.
+   */
+  #upgrade(upgrade: UpgradeRequest): void {
+    const { request, socket } = upgrade;
+    const response = new ServerResponse(request);
+    response.shouldKeepAlive = false;
+    response.assignSocket(socket);
+    response.once('finish', () => socket.end());
+    void this.#serve(request, response, upgrade);
+  }
+
+  async #serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    upgrade?: UpgradeRequest,
+  ): Promise<void> {
+    const { handle, logger } = this.#options;
+    const controller = new LightAbortController();
+    this.#busy.add(controller);
+    const abort = (): void => controller.abort(CLOSED);
+    response.on('close', abort);
+    // A broken connection shows itself by 'close' too; without a listener it would throw.
+    response.on('error', abort);
+    request.on('error', abort);
+    try {
+      const peer = peerOf(request.socket, () => request.socket as Socket & CertifiedSocket);
+      const apiRequest = requestOf(request, peer, controller.signal);
+      const answer = peer.isCertificateWrong
+        ? errorResponse({ request: apiRequest }, unauthorized())
+        : await handle(apiRequest);
+      const isWebSocket = upgrade?.request.headers.upgrade?.toLowerCase() === 'websocket';
+      if (isWebSocket && answer.hasMessages === true && !(answer.body instanceof Uint8Array)) {
+        upgrade.socket.once('close', abort);
+        response.detachSocket(upgrade.socket);
+        await this.#options.sendMessages(upgrade, answer.body);
+      } else await this.#write(answer, request, response, controller.signal);
+    } catch (error) {
+      const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      logger.error('an answer could not be written', { path: request.url, cause });
+      response.destroy();
+    } finally {
+      response.off('close', abort);
+      this.#busy.delete(controller);
+      if (this.#isStopping) this.#closeIdle();
+    }
+  }
+
+  async #write(
+    answer: ApiResponse,
+    request: IncomingMessage,
+    response: ServerResponse,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (isAborted(signal)) return endBody(answer);
+    // The rest of a body that is still on its way leaves no room for another request.
+    writeHead(response, answer, this.#isStopping || !request.complete);
+    if (answer.body instanceof Uint8Array) {
+      if (request.method === 'HEAD') response.end();
+      else response.end(answer.body);
+      await this.#settled(response, 'finish', signal);
+      return;
+    }
+    if (request.method === 'HEAD') {
+      await endBody(answer);
+      response.end();
+      return;
+    }
+    // K33: the client sees the headers before the first event.
+    response.flushHeaders();
+    for await (const chunk of answer.body) {
+      // Gone meanwhile: leaving the loop tells the stream so.
+      if (isAborted(signal)) return;
+      if (!response.write(chunk)) await this.#settled(response, 'drain', signal);
+    }
+    response.end();
+    await this.#settled(response, 'finish', signal);
+  }
+
+  /**
+   * Resolves when the socket takes more, or has given all to the system so that a stop does not
+   * cut it, or when there is nobody to write to. Who takes nothing for as long as a request may
+   * last is gone: what waits for such a client would stay in memory (K20).
+   */
+  async #settled(
+    response: ServerResponse,
+    event: 'drain' | 'finish',
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (event === 'finish' && response.writableFinished) return;
+    const expire = (): void => void response.destroy();
+    const due = this.#unread.begin(expire);
+    await settled(response, event, signal);
+    this.#unread.end(due);
+  }
+}
+
+/** Every answer ends in a 'close': an abort without a reason would make an error each time. */
+const CLOSED = new Error('The client is gone');
+
+function requestOf(
+  request: IncomingMessage,
+  { certificate, address }: Peer,
+  signal: AbortSignal,
+): ApiRequest {
+  const [path = '/', query = ''] = splitUrl(request.url ?? '/');
+  return {
+    method: request.method ?? '',
+    path,
+    query: new URLSearchParams(query),
+    headers: plainHeaders(request),
+    certificate,
+    remoteAddress: address,
+    readBody: (bytesMax) => readBody(request, bytesMax),
+    signal,
+  };
+}
+
+/**
+ * The whole body; beyond the limit the rest is not read and the client gets 413 (K30). Not by
+ * `for await`: leaving that loop would destroy the socket, and with it the answer.
+ */
+function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
+  const tooLarge = (): Error => requestEntityTooLarge({ limit: bytesMax });
+  if (Number(request.headers['content-length'] ?? '0') > bytesMax) {
+    return Promise.reject(tooLarge());
+  }
+  return new Promise((resolve, reject) => {
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    const onData = (chunk: Uint8Array): void => {
+      bytes += chunk.length;
+      if (bytes <= bytesMax) {
+        chunks.push(chunk);
+        return;
+      }
+      request.off('data', onData);
+      request.pause();
+      reject(tooLarge());
+    };
+    request.on('data', onData);
+    // A client that goes away is no fault of ours, whatever node calls it.
+    const onGone = (): void => reject(badRequest('the request ended inside its body'));
+    request.once('error', onGone);
+    request.once('close', onGone);
+    request.once('end', () => {
+      request.off('close', onGone);
+      resolve(chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks));
+    });
+  });
+}
+
+/** Status and headers; `isLast` if no other request may follow on the connection. */
+function writeHead(
+  response: ServerResponse,
+  { status, headers, body }: ApiResponse,
+  isLast: boolean,
+): void {
+  const { connection, ...all }: Record<string, string | readonly string[]> = headers;
+  if (body instanceof Uint8Array) all['content-length'] = String(body.length);
+  if (isLast) all['connection'] = 'close';
+  else if (connection !== undefined) all['connection'] = connection;
+  response.writeHead(status, all as OutgoingHttpHeaders);
+}
+
+function settled(
+  response: ServerResponse,
+  event: 'drain' | 'finish',
+  signal: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      response.off(event, done);
+      signal.removeEventListener('abort', done);
+      resolve();
+    };
+    response.once(event, done);
+    signal.addEventListener('abort', done, { once: true });
+    if (signal.aborted) done();
+  });
+}
+
+/** Read anew each time: it changes while the caller waits. */
+function isAborted(signal: AbortSignal): boolean {
+  return signal.aborted;
+}
+
+/** Tells a stream that nobody reads it. */
+async function endBody({ body }: ApiResponse): Promise<void> {
+  if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
+}

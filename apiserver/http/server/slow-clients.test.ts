@@ -1,0 +1,141 @@
+/** Clients that are slow, silent or half gone, on real sockets (K20, K30, K41). */
+import { once } from 'node:events';
+import { connect, type TLSSocket } from 'node:tls';
+import t from 'tap';
+import { encodeHeaders } from '../../../base/http2';
+import { echo, startServer, Stream } from '../../testing/test-server';
+import { open1, open2, session2, textOf, type Target } from '../../testing/tls-client';
+
+/** What a client gets that speaks by hand; resolves when the server has closed. */
+async function talk(
+  { port, authority: ca }: Target,
+  speak: (socket: TLSSocket) => void,
+): Promise<string> {
+  const socket = connect({ host: '127.0.0.1', port, ca });
+  socket.on('error', () => undefined);
+  await once(socket, 'secureConnect');
+  speak(socket);
+  return textOf(socket);
+}
+
+t.test('clients that send slowly or nothing are told so and cut', async (t) => {
+  const limits = { requestHeadersMsMax: 5000, requestTimeoutMs: 6000, idleConnectionMsMax: 1000 };
+  const target = await startServer(t, echo, limits);
+  const post = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n{';
+  const [nothing, headers, body, idle] = await Promise.all([
+    talk(target, () => undefined),
+    talk(target, (socket) => socket.write('GET / HTTP/1.1\r\nHos')),
+    talk(target, (socket) => socket.write(post)),
+    talk(target, (socket) => socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n')),
+  ]);
+  t.match(nothing, /^HTTP\/1.1 408 /);
+  t.match(headers, /^HTTP\/1.1 408 /);
+  t.match(body, /^HTTP\/1.1 408 /);
+  t.match(idle, /^HTTP\/1.1 200 /, 'and a kept connection ends when nothing more comes');
+  const session = await session2(target);
+  await new Promise((resolve) => session.once('close', resolve));
+  t.pass('so does one of HTTP/2');
+});
+
+t.test('a quiet watch keeps its connection, a client that half closes ends it', async (t) => {
+  const streams = [new Stream(), new Stream()] as const;
+  const target = await startServer(
+    t,
+    (request) => streams[request.path === '/1' ? 0 : 1].handle(request),
+    { idleConnectionMsMax: 50 },
+  );
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const { stream } = await open2(session, '/1');
+  const text = await talk(target, (socket) => socket.end('GET /2 HTTP/1.1\r\nHost: a\r\n\r\n'));
+  await streams[1].aborted;
+  t.notMatch(text, '0\r\n\r\n', 'an answer that was given up has no end');
+  const idleMs = new Promise((resolve) => setTimeout(resolve, 150));
+  await idleMs;
+  streams[0].push('still here');
+  const closed = once(session, 'close');
+  streams[0].end();
+  t.equal(await textOf(stream), 'still here');
+  await closed;
+  t.pass('the connection was quiet before, and is idle only now');
+});
+
+t.test('a client that stops reading is cut, with what waits for it (K20)', async (t) => {
+  const streams = [new Stream(), new Stream()] as const;
+  const target = await startServer(
+    t,
+    (request) => streams[request.path === '/1' ? 0 : 1].handle(request),
+    { requestTimeoutMs: 100 },
+  );
+  for (const stream of streams) for (let i = 0; i < 400; i++) stream.push('x'.repeat(64 * 1024));
+  const { response } = await open1(target, { path: '/1' });
+  response.pause();
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const { stream } = await open2(session, '/2');
+  stream.pause();
+  await Promise.all(streams.map(({ aborted }) => aborted));
+  t.ok(
+    streams.every(({ pulled }) => pulled < 400),
+    'before it has all',
+  );
+  t.notOk(session.destroyed, 'other requests of the connection go on');
+});
+
+t.test('HTTP/2: an answer before the end of the body ends the request (K30)', async (t) => {
+  const target = await startServer(t, echo);
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const request = session.request({ ':path': '/', ':method': 'POST' });
+  request.on('error', () => undefined);
+  const chunks: Buffer[] = [];
+  request.on('data', (chunk: Buffer) => chunks.push(chunk));
+  request.write('x'.repeat(17));
+  await new Promise((resolve) => request.once('close', resolve));
+  t.match(JSON.parse(Buffer.concat(chunks).toString()), { code: 413 });
+});
+
+t.test('HTTP/2: a body of a hundred thousand pieces is one body', async (t) => {
+  const target = await startServer(t, async (request) => {
+    const body = await request.readBody(200_000);
+    return { status: 200, headers: {}, body: Buffer.from(String(body.length)) };
+  });
+  const { port, authority: ca } = target;
+  const socket = connect({ host: '127.0.0.1', port, ca, ALPNProtocols: ['h2'] });
+  t.teardown(() => socket.destroy());
+  await once(socket, 'secureConnect');
+  const frame = (type: number, flags: number, id: number, payload: Uint8Array): Buffer => {
+    const head = Buffer.alloc(9);
+    head.writeUIntBE(payload.length, 0, 3);
+    head.set([type, flags], 3);
+    head.writeUInt32BE(id, 5);
+    return Buffer.concat([head, payload]);
+  };
+  const headers = encodeHeaders({ ':method': 'POST', ':path': '/', ':scheme': 'https' });
+  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  socket.write(Buffer.concat([frame(4, 0, 0, Buffer.alloc(0)), frame(1, 4, 1, headers)]));
+  const piece = frame(0, 0, 1, Buffer.from('x'));
+  const received: Buffer[] = [];
+  socket.on('data', (data: Buffer) => received.push(data));
+  // In parts that its window admits.
+  for (let i = 0; i < 5; i++) {
+    const before = received.length;
+    socket.write(Buffer.concat(Array.from({ length: 33_000 }, () => piece)));
+    while (i < 4 && received.length === before) await once(socket, 'data');
+  }
+  socket.write(frame(0, 1, 1, Buffer.alloc(0)));
+  const text = (): string => Buffer.concat(received).toString('latin1');
+  while (!text().includes('165000')) await once(socket, 'data');
+  t.pass('and the server lives');
+});
+
+t.test('HTTP/2: who asks whether to send a body is told to', async (t) => {
+  const target = await startServer(t, echo);
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const headers = { ':path': '/', ':method': 'POST', expect: '100-continue' };
+  const request = session.request(headers, { endStream: false });
+  await once(request, 'continue');
+  request.end('hello');
+  t.match(JSON.parse(await textOf(request)), { body: 'hello' });
+});
