@@ -1,9 +1,9 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
 import { parseArgs } from 'node:util';
 import { PROFILES } from '../bin/replica';
-import { API_PARTS, benchApi } from './api';
-import { benchRaft, RAFT_PARTS } from './raft';
-import { benchStore, ETCD_PARTS, STORE_PARTS } from './store';
+import { API_PARTS, benchApi } from './api/api';
+import { benchRaft, RAFT_PARTS } from './raft/raft';
+import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N]
                               [--keys N] [--versions N]

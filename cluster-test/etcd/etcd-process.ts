@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts, waitFor } from '../../bench/processes';
+import { freePorts, waitFor } from '../harness/processes';
 
 /** One that runs. */
 export interface EtcdProcess {

@@ -1,6 +1,6 @@
 /** Runs lists of steps on fresh stores, and makes a list that fails short. */
 import { SeededRandom } from '../../base/ports/random';
-import { minimise } from '../sim/delta-debugging';
+import { minimise } from '../sim/shrink/delta-debugging';
 import { Comparison } from './comparison';
 import { etcdVersion, startOracle } from './etcd-oracle';
 import { drawStep } from './generator';

@@ -1,8 +1,8 @@
 /** Simulated edges: clock, network and disk on virtual time, replayed by a seed. */
 export { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from './log-machine';
 export { ListMachine, ListStorage, RaftCluster, type MemberLife } from './raft-cluster';
-export { SimClock } from './sim-clock';
-export { SimDisk, type SimDiskConditions } from './sim-disk';
-export type { SimNetworkConditions } from './network-conditions';
-export { SimNetwork } from './sim-network';
-export { SimProcess, Simulator } from './simulator';
+export { SimClock } from './engine/sim-clock';
+export { SimDisk, type SimDiskConditions } from './devices/sim-disk';
+export type { SimNetworkConditions } from './devices/network-conditions';
+export { SimNetwork } from './devices/sim-network';
+export { SimProcess, Simulator } from './engine/simulator';

@@ -11,8 +11,8 @@ import {
   type Wal,
   type WalOptions,
 } from '../../raft';
-import { SimDisk } from './sim-disk';
-import { Simulator, type SimProcess } from './simulator';
+import { SimDisk } from './devices/sim-disk';
+import { Simulator, type SimProcess } from './engine/simulator';
 
 /** Whose log it is. */
 export const LOG_CLUSTER = '00000000000000c1';

@@ -11,10 +11,10 @@ import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { installNativeCrc32 } from '../../base/node';
 import { showFailure } from './failure-report';
-import { cutPowerEverywhere } from './power-cuts';
+import { cutPowerEverywhere } from './faults/power-cuts';
 import { runSeed, type SeedReport } from './run-seed';
-import { replayAll } from './replay';
-import { shrinkSeed } from './shrink';
+import { replayAll } from './shrink/replay';
+import { shrinkSeed } from './shrink/shrink';
 import { SimTotals } from './totals';
 
 interface Options {

@@ -26,10 +26,10 @@ import {
   type Term,
   type Wal,
 } from '../../raft';
-import { FaultyProcess } from './faulty-process';
-import { SimDisk } from './sim-disk';
-import { SimNetwork } from './sim-network';
-import { Simulator, type SimProcess } from './simulator';
+import { FaultyProcess } from './engine/faulty-process';
+import { SimDisk } from './devices/sim-disk';
+import { SimNetwork } from './devices/sim-network';
+import { Simulator, type SimProcess } from './engine/simulator';
 
 const CLUSTER = '00000000000000c1';
 const SETTINGS: RaftSettings = { ...RAFT_DEFAULTS, heartbeatTicks: 3, electionTimeoutTicks: 20 };

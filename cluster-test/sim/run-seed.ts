@@ -12,16 +12,16 @@ import { judgeRevisionOrder } from '../check';
 import type { Violation } from '../check/complaints';
 import type { Invariant } from '../check/invariants';
 import type { KeyState } from '../check/revision-order';
-import { withoutAmbient } from './ambient-guard';
-import type { Fault } from './fault';
-import { FaultPlan, type Healing } from './fault-plan';
-import { ObservedCluster } from './observed-cluster';
-import type { ObservedMember } from './observed-member';
-import type { Schedule } from './schedule';
-import { MemberChurn } from './member-churn';
-import { drawSwarm, type Swarm } from './swarm';
-import { installTaps } from './taps';
-import { WatchObserver } from './watch-observers';
+import { withoutAmbient } from './engine/ambient-guard';
+import type { Fault } from './faults/fault';
+import { FaultPlan, type Healing } from './faults/fault-plan';
+import { ObservedCluster } from './observers/observed-cluster';
+import type { ObservedMember } from './observers/observed-member';
+import type { Schedule } from './faults/schedule';
+import { MemberChurn } from './faults/member-churn';
+import { drawSwarm, type Swarm } from './faults/swarm';
+import { installTaps } from './observers/taps';
+import { WatchObserver } from './observers/watch-observers';
 import { Calls, WorkloadClient } from './workload';
 
 /** How a seed ended. */

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
-import { minimise } from './delta-debugging';
+import { minimise } from './shrink/delta-debugging';
 
 /** Runs the simulator's command line; what it printed and how it ended. */
 async function sim(...flags: readonly string[]): Promise<{ code: number | null; text: string }> {

@@ -9,9 +9,9 @@ import type { Random } from '../../base/ports/random';
 import { isStoreError } from '../../store/errors';
 import type { KeyValue, Revision, TxnKv } from '../../store/kv';
 import type { ReadCall, WriteCall } from '../check/revision-order';
-import type { FaultyProcess } from './faulty-process';
-import type { ObservedCluster } from './observed-cluster';
-import { seenState } from './seen-values';
+import type { FaultyProcess } from './engine/faulty-process';
+import type { ObservedCluster } from './observers/observed-cluster';
+import { seenState } from './observers/seen-values';
 
 /** All that clients saw, for `judgeRevisionOrder`; counts for the report. */
 export class Calls {

@@ -1,0 +1,101 @@
+/** `keelson up` as its users run it, and clients of its API over HTTP/2. */
+import { spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, type ClientHttp2Session } from 'node:http2';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { waitFor } from '../../cluster-test/harness/processes';
+
+const KEELSON = join(__dirname, '..', 'bin', 'keelson.js');
+
+/** How a client reaches the API; plain data, so that a worker can be told. */
+export interface ApiTarget {
+  readonly url: string;
+  readonly authority: string;
+  /** The bearer token; users are named like their tokens and may do everything. */
+  readonly token: string;
+}
+
+/** A running cluster. */
+export interface ApiCluster {
+  /** Its data, with certificates. */
+  readonly directory: string;
+  /** Process ids: of the API server, and of all that serve, with the replicas. */
+  readonly apiServer: number;
+  readonly pids: readonly number[];
+  readonly target: (user: string) => ApiTarget;
+  readonly close: () => Promise<void>;
+}
+
+/** Starts three replicas and an API server, with users beside the administrator. */
+export async function startApiCluster(users: readonly string[]): Promise<ApiCluster> {
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
+  const tokens = join(directory, 'tokens');
+  // `system:masters` is exempt from limits, and with them from what is measured.
+  const all = ['root', ...users].map((user) => `${user},${user},,`);
+  writeFileSync(tokens, `${all.join('\n')}\n`.replace('root,root,,', 'root,root,,system:masters'));
+  const args = ['up', '--data-dir', directory, '--port', '0', '--token-file', tokens];
+  const child = spawn(process.execPath, [KEELSON, ...args], {
+    // By the channel it learns that this process is gone, however that ended.
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+  });
+  let output = '';
+  child.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  const close = (): Promise<void> =>
+    new Promise((resolve) => {
+      child.once('exit', () => {
+        rmSync(directory, { recursive: true, force: true });
+        resolve();
+      });
+      child.kill();
+    });
+  await waitFor('keelson up is ready', () =>
+    output.includes('export KUBECONFIG=') ? Promise.resolve() : Promise.reject(new Error(output)),
+  );
+  const url = /https:\/\/[^ ]+:\d+/.exec(output)?.[0] ?? '';
+  const authority = readFileSync(join(directory, 'pki', 'api-ca.crt'), 'utf8');
+  const target = (token: string): ApiTarget => ({ url, authority, token });
+  const root = new ApiClient(target('root'));
+  const path = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings';
+  const apiGroup = 'rbac.authorization.k8s.io';
+  const status = await root.send('POST', path, {
+    metadata: { name: 'bench' },
+    roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: users.map((name) => ({ apiGroup, kind: 'User', name })),
+  });
+  root.close();
+  if (status !== 201) throw new Error(`Cannot let the users in: received ${String(status)}`);
+  const processes = [...output.matchAll(/^ {2}(\S+) .* process (\d+)$/gm)];
+  const pids = processes.map(([, , pid]) => Number(pid));
+  const apiServer = Number(processes.find(([, name]) => name?.startsWith('apiserver'))?.[2]);
+  return { directory, apiServer, pids, target, close };
+}
+
+/** One connection of one user. */
+export class ApiClient {
+  readonly #session: ClientHttp2Session;
+  readonly #token: string;
+
+  constructor({ url, authority, token }: ApiTarget) {
+    this.#session = connect(url, { ca: authority });
+    this.#token = token;
+  }
+
+  /** Resolves with the status when the whole answer is there. */
+  send(method: string, path: string, body?: object): Promise<number> {
+    const headers = { ':method': method, ':path': path, authorization: `Bearer ${this.#token}` };
+    return new Promise((resolve, reject) => {
+      const stream = this.#session.request(headers);
+      let status = 0;
+      stream.on('response', (answer) => (status = answer[':status'] ?? 0));
+      stream.on('error', reject);
+      stream.on('end', () => resolve(status));
+      stream.resume();
+      stream.end(body === undefined ? undefined : JSON.stringify(body));
+    });
+  }
+
+  close(): void {
+    this.#session.close();
+  }
+}

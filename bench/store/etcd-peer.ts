@@ -1,0 +1,40 @@
+/** Three servers that speak etcd's API, whoever made them, and one load generator for both. */
+import { rmSync } from 'node:fs';
+import { EtcdClient } from '../clients/etcd-client';
+import { restartAll, type MemberProcess } from '../raft/fault-cluster';
+import { waitFor } from '../../cluster-test/harness/processes';
+import type { StorePeer } from './peer';
+
+/** Servers that were started. */
+export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
+  readonly members: readonly MemberProcess[];
+  readonly urls: readonly string[];
+  /** Of their data: removed at the end. */
+  readonly directory: string;
+}
+
+/** Waits until they answer. */
+export async function etcdPeer(options: EtcdPeerOptions): Promise<StorePeer> {
+  const { name, version, members, urls, directory } = options;
+  const client = new EtcdClient(urls, 2);
+  await waitFor(`${name} answers`, async () => {
+    await client.put(Buffer.from('ready'), Buffer.from('1'));
+  });
+  return {
+    name,
+    version,
+    pids: () => members.map(({ pid }) => pid),
+    put: (key, value) => client.put(key, value),
+    putAll: (pairs) => client.putAll(pairs),
+    get: (key) => client.get(key),
+    list: (prefix, limit) => client.list(prefix, limit),
+    watch: (prefix, count, onEvents) => client.watch(prefix, count, onEvents),
+    compact: () => client.compact(),
+    restart: () => restartAll(members),
+    close: async () => {
+      client.close();
+      await Promise.all(members.map((member) => member.kill()));
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+}

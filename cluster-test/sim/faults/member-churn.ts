@@ -1,0 +1,240 @@
+/**
+ * The operator of a simulated cluster: adds members, gives them votes, removes others (the leader
+ * too), one change after the other, in the middle of all faults. What is refused or gets lost is
+ * asked for again a few times and then left: the next change finds whatever there is. Whoever was
+ * not let in is switched off, and whoever got no vote gets it later or is removed.
+ */
+import type { Random } from '../../../base/ports/random';
+import { isRaftError, type MemberId } from '../../../raft';
+import { encodeCommand } from '../../../store/command';
+import { isStoreError } from '../../../store/errors';
+import type { MemberInfo } from '../../../store/membership';
+import type { KvClient } from '../../../store/wire';
+import { drawDelay } from './fault';
+import type { FaultyProcess } from '../engine/faulty-process';
+import type { ObservedCluster } from '../observers/observed-cluster';
+import { MEMBERS_MAX, type ObservedMember } from '../observers/observed-member';
+
+const ATTEMPTS_MAX = 20;
+const RETRY_MS = 500;
+const LISTENED_TIMES = 20;
+const VOTERS_MIN = 1;
+const VOTERS_MAX = 5;
+
+/** What it has done, for the report. */
+type Done =
+  'added' | 'promoted' | 'removed' | 'replaced' | 'transferred' | 'wiped' | 'memberChangeLeft';
+
+/** Changes the membership again and again. */
+export class MemberChurn {
+  readonly counts = new Map<Done, number>();
+  readonly #cluster: ObservedCluster;
+  readonly #random: Random;
+  readonly #kv: KvClient;
+  readonly #process: FaultyProcess;
+  #isStopped = false;
+  /** Whether no change is under way. */
+  isIdle = true;
+
+  constructor(cluster: ObservedCluster) {
+    this.#cluster = cluster;
+    this.#random = cluster.simulator.random.fork('operator');
+    const { kv, process } = cluster.client('operator', cluster.endpoints());
+    this.#kv = kv;
+    this.#process = process;
+  }
+
+  /** Changes until stopped. */
+  async run(): Promise<void> {
+    const { churnEveryMs } = this.#cluster.swarm;
+    while (!this.#isStopped) {
+      await this.#sleep(drawDelay(this.#random, churnEveryMs));
+      this.isIdle = false;
+      await this.#change();
+      this.isIdle = true;
+    }
+  }
+
+  /** Begins no further change. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #change(): Promise<void> {
+    if (this.#isStopped) return;
+    const voters = this.#cluster.voters();
+    const canGrow = this.#cluster.members.length < MEMBERS_MAX;
+    const chance = this.#random.unit();
+    const { configurations, members } = this.#cluster;
+    const { learners = [], votersOutgoing = [] } = configurations.current ?? {};
+    const isJoint = votersOutgoing.length > 0;
+    const learner = members.find(({ memberId }) => learners.includes(memberId));
+    if (learner !== undefined && chance < 0.7) {
+      await this.#settle(learner);
+    } else if (chance < 0.15) {
+      await this.#transfer();
+    } else if (chance < 0.25 && voters.length >= 3 && !isJoint) {
+      // While joint, one of three may be half of a majority.
+      await this.#wipe(this.#random.pick(voters));
+    } else if (chance < 0.4 && canGrow && voters.length >= 2 && voters.length < VOTERS_MAX) {
+      await this.#replace(this.#random.pick(voters));
+    } else if (chance < 0.65 && canGrow && voters.length <= VOTERS_MAX) {
+      await this.#grow();
+    } else if (voters.length > VOTERS_MIN && (voters.length > 2 || canGrow)) {
+      await this.#shrink(this.#random.pick(voters));
+    }
+  }
+
+  async #transfer(): Promise<void> {
+    if (await this.#ask(() => this.#kv.transferLeadership(), 1)) this.#count('transferred');
+  }
+
+  async #grow(): Promise<void> {
+    const member = this.#cluster.addMember();
+    const { memberId, name, address } = member;
+    this.#cluster.note(`operator adds ${name}`);
+    this.#cluster.start(member);
+    const isAdded = await this.#ask(() => this.#kv.memberAdd({ memberId, name, address }));
+    if (!isAdded) {
+      this.#switchOff(member);
+      return;
+    }
+    this.#count('added');
+    if (this.#random.unit() < 0.1) return;
+    if (await this.#ask(() => this.#kv.memberPromote(memberId))) this.#count('promoted');
+  }
+
+  /** An earlier change was left half-done. */
+  async #settle(learner: ObservedMember): Promise<void> {
+    const { memberId, injuries } = learner;
+    if (injuries.isFailed || this.#random.unit() < 0.5) return this.#shrink(learner);
+    if (await this.#ask(() => this.#kv.memberPromote(memberId))) this.#count('promoted');
+  }
+
+  /** It may get in all the same, if nobody knows what became of the last question. */
+  #switchOff(member: ObservedMember): void {
+    member.injuries.isFailed = true;
+    this.#cluster.crash(member, false);
+  }
+
+  /**
+   * Several changes at once, through a joint configuration: a new member takes the place of an old
+   * one. The surface for operators changes one member at a time, so Raft is asked itself (R52).
+   */
+  async #replace(old: ObservedMember): Promise<void> {
+    const added = this.#cluster.addMember();
+    const { memberId, name, address } = added;
+    this.#cluster.note(`operator replaces ${old.name} by ${name}`);
+    this.#cluster.start(added);
+    const isAdded = await this.#ask(() => this.#kv.memberAdd({ memberId, name, address }));
+    if (!isAdded) {
+      this.#switchOff(added);
+      return;
+    }
+    this.#count('added');
+    old.injuries.isToLeave = true;
+    const changes = [
+      { kind: 'addVoter', memberId: memberId as MemberId },
+      { kind: 'remove', memberId: old.memberId as MemberId },
+    ] as const;
+    const requestId = { memberId, incarnation: 0, counter: 0 };
+    const context = encodeCommand({ kind: 'memberChange', members: [], requestId });
+    for (let i = 0; i < ATTEMPTS_MAX && !this.#isStopped; i++) {
+      const { members } = this.#cluster;
+      const leader = members.find(({ node }) => node?.leadership().isLeader === true);
+      const isDone = await leader?.node
+        ?.proposeConfChange({ transition: 'implicit', changes, context })
+        .then(
+          () => true,
+          (error: unknown) => {
+            if (!isRaftError(error)) throw error;
+            return false;
+          },
+        );
+      if (isDone === true) {
+        this.#count('replaced');
+        return;
+      }
+      await this.#sleep(RETRY_MS);
+    }
+    this.#count('memberChangeLeft');
+  }
+
+  async #shrink(member: ObservedMember): Promise<void> {
+    this.#cluster.note(`operator removes ${member.name}`);
+    member.injuries.isToLeave = true;
+    if (await this.#ask(() => this.#kv.memberRemove(member.memberId))) this.#count('removed');
+  }
+
+  /**
+   * A member loses everything and comes back under its id (R66): from the first contact on, which
+   * the table of the members remembers, nobody takes it for the one that it was. Then it is removed
+   * as lost. The first member of a cluster that began with one would be a cluster by itself: nobody
+   * but whoever starts it can know better (`isLogCreationAllowed`).
+   */
+  async #wipe(member: ObservedMember): Promise<void> {
+    const { memberId, injuries } = member;
+    const { swarm, members } = this.#cluster;
+    if (swarm.size === 1 && member === members[0]) return;
+    const list: { members?: readonly MemberInfo[] } = {};
+    const isListed = await this.#ask(async () => {
+      list.members = (await this.#kv.memberList()).members;
+    });
+    const info = list.members?.find((each) => each.memberId === memberId);
+    if (!isListed || info?.logId === undefined || injuries.isFailed) return;
+    this.#cluster.wipe(member);
+    this.#count('wiped');
+    for (let i = 0; i < LISTENED_TIMES; i++) {
+      await this.#sleep(RETRY_MS);
+      if (this.#isHeard(member)) {
+        this.#cluster.complaints.add('a member that lost its log is not heard', {
+          member: member.name,
+        });
+      }
+    }
+    injuries.isToLeave = true;
+    const isRemoved = await this.#ask(() => this.#kv.memberRemove(memberId), Infinity);
+    this.#cluster.crash(member, false);
+    // Without it a second loss could be one too many.
+    if (isRemoved) this.#count('removed');
+    else this.stop();
+  }
+
+  /**
+   * Whether somebody who counts it as a voter has accepted its hello. One that is yet to join knows
+   * nobody, and counts nobody either.
+   */
+  #isHeard(wiped: ObservedMember): boolean {
+    const { members, network } = this.#cluster;
+    const dialler = wiped.process;
+    if (dialler === undefined) return false;
+    return members.some(({ node, process }) => {
+      if (node === undefined || process === undefined || process === dialler) return false;
+      const voters: readonly string[] = node.status().confState.voters;
+      return voters.includes(wiped.memberId) && network.hasAnswered(process, dialler);
+    });
+  }
+
+  /** Asks until it is so; false if it is left at that. */
+  async #ask(call: () => Promise<unknown>, attempts = ATTEMPTS_MAX): Promise<boolean> {
+    for (let i = 0; i < attempts && !this.#isStopped; i++) {
+      try {
+        await call();
+        return true;
+      } catch (error) {
+        if (!isStoreError(error)) throw error;
+        await this.#sleep(RETRY_MS);
+      }
+    }
+    this.#count('memberChangeLeft');
+    return false;
+  }
+
+  #count(what: Done): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#process.clock.after(ms, resolve));
+  }
+}

@@ -1,0 +1,38 @@
+/** A disk that tells what was synced into the log: what an observer takes for the truth. */
+import type { Disk, DiskFile } from '../../../base/ports/disk';
+
+/** Segments begin with a header of this size; batches follow it. */
+const HEADER_BYTES = 4096;
+
+/** Tells `synced` of each batch of the log in `wal/`, as soon as its sync has returned. */
+export function observeLog(disk: Disk, synced: (batch: Uint8Array) => void): Disk {
+  return wrapped(disk, {
+    open: async (path: string, options: { readonly create: boolean }) => {
+      const file = await disk.open(path, options);
+      return path.startsWith('wal/') ? observeFile(file, synced) : file;
+    },
+  });
+}
+
+function observeFile(file: DiskFile, synced: (batch: Uint8Array) => void): DiskFile {
+  return wrapped(file, {
+    writeAndSync: async (offset: number, bytes: Uint8Array) => {
+      // The writer uses its buffer again afterwards.
+      const batch = offset >= HEADER_BYTES ? bytes.slice() : undefined;
+      await file.writeAndSync(offset, bytes);
+      if (batch !== undefined) synced(batch);
+    },
+  });
+}
+
+/** An object with some methods replaced; the others are called on the object itself. */
+function wrapped<T extends object>(target: T, replaced: Partial<T>): T {
+  return new Proxy(target, {
+    get(object, name) {
+      const own = (replaced as Record<string | symbol, unknown>)[name];
+      if (own !== undefined) return own;
+      const value: unknown = Reflect.get(object, name, object);
+      return typeof value === 'function' ? (value.bind(object) as unknown) : value;
+    },
+  });
+}

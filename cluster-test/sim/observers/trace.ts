@@ -1,0 +1,105 @@
+/**
+ * The last events of a run, one lane for each member and one for everybody else: what a person
+ * reads first after a failure. Texts are made only when somebody reads them.
+ */
+
+import type { Message, RaftNode } from '../../../raft';
+
+/** A text, or what makes it. */
+export type TraceText = string | (() => string);
+
+interface TraceEvent {
+  readonly atMs: number;
+  readonly event: number;
+  readonly lane: string;
+  readonly text: TraceText;
+}
+
+/** Everybody who is no member. */
+const OTHERS = 'others';
+const LANE_COLUMNS = 34;
+
+/** A ring of the newest events. */
+export class Trace {
+  readonly #lanes: readonly string[];
+  readonly #limit: number;
+  readonly #ring: TraceEvent[] = [];
+  #next = 0;
+  /** Given each line as it is made; makes a run slow. */
+  onLine: ((line: string) => void) | undefined;
+
+  constructor(members: readonly string[], limit = 200) {
+    this.#lanes = [...members, OTHERS];
+    this.#limit = limit;
+  }
+
+  /** What happened in the lane of `who`. */
+  add(now: { readonly event: number; readonly atMs: number }, who: string, text: TraceText): void {
+    const lane = this.#lanes.includes(who) ? who : OTHERS;
+    const event = { ...now, lane, text };
+    this.#ring[this.#next] = event;
+    this.#next = (this.#next + 1) % this.#limit;
+    this.onLine?.(this.#line(event));
+  }
+
+  /** The newest events, oldest first, under a line that names the lanes. */
+  lines(): readonly string[] {
+    const { length } = this.#ring;
+    const from = length < this.#limit ? 0 : this.#next;
+    const events = this.#ring.map((_, i) => this.#ring[(from + i) % length] as TraceEvent);
+    return [this.head(), ...events.map((event) => this.#line(event))];
+  }
+
+  /** The names of the lanes. */
+  head(): string {
+    const lanes = this.#lanes.map((lane) => lane.padEnd(LANE_COLUMNS));
+    return `${'ms'.padStart(11)} ${'event'.padStart(8)}  ${lanes.join('|')}`.trimEnd();
+  }
+
+  #line({ atMs, event, lane, text }: TraceEvent): string {
+    const shown = typeof text === 'string' ? text : text();
+    const lanes = this.#lanes.map((each) => (each === lane ? shown : '').padEnd(LANE_COLUMNS));
+    return `${atMs.toFixed(3).padStart(11)} ${`${event}`.padStart(8)}  ${lanes.join('|')}`.trimEnd();
+  }
+}
+
+/** A message as a line: whom it goes to, its kind and the numbers that matter. */
+export function sayMessage(message: Message): string {
+  const { kind, to, term } = message;
+  const short = kind.replace('Response', ' answer');
+  return `> ..${to.slice(-2)} ${short} t${term} ${numbersOf(message)}`.trimEnd();
+}
+
+function numbersOf(message: Message): string {
+  switch (message.kind) {
+    case 'appendEntries': {
+      const { prevIndex, prevTerm, entries, commitIndex } = message;
+      return `${prevIndex}/t${prevTerm} +${entries.length} c${commitIndex}`;
+    }
+    case 'appendEntriesResponse': {
+      const { result } = message;
+      if (result.kind === 'accepted') return `up to ${result.matchIndex}`;
+      return result.kind === 'rejected' ? `no, hint ${result.hintIndex}` : 'stale';
+    }
+    case 'preVote':
+    case 'requestVote':
+      return `has ${message.lastIndex}/t${message.lastTerm}`;
+    case 'preVoteResponse':
+    case 'requestVoteResponse':
+      return message.isGranted ? 'yes' : 'no';
+    case 'heartbeat':
+      return `c${message.commitIndex} r${message.readBatch}`;
+    case 'readIndexResponse':
+      return `${message.index}`;
+    default:
+      return '';
+  }
+}
+
+/** A status as a line that changes when something of interest does. */
+export function sayStatus({ role, term, confState }: ReturnType<RaftNode['status']>): string {
+  const { voters, votersOutgoing, learners } = confState;
+  const outgoing = votersOutgoing.length > 0 ? `/${votersOutgoing.length}` : '';
+  const members = `${voters.length}${outgoing}${learners.length > 0 ? `+${learners.length}` : ''}`;
+  return `* ${role} t${term} of ${members}`;
+}

@@ -1,0 +1,34 @@
+/** Replays kept schedules: what a found bug leaves behind must go well for ever. */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { runSeed } from '../run-seed';
+import type { Schedule } from '../faults/schedule';
+import { shrink } from './shrink';
+
+/** Replays a file or all of a folder, and says how each went; how many failed. */
+export async function replayAll(
+  path: string,
+  isShrinking: boolean,
+  say: (line: string) => void,
+): Promise<number> {
+  const names = statSync(path).isDirectory() ? readdirSync(path).sort() : [''];
+  let failed = 0;
+  for (const file of names.map((name) => join(path, name)).filter((each) => /json$/.test(each))) {
+    const schedule = readSchedule(file);
+    const { violations, events } = await runSeed(schedule.seed, { schedule });
+    if (violations.length > 0) failed += 1;
+    const how = violations.length === 0 ? 'holds' : `FAILED ${violations[0]?.slice(0, 300)}`;
+    say(`${schedule.name}: ${how} (${schedule.faults.length} faults, ${events} events)`);
+    if (violations.length > 0 && isShrinking) await shrink(schedule, say);
+  }
+  return failed;
+}
+
+/** Reads a schedule; its name is that of its file. */
+export function readSchedule(file: string): Schedule {
+  const schedule = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
+  if (schedule.name !== basename(file, '.json')) {
+    throw new Error(`Cannot take ${file} as a schedule named as its file: ${schedule.name}`);
+  }
+  return schedule;
+}
