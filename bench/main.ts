@@ -1,6 +1,6 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
 import { parseArgs } from 'node:util';
-import { PROFILES } from '../bin/replica';
+import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';

@@ -2,7 +2,7 @@
 /** The `keelson` command: its code is in `main`, which the build makes one large file. */
 import * as nodeModule from 'node:module';
 import { join } from 'node:path';
-import { runWithCompiledCode } from './compiled-code';
+import { runWithCompiledCode } from '../cli/compiled-code';
 
 const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () => unknown };
 
@@ -14,5 +14,5 @@ if (enableCompileCache === undefined) {
   runWithCompiledCode(join(__dirname, 'main.js'), PROCESSES.includes(command) ? command : 'other');
 } else {
   enableCompileCache();
-  require('./main');
+  require('../cli/main');
 }

@@ -9,8 +9,8 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { dataPaths } from '../../bin/data-directory';
-import { pkiPaths } from '../../bin/pki';
+import { dataPaths } from '../../runtime/data-dir/data-directory';
+import { pkiPaths } from '../../runtime/pki/pki';
 import type { ApiCluster, ApiTarget } from './cluster';
 
 /** A bare server that runs. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { createKvClient, type KvClient } from '../../store/wire';
-import type { PROFILES } from '../../bin/replica';
+import type { PROFILES } from '../../runtime/replica/start-replica';
 import { MemberProcess, type FaultCluster, type FaultMember } from './fault-cluster';
 import { packageVersion, replicaCommand } from '../harness/keelson-cluster';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';

@@ -1,4 +1,4 @@
-import type { PROFILES } from '../../bin/replica';
+import type { PROFILES } from '../../runtime/replica/start-replica';
 
 /** How much the parts of `npm run bench -- raft` measure. */
 export interface RaftBenchOptions {

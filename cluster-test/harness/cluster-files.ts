@@ -9,11 +9,11 @@ import {
   writeClusterFile,
   type ClusterFile,
   type DataPaths,
-} from '../../bin/data-directory';
-import { writeKubeconfig } from '../../bin/kubeconfig';
-import { ensureCertificates, pkiPaths, readPem } from '../../bin/pki';
-import { ensureSigningKey } from '../../bin/service-account-keys';
-import { LOOPBACK } from '../../bin/up-flags';
+} from '../../runtime/data-dir/data-directory';
+import { writeKubeconfig } from '../../runtime/kubeconfig';
+import { ensureCertificates, pkiPaths, readPem } from '../../runtime/pki/pki';
+import { ensureSigningKey } from '../../runtime/pki/service-account-keys';
+import { LOOPBACK } from '../../runtime/cluster/up-flags';
 import type { AdminIdentity, ApiServerPlace } from './running-cluster';
 
 /** Where everything is, and who belongs to the cluster. */

@@ -7,7 +7,7 @@ import {
   type ChildEnd,
   type ChildSpec,
   type RunningChild,
-} from '../../bin/child-process';
+} from '../../runtime/supervisor/child-process';
 import type { Guard } from './guard';
 
 /** An end that nobody asked for. */

@@ -1,6 +1,6 @@
 /** Small parts for benchmarks that start servers. */
 import { parseAddress, systemRandom } from '../../base/node';
-import { freeAddress } from '../../bin/data-directory';
+import { freeAddress } from '../../runtime/data-dir/data-directory';
 
 /** Each is given once by a process: who asked before may not listen yet. */
 const given = new Set<string>();

@@ -16,7 +16,7 @@ import { basename, join } from 'node:path';
 import t from 'tap';
 import { createKvClient } from '../../store/wire';
 import { systemRandom, RealClock } from '../../base/node';
-import { openStoreAccess } from '../../bin/store-access';
+import { openStoreAccess } from '../../runtime/store-access';
 import { keelson, ProcessCluster } from './process-cluster';
 
 t.setTimeout(240_000);

@@ -1,8 +1,8 @@
 /** `keelson cluster-test`: its flags, its seed, its signals, and the exit code. */
 import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
-import { CommandError, reportFailure } from '../../bin/failure';
-import { renderTable } from '../../bin/table';
+import { CommandError, reportFailure } from '../../runtime/failure';
+import { renderTable } from '../../base/table';
 import { CATALOGUE, faultsOf } from '../faults/catalogue';
 import type { TestClusterOptions } from '../harness/test-cluster';
 import { runClusterTest } from './cluster-test';

@@ -2,7 +2,7 @@
 import type { Verdict } from '../check/verdict';
 import type { TimeLine } from '../harness/time-line';
 import type { FaultAvailability } from '../report';
-import { renderTable } from '../../bin/table';
+import { renderTable } from '../../base/table';
 
 /** What there is to tell. */
 export interface RunSummary {

@@ -1,0 +1,49 @@
+/** What `keelson kv list` prints, on a store in this process. */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { SeededRandom } from '../../../base/ports/random';
+import { Simulator } from '../../../cluster-test/sim';
+import type { Revision } from '../../../store';
+import { MemoryEngine } from '../../../store/engine';
+import { openLocalStore } from '../../../store/replica';
+import { printList, type ListFlags } from './kv-list';
+
+const ALL = { start: new Uint8Array(0), end: undefined };
+
+t.test('kv list sorts, counts, limits and reads the past', async (t) => {
+  const { clock } = new Simulator('kv list').process('store');
+  const random = new SeededRandom('kv list');
+  const store = await openLocalStore({ engine: new MemoryEngine(), clock, random });
+  t.teardown(() => store.close());
+  const { kv } = store;
+  const put = async (key: string, value: Uint8Array, expected = 0): Promise<void> => {
+    await kv.optimisticPut(utf8(key), value, expected as Revision);
+  };
+  await put('a', utf8('2'));
+  await put('b', utf8('3'));
+  await put('c', utf8('1'));
+  await put('a', utf8('2'), 2);
+  const printed = async (flags: Partial<ListFlags>): Promise<string> => {
+    const lines: string[] = [];
+    await printList(kv, ALL, { output: 'text', ...flags }, (line) => lines.push(line));
+    return lines.join(' ');
+  };
+  const keysOnly = true;
+  t.equal(await printed({}), 'a\n2 b\n3 c\n1');
+  t.equal(await printed({ keysOnly, sortBy: 'value' }), 'c a b');
+  t.equal(await printed({ keysOnly, sortBy: 'modRevision', order: 'descending' }), 'a c b');
+  t.equal(await printed({ keysOnly, order: 'descending', limit: 2 }), 'c b');
+  t.equal(await printed({ keysOnly, revision: 3 }), 'a b');
+  t.equal(await printed({ countOnly: true }), '3');
+  t.equal(
+    await printed({ countOnly: true, revision: 3, output: 'json' }),
+    '{"revision":5,"count":2}',
+  );
+  const first = JSON.parse(await printed({ output: 'json', sortBy: 'value', limit: 1 })) as object;
+  t.match(first, { revision: 5, keyValues: [{ key: 'c', value: '1' }], more: true });
+
+  for (const key of ['d', 'e', 'f', 'g']) await put(key, new Uint8Array(1_500_000));
+  const refused = printed({ order: 'descending' });
+  await t.rejects(refused, /Only the first 3 keys.*--limit of at most 3.*--keys-only/);
+  t.equal(await printed({ keysOnly, order: 'descending' }), 'g f e d c b a');
+});

@@ -1,0 +1,136 @@
+/**
+ * What `keelson kv list` prints: keys and values of one revision, in key order or sorted, or only
+ * their number; and how keys and values are shown by all `keelson kv` commands.
+ */
+import { fromUtf8, keyAfter } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { KeyRange, KeyValue, Kv, ListResult, Revision, Selection } from '../../../store';
+import { CommandError } from '../../../runtime/failure';
+
+/** Flags about reading a range. */
+export interface ListFlags {
+  readonly output: 'json' | 'text';
+  readonly keysOnly?: boolean;
+  readonly countOnly?: boolean;
+  readonly revision?: number;
+  readonly limit?: number;
+  readonly sortBy?: NonNullable<Selection['sortBy']>;
+  readonly order?: NonNullable<Selection['order']>;
+  readonly serializable?: boolean;
+}
+
+/** A part of the store, as a list reads it. */
+type Source = Pick<Kv, 'list' | 'count'>;
+
+const PAGE = 1_000;
+
+/** Prints a range, a line at a time. */
+export async function printList(
+  source: Source,
+  range: KeyRange,
+  flags: ListFlags,
+  print: (line: string) => void,
+): Promise<void> {
+  const isJson = flags.output === 'json';
+  if (flags.countOnly === true) {
+    const { revision, count } = await source.count(range, readOptions(flags));
+    print(isJson ? JSON.stringify({ revision, count }) : String(count));
+    return;
+  }
+  const keysOnly = flags.keysOnly === true;
+  const shown: unknown[] = [];
+  const take = (keyValue: KeyValue): void => {
+    if (isJson) shown.push(jsonOf(keyValue, keysOnly));
+    else
+      print(keysOnly ? textOf(keyValue.key) : `${textOf(keyValue.key)}\n${textOf(keyValue.value)}`);
+  };
+  const isSorted = flags.sortBy !== undefined || flags.order !== undefined;
+  const read = isSorted ? readSorted : readPages;
+  const { revision, more } = await read(source, range, flags, take);
+  if (isJson) print(JSON.stringify({ revision, keyValues: shown, more }));
+}
+
+/** Sorted by the store, which gives one answer: what is behind its end cannot be asked for. */
+async function readSorted(
+  source: Source,
+  range: KeyRange,
+  flags: ListFlags,
+  take: (keyValue: KeyValue) => void,
+): Promise<{ readonly revision: Revision; readonly more: boolean }> {
+  const { sortBy = 'key', order = 'ascending', limit = 0, keysOnly = false } = flags;
+  const options = { ...readOptions(flags), keysOnly, limit, selection: { sortBy, order } };
+  const { revision, keyValues, more } = await source.list(range, options);
+  if (more && (limit === 0 || keyValues.length < limit)) {
+    throw new CommandError(
+      `Only the first ${keyValues.length} keys and values fit into a sorted answer. Name a ` +
+        `--limit of at most ${keyValues.length}, a longer prefix, or --keys-only.`,
+    );
+  }
+  keyValues.forEach(take);
+  return { revision: options.revision ?? revision, more };
+}
+
+/** Reads page after page at the revision of the first, so that all of it is one state. */
+async function readPages(
+  source: Source,
+  range: KeyRange,
+  flags: ListFlags,
+  take: (keyValue: KeyValue) => void,
+): Promise<{ readonly revision: Revision; readonly more: boolean }> {
+  let left = flags.limit ?? Infinity;
+  let start = range.start;
+  let options = readOptions(flags);
+  for (;;) {
+    const page: ListResult = await source.list(
+      { start, end: range.end },
+      { ...options, keysOnly: flags.keysOnly === true, limit: Math.min(left, PAGE) },
+    );
+    page.keyValues.forEach(take);
+    left -= page.keyValues.length;
+    const last = page.keyValues.at(-1);
+    if (!page.more || left <= 0 || last === undefined) {
+      return { revision: options.revision ?? page.revision, more: page.more };
+    }
+    options = { ...options, revision: options.revision ?? page.revision };
+    start = keyAfter(last.key);
+  }
+}
+
+/** What all reads of a command have in common. */
+export function readOptions(flags: ListFlags): {
+  readonly revision?: Revision;
+  readonly serializable?: boolean;
+} {
+  return {
+    ...(flags.revision === undefined ? {} : { revision: flags.revision as Revision }),
+    ...(flags.serializable === true ? { serializable: true } : {}),
+  };
+}
+
+/** A pair for `-o json`. */
+export function jsonOf(keyValue: KeyValue, keysOnly: boolean): Readonly<Record<string, unknown>> {
+  const { createRevision, modRevision, version, leaseId } = keyValue;
+  return {
+    ...bytesField('key', keyValue.key),
+    ...(keysOnly ? {} : bytesField('value', keyValue.value)),
+    createRevision,
+    modRevision,
+    version,
+    ...(leaseId === NO_ID ? {} : { leaseId }),
+  };
+}
+
+/** Text where the bytes are text, else base64 under a name that says so. */
+function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
+  try {
+    return { [name]: fromUtf8(bytes) };
+  } catch {
+    // Not UTF-8.
+    return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
+  }
+}
+
+/** Bytes for people; what is no text is shown as well as it can be. */
+export function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('utf8');
+}

@@ -1,0 +1,160 @@
+/**
+ * `keelson kv`: the store itself, below Kubernetes. Speaks to the replicas over their wire like an
+ * API server does. Text output is for people and `grep`; `-o json` says everything.
+ */
+import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
+import { CommandError } from '../../../runtime/failure';
+import type { StoreFlags } from '../../flags/flags';
+import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-list';
+import { print, stopSignal, withStoreClient } from '../store-client';
+
+/** Flags of every `keelson kv` command; each uses those that mean something to it. */
+export interface KvFlags extends StoreFlags, ListFlags {
+  /** `--prefix` alone says that the key is one; with a value it is the prefix itself. */
+  readonly prefix?: string | boolean;
+  /** The id of a lease. */
+  readonly lease?: string;
+  readonly previous?: boolean;
+  /** False: left out of a watch, as `delete` is. */
+  readonly put?: boolean;
+  readonly delete?: boolean;
+}
+
+/** What a command is about: one key, or all keys that begin with something. */
+type Target =
+  | { readonly kind: 'key'; readonly key: Uint8Array; readonly text: string }
+  | { readonly kind: 'range'; readonly range: KeyRange };
+
+/** Prints the value of a key, or with `--prefix` all keys and values. */
+export async function runKvGet(key: string | undefined, flags: KvFlags): Promise<void> {
+  const target = targetOf(key, flags);
+  if (target.kind === 'range') return runKvList(key, flags);
+  await withStoreClient(flags, async (client) => {
+    const { revision, keyValue } = await client.get(target.key, readOptions(flags));
+    if (flags.output === 'json') {
+      const shown = keyValue === undefined ? null : jsonOf(keyValue, flags.keysOnly === true);
+      print(JSON.stringify({ revision, keyValue: shown }));
+    } else if (keyValue !== undefined) {
+      print(flags.keysOnly === true ? textOf(keyValue.key) : textOf(keyValue.value));
+    }
+    if (keyValue === undefined) {
+      throw new CommandError(
+        `There is no key ${target.text} at revision ${flags.revision ?? revision}.`,
+      );
+    }
+  });
+}
+
+/** Writes a value, whatever was there. */
+export async function runKvPut(key: string, value: string, flags: KvFlags): Promise<void> {
+  const { lease: leaseId = NO_ID } = flags;
+  await withStoreClient(flags, async (client) => {
+    const { revision, results } = await client.txn({
+      compare: [],
+      success: [{ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: true }],
+      failure: [],
+    });
+    const [result] = results;
+    const previous = result?.kind === 'put' ? result.previous : undefined;
+    if (flags.output === 'json') {
+      print(JSON.stringify({ revision, previous: previous ? jsonOf(previous, false) : null }));
+    } else {
+      print(`revision ${revision}`);
+    }
+  });
+}
+
+/** Deletes a key, or with `--prefix` all keys that begin with it. */
+export async function runKvDelete(key: string | undefined, flags: KvFlags): Promise<void> {
+  const target = targetOf(key, flags);
+  const range = target.kind === 'key' ? { key: target.key } : target.range;
+  await withStoreClient(flags, async (client) => {
+    const { revision, results } = await client.txn({
+      compare: [],
+      success: [{ kind: 'deleteRange', range, withPrevious: false }],
+      failure: [],
+    });
+    const [result] = results;
+    const deleted = result?.kind === 'deleteRange' ? result.deleted : 0;
+    print(flags.output === 'json' ? JSON.stringify({ revision, deleted }) : `deleted ${deleted}`);
+  });
+}
+
+/** Prints keys and values, all of one revision, or how many there are. */
+export async function runKvList(key: string | undefined, flags: KvFlags): Promise<void> {
+  const { range } = rangeOf(key, flags);
+  await withStoreClient(flags, (client) => printList(client, range, flags, print));
+}
+
+/** Prints each change from `--revision` on, that revision included, until it is stopped. */
+export async function runKvWatch(key: string | undefined, flags: KvFlags): Promise<void> {
+  const target = targetOf(key, flags);
+  const range =
+    target.kind === 'range' ? target.range : { start: target.key, end: keyAfter(target.key) };
+  const signal = stopSignal();
+  const isBare = flags.output === 'text' && flags.previous !== true;
+  await withStoreClient(flags, async (client) => {
+    const options: WatchOptions = {
+      startRevision: (flags.revision ?? 0) as Revision,
+      noPuts: flags.put === false,
+      noDeletes: flags.delete === false,
+      noPrevious: isBare,
+      fragments: true,
+      signal,
+    };
+    let left = flags.limit ?? Infinity;
+    for await (const batch of client.watch(range, options)) {
+      if (batch.kind === 'progress') continue;
+      for (const event of batch.events) {
+        print(flags.output === 'json' ? eventJson(event, flags) : eventText(event, flags));
+        left -= 1;
+        if (left === 0) return;
+      }
+    }
+  });
+}
+
+/** Forgets the history before a revision; reads and watches from it on stay possible. */
+export async function runKvCompact(revision: number | undefined, flags: KvFlags): Promise<void> {
+  await withStoreClient(flags, async (client) => {
+    const target = (revision ?? (await client.currentRevision())) as Revision;
+    await client.compact(target);
+    const said = { compactRevision: target };
+    print(flags.output === 'json' ? JSON.stringify(said) : `compacted ${target}`);
+  });
+}
+
+function targetOf(key: string | undefined, flags: KvFlags): Target {
+  if (flags.prefix !== undefined && flags.prefix !== false) return rangeOf(key, flags);
+  if (key === undefined) throw new CommandError('Name a key, or a prefix with --prefix.');
+  return { kind: 'key', key: utf8(key), text: key };
+}
+
+function rangeOf(
+  key: string | undefined,
+  flags: KvFlags,
+): { readonly kind: 'range'; readonly range: KeyRange } {
+  if (typeof flags.prefix === 'string' && key !== undefined) {
+    throw new CommandError('Name the prefix once: as an argument, or after --prefix.');
+  }
+  const start = utf8(typeof flags.prefix === 'string' ? flags.prefix : (key ?? ''));
+  return { kind: 'range', range: { start, end: prefixRangeEnd(start) } };
+}
+
+function eventText({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): string {
+  const keysOnly = flags.keysOnly === true;
+  return [
+    `${kind} ${textOf(keyValue.key)}`,
+    ...(kind === 'delete' || keysOnly ? [] : [textOf(keyValue.value)]),
+    ...(previous === undefined || keysOnly ? [] : [`was ${textOf(previous.value)}`]),
+  ].join('\n');
+}
+
+function eventJson({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): string {
+  const keysOnly = flags.keysOnly === true || kind === 'delete';
+  const before = previous === undefined ? null : jsonOf(previous, flags.keysOnly === true);
+  const revision = keyValue.modRevision;
+  return JSON.stringify({ kind, revision, keyValue: jsonOf(keyValue, keysOnly), previous: before });
+}

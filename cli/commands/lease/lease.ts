@@ -1,0 +1,79 @@
+/**
+ * `keelson lease`: leases of the store, below Kubernetes. Keys that are put with a lease go when
+ * nobody renews it. `-o json` says everything; text is one fact a line.
+ */
+import { delay } from '../../../base/ports/clock';
+import { RealClock } from '../../../base/node';
+import { CommandError } from '../../../runtime/failure';
+import type { StoreFlags } from '../../flags/flags';
+import { print, stopSignal, withStoreClient } from '../store-client';
+
+/** Flags of every `keelson lease` command. */
+export interface LeaseFlags extends StoreFlags {
+  readonly output: 'json' | 'text';
+}
+
+/** Grants a lease and prints its id. */
+export async function runLeaseGrant(
+  ttlSeconds: number,
+  flags: LeaseFlags & { readonly id?: string },
+): Promise<void> {
+  const chosen = flags.id === undefined ? {} : { leaseId: flags.id };
+  await withStoreClient(flags, async (client) => {
+    const granted = await client.grantLease(ttlSeconds, chosen);
+    print(flags.output === 'json' ? JSON.stringify(granted) : granted.leaseId);
+  });
+}
+
+/** Ends a lease and deletes its keys. */
+export async function runLeaseRevoke(leaseId: string, flags: LeaseFlags): Promise<void> {
+  await withStoreClient(flags, async (client) => {
+    const { revision } = await client.revokeLease(leaseId);
+    print(flags.output === 'json' ? JSON.stringify({ revision }) : `revision ${revision}`);
+  });
+}
+
+/** Renews a lease three times in its TTL until it is stopped, or once. */
+export async function runLeaseKeepAlive(
+  leaseId: string,
+  flags: LeaseFlags & { readonly once?: boolean },
+): Promise<void> {
+  const signal = stopSignal();
+  const clock = new RealClock();
+  await withStoreClient(flags, async (client) => {
+    while (!signal.aborted) {
+      const renewed = await client.keepAliveLease(leaseId);
+      if (renewed.ttlSeconds === 0) throw noLease(leaseId);
+      print(flags.output === 'json' ? JSON.stringify(renewed) : `${renewed.ttlSeconds} s`);
+      if (flags.once === true) return;
+      await delay(clock, (renewed.ttlSeconds * 1_000) / 3, signal);
+    }
+  });
+}
+
+/** Prints the ids of all leases, the first to end first. */
+export async function runLeaseList(flags: LeaseFlags): Promise<void> {
+  await withStoreClient(flags, async (client) => {
+    const list = await client.leaseList();
+    if (flags.output === 'json') print(JSON.stringify(list));
+    else list.leaseIds.forEach(print);
+  });
+}
+
+/** Prints what is left of a lease, with `--keys` also what hangs on it. */
+export async function runLeaseTimeToLive(
+  leaseId: string,
+  flags: LeaseFlags & { readonly keys?: boolean },
+): Promise<void> {
+  await withStoreClient(flags, async (client) => {
+    const lease = await client.leaseTimeToLive(leaseId, { withKeys: flags.keys === true });
+    if (lease.remainingSeconds < 0) throw noLease(leaseId);
+    const keys = lease.keys.map((key) => Buffer.from(key).toString('utf8'));
+    if (flags.output === 'json') print(JSON.stringify({ ...lease, keys }));
+    else [`${lease.remainingSeconds} s of ${lease.ttlSeconds} s`, ...keys].forEach(print);
+  });
+}
+
+function noLease(leaseId: string): CommandError {
+  return new CommandError(`There is no lease ${leaseId}: it has ended, or never was.`);
+}

@@ -1,0 +1,97 @@
+/** `keelson migrate`: opens both stores, copies, and tells how far it is. */
+import { nullLogger } from '../../../base/ports/logger';
+import { RealClock, systemRandom } from '../../../base/node';
+import type { TxnKv } from '../../../store';
+import { createKvClient } from '../../../store/wire';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
+import { openEtcd } from '../../../runtime/etcd-client';
+import { checkedServers, etcdUrls, type EtcdServers } from '../../flags/etcd-flags';
+import { CommandError } from '../../../runtime/failure';
+import { migrate, type MigrationStep } from '../../../store/migrate/migration';
+import { openStoreAccess } from '../../../runtime/store-access';
+import { readUpFile } from '../../../runtime/cluster/up-file';
+
+/** The flags of `keelson migrate`. */
+export interface MigrateFlags extends Omit<EtcdServers, 'etcdServers'> {
+  readonly from: string;
+  readonly to: string;
+  readonly beginAnew?: boolean;
+}
+
+/** An open store. */
+type OpenStore = TxnKv & { close(): void };
+
+/** Copies, and prints one line in the end. */
+export async function runMigrate({ from, to, ...flags }: MigrateFlags): Promise<void> {
+  const source = openStore(from, '--from', flags);
+  const target = openStore(to, '--to', flags);
+  const progress = new ProgressLine();
+  try {
+    const { keys, sourceRevision, targetRevision } = await migrate({
+      source,
+      target,
+      isAnew: flags.beginAnew === true,
+      onStep: (step) => progress.show(step),
+    });
+    progress.clear();
+    process.stdout.write(
+      `Copied and compared ${keys} keys. The source was at revision ${sourceRevision}, the copy ` +
+        `is at ${targetRevision}: start API servers on it, and none on the source.\n`,
+    );
+  } finally {
+    progress.clear();
+    source.close();
+    target.close();
+  }
+}
+
+function openStore(
+  store: string,
+  flag: string,
+  files: Omit<EtcdServers, 'etcdServers'>,
+): OpenStore {
+  const [clock, { random }] = [new RealClock(), systemRandom()];
+  if (store.startsWith('keelson:')) {
+    const dataDir = store.slice('keelson:'.length);
+    checkRunsAlone(dataDir);
+    const { network, endpoints } = openStoreAccess({ dataDir });
+    return createKvClient({ network, clock, random, endpoints });
+  }
+  try {
+    const servers = checkedServers({ ...files, etcdServers: etcdUrls(store) });
+    return openEtcd(servers, { clock, random, logger: nullLogger });
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(
+      `Cannot open ${flag} as it is neither keelson:DIR nor http://host:port,...: received ${store}`,
+    );
+  }
+}
+
+/** The replicas have to run, and nobody may write to them. */
+function checkRunsAlone(dataDir: string): void {
+  const paths = dataPaths(dataDir);
+  const processes = readUpFile(paths.up)?.processes;
+  const server = processes?.find(({ role }) => role === 'apiserver');
+  if (processes !== undefined && server === undefined) return;
+  throw new CommandError(
+    `Cannot copy as ${paths.root} ${server === undefined ? 'does not run' : `runs ${server.name}`}: ` +
+      'start it with keelson up --apiservers 0.',
+  );
+}
+
+/** One line that is written over, where somebody looks at it. */
+class ProgressLine {
+  #isShown = false;
+
+  show({ name, done, total }: MigrationStep): void {
+    if (!process.stderr.isTTY) return;
+    this.#isShown = true;
+    process.stderr.write(`\r\u001b[K${name}: ${done} of ${total}`);
+  }
+
+  clear(): void {
+    if (this.#isShown) process.stderr.write('\r\u001b[K');
+    this.#isShown = false;
+  }
+}

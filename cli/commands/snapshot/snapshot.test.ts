@@ -1,0 +1,238 @@
+/** `keelson snapshot` on files: what is damaged is named, and what is restored opens (S7). */
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { nullLogger } from '../../../base/ports/logger';
+import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { SimNetwork, Simulator } from '../../../cluster-test/sim';
+import { createLog, type SnapshotMeta } from '../../../raft';
+import { LevelHome } from '../../../store/engine/level-home';
+import type { Revision } from '../../../store/kv';
+import { Replica } from '../../../store/replica';
+import { StateImport, StateStore } from '../../../store/state';
+import { Bench, CLUSTER, CONF, put } from '../../../store/state/testing';
+import { readClusterFile, dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
+import { writeMemberFile } from '../../../runtime/data-dir/member-file';
+import {
+  checkSnapshotFile,
+  openSnapshotFile,
+  readState,
+  snapshotBytes,
+  writeSnapshotFile,
+} from '../../../store/backup/snapshot-file';
+import { runSnapshotRestore } from './restore';
+import { runVerify } from './verify';
+
+installNativeCrc32();
+
+/** A snapshot file with 50 keys at revision 51, in a directory of its own. */
+async function snapshotFile(t: Test): Promise<{ root: string; path: string }> {
+  const root = mkdtempSync(join(tmpdir(), 'keelson-snapshot-'));
+  t.teardown(() => rmSync(root, { recursive: true, force: true }));
+  const path = join(root, 'backup');
+  const bench = await Bench.open();
+  for (let i = 0; i < 50; i++) await bench.apply(put(`key ${i}`, 'v'.repeat(i)));
+  const source = bench.store.export();
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
+      yield piece;
+    }
+  }
+  await writeSnapshotFile(path, { madeMs: 1_700_000_000_000, header: source.header }, pieces());
+  return { root, path };
+}
+
+async function check(path: string): Promise<string> {
+  try {
+    const { keys, header } = await checkSnapshotFile(await openSnapshotFile(path));
+    return `${keys} keys at revision ${header.applied.revision}`;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** Real files and virtual time: each goes on while the other does. */
+async function settled<T>(simulator: Simulator, promise: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const settle = (): void => void (isSettled = true);
+  promise.then(settle, settle);
+  while (!isSettled) {
+    await simulator.runFor(10);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  return promise;
+}
+
+t.test('one flipped bit anywhere in a snapshot is found, and its place is named', async (t) => {
+  const { path } = await snapshotFile(t);
+  t.equal(await check(path), '50 keys at revision 51');
+  const whole = readFileSync(path);
+  const random = new SeededRandom('flips');
+  for (let i = 0; i < 300; i++) {
+    const at = i < 40 ? i : random.below(whole.length);
+    const bytes = Uint8Array.from(whole);
+    bytes[at]! ^= 1 << random.below(8);
+    writeFileSync(path, bytes);
+    const said = await check(path);
+    const place = Number(/damaged at byte (\d+)/.exec(said)?.[1] ?? 0);
+    const isNamed = /damaged at byte|no snapshot of keelson|is none of 1 and 2/.test(said);
+    if (!isNamed || place > at) t.fail(`byte ${at}: ${said}`);
+  }
+  writeFileSync(path, whole);
+  for (let length = whole.length - 1; length > 0; length -= 97) {
+    truncateSync(path, length);
+    t.match(await check(path), /damaged at byte \d+|no snapshot of keelson/, `${length} bytes`);
+  }
+});
+
+t.test('a snapshot with padding, as clients of etcd want it, is as good', async (t) => {
+  const { path } = await snapshotFile(t);
+  const file = await openSnapshotFile(path);
+  const pieces: Uint8Array[] = [];
+  for await (const piece of snapshotBytes(file, readState(file), 512)) pieces.push(piece);
+  const bytes = Buffer.concat(pieces);
+  t.equal(bytes.length % 512, 32, 'but for its checksum');
+  writeFileSync(path, bytes);
+  const whole = await check(path);
+  t.match(whole, /50 keys/);
+  for (const at of [-1, -33, -34, -40]) {
+    const damaged = Buffer.from(bytes);
+    damaged.writeUInt8(damaged.at(at)! ^ 1, bytes.length + at);
+    writeFileSync(path, damaged);
+    t.match(await check(path), /damaged at byte/, `bit at ${at}`);
+  }
+});
+
+t.test('a transfer that breaks leaves nothing that looks whole', async (t) => {
+  const { root } = await snapshotFile(t);
+  const broken = writeSnapshotFile(
+    join(root, 'broken'),
+    { madeMs: 0, header: new Uint8Array(3) },
+    // eslint-disable-next-line @typescript-eslint/require-await -- a stream that fails at once
+    (async function* () {
+      yield new Uint8Array(10);
+      throw new Error('the line went dead');
+    })(),
+  );
+  await t.rejects(broken, /the line went dead/);
+  t.same(readdirSync(root), ['backup']);
+});
+
+t.test('of two backups to one file at once, the last one stays, and is whole', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  const file = await openSnapshotFile(path);
+  let release: () => void = () => undefined;
+  const held = new Promise<void>((resolve) => (release = resolve));
+  async function* slowly(): AsyncGenerator<Uint8Array> {
+    for await (const piece of readState(file)) {
+      yield piece.subarray(0, 100);
+      await held;
+      yield piece.subarray(100);
+    }
+  }
+  const twice = join(root, 'twice');
+  const slow = writeSnapshotFile(twice, file, slowly());
+  await writeSnapshotFile(twice, { ...file, madeMs: 1 }, readState(file));
+  t.match(await check(twice), /^50 keys/);
+  release();
+  await slow;
+  t.match(await check(twice), /^50 keys/);
+  t.same(readdirSync(root).sort(), ['backup', 'twice']);
+});
+
+t.test('a restore refuses what is there, and a damaged file before it begins', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  const dataDir = join(root, 'data');
+  const flags = { dataDir, replicas: 1, bumpRevision: 5 };
+  mkdirSync(dataDir);
+  writeFileSync(join(dataDir, 'precious'), '');
+  await t.rejects(runSnapshotRestore(path, flags), /data as it is not empty: nothing was changed/);
+  rmSync(join(dataDir, 'precious'));
+  const bytes = readFileSync(path);
+  bytes[bytes.length - 100]! ^= 1;
+  writeFileSync(path, bytes);
+  await t.rejects(runSnapshotRestore(path, flags), /damaged at byte/);
+  t.same(readdirSync(dataDir), []);
+  t.notOk(existsSync(`${dataDir}.restoring`));
+});
+
+/** What `keelson verify` prints. */
+async function verified(directory: string): Promise<string> {
+  const write = process.stdout.write.bind(process.stdout);
+  let said = '';
+  process.stdout.write = (text) => (said += String(text)) !== '';
+  try {
+    await runVerify(directory);
+  } finally {
+    process.stdout.write = write;
+    process.exitCode = 0;
+  }
+  return said;
+}
+
+t.test(
+  'verify accepts a state that a crash left ahead of its log, if it may be (R43)',
+  async (t) => {
+    const { root } = await snapshotFile(t);
+    const directory = join(root, 'member');
+    const memberId = '00000000000000aa';
+    const [disk, clusterId] = [new RealDisk(directory), CLUSTER];
+    makePrivateDirectory(directory);
+    writeMemberFile(directory, { clusterId, memberId, name: 'member' });
+    const bench = await Bench.open();
+    await bench.apply(put('a', '1'));
+    const { random } = systemRandom();
+    const log = { disk, directory: 'wal', clusterId, memberId, random, logger: nullLogger };
+    await createLog({ ...log, clock: new RealClock() }, bench.store.applied() as SnapshotMeta);
+    await bench.apply(put('a', '2'), put('a', '3'));
+    const home = new LevelHome({ disk, root: directory });
+    const engine = await home.open();
+    const source = bench.store.export();
+    const sink = new StateImport({ engine, clusterId, header: source.header });
+    for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
+      await sink.write(piece);
+    }
+    await sink.finish();
+    await home.close();
+    const said = await verified(directory);
+    t.match(said, /^member: sound, revision 4, 1 keys, log to entry 1/);
+    // What was applied after the snapshot has to be in the log.
+    const later = new LevelHome({ disk, root: directory });
+    const store = await StateStore.open({ engine: await later.open(), clusterId });
+    await store.apply(bench.entries([put('a', '4')]), CONF);
+    await later.close();
+    t.match(await verified(directory), /^member: DAMAGED LOG: it ends at entry 1, and 4 are/);
+    await disk.close();
+  },
+);
+
+t.test('a restored cluster elects a leader and goes on above the old revisions', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  const dataDir = join(root, 'data');
+  await runSnapshotRestore(path, { dataDir, replicas: 1, bumpRevision: 1_000 });
+  const paths = dataPaths(dataDir);
+  const { clusterId, members } = readClusterFile(paths)!;
+  const [member] = members;
+  const directory = paths.member(member!.name);
+  const disk = new RealDisk(directory);
+  const simulator = new Simulator('restored');
+  const process = simulator.process('restored');
+  const replica = await Replica.open({
+    config: { clusterId, ...member!, peers: members, isLogCreationAllowed: false },
+    clock: process.clock,
+    random: simulator.random,
+    disk,
+    network: new SimNetwork(simulator).of(process),
+    engines: new LevelHome({ disk, root: directory }),
+  });
+  const ended = replica.run();
+  const put = replica.kv.optimisticPut(utf8('new'), utf8('1'), 0 as Revision);
+  t.equal((await settled(simulator, put)).revision, 1_052);
+  await settled(simulator, replica.close());
+  await ended;
+  await disk.close();
+});

@@ -1,0 +1,32 @@
+/** The members of the etcd behind a cluster, as `keelson status` shows members. */
+import { delay } from '../../../base/ports/clock';
+import { nullLogger } from '../../../base/ports/logger';
+import { RealClock, systemRandom } from '../../../base/node';
+import type { EndpointStatus } from '../../../store/wire';
+import { openEtcd } from '../../../runtime/etcd-client';
+import type { EtcdServers } from '../../flags/etcd-flags';
+
+const TIMEOUT_MS = 3_000;
+
+/** Asks each member itself; a failure is a value. */
+export function etcdStatus(servers: EtcdServers): Promise<readonly EndpointStatus[]> {
+  return Promise.all(servers.etcdServers.map((url) => ask({ ...servers, etcdServers: [url] })));
+}
+
+async function ask(server: EtcdServers): Promise<EndpointStatus> {
+  const [address = ''] = server.etcdServers;
+  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const kv = openEtcd(server, { clock, random, logger: nullLogger });
+  const answered = new AbortController();
+  const silent = delay(clock, TIMEOUT_MS, answered.signal).then(() => 'no answer');
+  try {
+    const status = await Promise.race([kv.status(), silent]);
+    if (typeof status === 'string') return { address, reachable: false, reason: status };
+    return { address, reachable: true, status };
+  } catch (error) {
+    return { address, reachable: false, reason: (error as Error).message };
+  } finally {
+    answered.abort();
+    kv.close();
+  }
+}

@@ -1,0 +1,58 @@
+/** What `keelson status` says of alarms; its table is a test of real processes. */
+import t from 'tap';
+import type { Alarm, MemberStatus } from '../../../store';
+import type { EndpointStatus } from '../../../store/wire';
+import { alarmLines, isServed } from './status';
+
+function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
+  const figures = {
+    term: 1,
+    commitIndex: 1,
+    appliedIndex: 1,
+    revision: 1,
+    databaseBytes: 1,
+    rebuiltMs: 0,
+  };
+  const who = { name, memberId, clusterId: '00000000000000c1', address: 'a:1' };
+  const status: MemberStatus = {
+    ...who,
+    ...figures,
+    role: 'follower',
+    leaderId: undefined,
+    alarms,
+  };
+  return { address: 'a:1', reachable: true, status };
+}
+
+t.test('each alarm is one sentence, by the name of its member', (t) => {
+  const [one, two, lost] = ['0a', '0b', '0c'].map((id) => id.padStart(16, '0')) as [
+    string,
+    string,
+    string,
+  ];
+  const alarms: Alarm[] = [
+    { kind: 'noSpace', memberId: two },
+    { kind: 'noSpace', memberId: lost },
+    { kind: 'corrupt', memberId: one },
+    { kind: 'corrupt', memberId: two },
+  ];
+  const unreachable = { address: 'c:1', reachable: false, reason: 'gone' } as const;
+  const lines = alarmLines([answer('r1', one, alarms), answer('r2', two, alarms), unreachable]);
+  t.equal(lines.length, 3);
+  t.match(lines, [/^ALARM: r2 is over its quota/, new RegExp(lost), /replicas disagree/]);
+  t.same(alarmLines([answer('r1', one, []), unreachable]), []);
+  t.end();
+});
+
+t.test('the store is served if a member knows a leader, whoever else answers', (t) => {
+  const lost = { address: 'c:1', reachable: false, reason: 'gone' } as const;
+  const leaderId = '000000000000000a';
+  const voter = (leader?: string): EndpointStatus => {
+    const each = answer('r1', leaderId, []);
+    return each.reachable ? { ...each, status: { ...each.status, leaderId: leader } } : each;
+  };
+  t.ok(isServed([voter(leaderId), lost, lost]), 'the others may be learners');
+  t.notOk(isServed([voter(), voter(), lost, lost]), 'half of the voters are no majority');
+  t.notOk(isServed([lost]));
+  t.end();
+});

@@ -1,0 +1,54 @@
+/** A client of the store for one command, and what to do about its failures. */
+import { hasCode } from '../../base/error';
+import { RealClock, systemRandom } from '../../base/node';
+import { createKvClient, type KvClient } from '../../store/wire';
+import { CommandError, describeFailure } from '../../runtime/failure';
+import type { StoreFlags } from '../flags/flags';
+import { openStoreAccess } from '../../runtime/store-access';
+
+/** Runs `run` with a client of the store that the flags name. */
+export async function withStoreClient(
+  flags: StoreFlags,
+  run: (client: KvClient) => Promise<void>,
+): Promise<void> {
+  const { network, endpoints } = openStoreAccess(flags);
+  const client = createKvClient({
+    network,
+    clock: new RealClock(),
+    random: systemRandom().random,
+    endpoints,
+  });
+  try {
+    await run(client);
+  } catch (error) {
+    throw withHint(error);
+  } finally {
+    client.close();
+  }
+}
+
+/** Aborts when the user stops the command. */
+export function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
+  return stop.signal;
+}
+
+/** Prints a line of an answer. */
+export function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+/** Adds what to do to a failure of the store. */
+function withHint(error: unknown): unknown {
+  const hints = [
+    ['STORE_UNREACHABLE', 'Is `keelson up` running?'],
+    ['STORE_COMPACTED', 'Leave --revision out, or name a later one.'],
+    ['STORE_CONNECTION_LOST', 'Whether the write happened is unknown: look with `kv get`.'],
+    ['STORE_LEASE_NOT_FOUND', '`keelson lease list` shows those that there are.'],
+    ['STORE_TIMEOUT', 'A majority of the replicas has to run: see `keelson status`.'],
+    ['RAFT_NO_LEADER', 'A majority of the replicas has to run: see `keelson status`.'],
+  ] as const;
+  const hint = hints.find(([code]) => hasCode(error, code));
+  return hint === undefined ? error : new CommandError(`${describeFailure(error)}. ${hint[1]}`);
+}

@@ -1,0 +1,175 @@
+/** `keelson wal` on the files of members that do not run (R63, R66; spec: raft 4.5 step 7). */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
+import { entry, hardState } from '../../../cluster-test/sim';
+import {
+  inspectLog,
+  openWal,
+  repairLog,
+  simpleConfState,
+  type Index,
+  type MemberId,
+  type SnapshotMeta,
+  type Term,
+} from '../../../raft';
+import { LevelHome } from '../../../store/engine/level-home';
+import { StateStore } from '../../../store/state';
+import { runWalInspect, runWalRepair } from './wal-tool';
+
+const CLUSTER = '00000000000000c1';
+const MEMBER = '00000000000000a1' as MemberId;
+
+installNativeCrc32();
+
+function meta(index: number, voters: readonly MemberId[] = [MEMBER]): SnapshotMeta {
+  const confState = simpleConfState(voters);
+  return { index: index as Index, term: 1 as Term, confState };
+}
+
+/** A member's directory with entries 1 to 10 in its log, a batch each. */
+async function memberDirectory(t: {
+  teardown(run: () => Promise<void>): void;
+}): Promise<{ root: string; disk: RealDisk }> {
+  const root = mkdtempSync(join(tmpdir(), 'keelson-wal-'));
+  const disk = new RealDisk(root);
+  t.teardown(async () => {
+    await disk.close();
+    rmSync(root, { recursive: true, force: true });
+  });
+  const wal = await openWal(walOptions(disk));
+  for (let i = 1; i <= 10; i++) {
+    await new Promise<void>((resolve) => {
+      const saved = { hardState: hardState(1, i - 1, MEMBER), entries: [entry(i)] };
+      wal.save({ ...saved, mustSync: true, onDurable: resolve });
+    });
+  }
+  await wal.close();
+  return { root, disk };
+}
+
+function walOptions(disk: RealDisk) {
+  return {
+    disk,
+    directory: 'wal',
+    clusterId: CLUSTER,
+    memberId: MEMBER,
+    clock: new RealClock(),
+    random: systemRandom().random,
+    logger: nullLogger,
+    segmentBytes: 64 * 1024,
+  };
+}
+
+/** Flips a bit in the batch of an entry. */
+async function damageEntry(root: string, disk: RealDisk, index: number): Promise<void> {
+  const report = await inspectLog(disk, 'wal');
+  const segment = report.segments.at(-1)!;
+  const batch = segment.batches.find(({ seal }) => seal.lastIndex === index)!;
+  const path = join(root, 'wal', segment.name);
+  const bytes = readFileSync(path);
+  bytes[batch.start + 60]! ^= 4;
+  writeFileSync(path, bytes);
+}
+
+/** What a command prints, and how it ends. */
+async function run(command: () => Promise<void>): Promise<string> {
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- put back as it was
+  const { write } = process.stdout;
+  let text = '';
+  process.stdout.write = (chunk: string) => {
+    text += chunk;
+    return true;
+  };
+  try {
+    await command();
+  } catch (error) {
+    text += error instanceof Error ? error.message : String(error);
+  } finally {
+    process.stdout.write = write;
+  }
+  return text;
+}
+
+t.test('inspect names segments, batches and the first damage (R63)', async (t) => {
+  const { root, disk } = await memberDirectory(t);
+  const good = await run(() => runWalInspect(root));
+  t.match(good, /readable: entries 1 to 10; term 1, vote 00000000000000a1, commit index 9/);
+  t.match(good, /batch 5, 1 records, log to 4/);
+  t.match(good, /no damage/);
+  await damageEntry(root, disk, 6);
+  const bad = await run(() => runWalInspect(join(root, 'wal')));
+  t.equal(process.exitCode, 1);
+  process.exitCode = 0;
+  t.match(bad, /readable: entries 1 to 5/);
+  t.match(bad, /DAMAGED: .*\.wal, byte \d+: no valid record, and a later batch follows/);
+  t.match(bad, /up to entry 10/);
+  t.match(await run(() => runWalInspect(tmpdir())), /Cannot find a log in .*member/);
+});
+
+t.test('repair keeps what is readable, and what the store has (4.5 step 7)', async (t) => {
+  for (const [applied, first, last, lost] of [
+    [3, 1, 5, 5],
+    [8, 9, 8, 2],
+    [10, 11, 10, 0],
+  ] as const) {
+    const { root, disk } = await memberDirectory(t);
+    const before = await inspectLog(disk, 'wal');
+    await damageEntry(root, disk, 6);
+    const options = { ...walOptions(disk), applied: meta(applied) };
+    const result = await repairLog(options);
+    t.equal(result.lostEntries, lost, `${applied} applied`);
+    t.equal(result.lastIndex, last);
+    const wal = await openWal({ ...walOptions(disk), durableAppliedIndex: applied as Index });
+    t.equal(wal.log.firstIndex(), first);
+    t.equal(wal.log.lastIndex(), last);
+    t.equal(wal.log.initialState().hardState?.term, 1, 'terms do not fall');
+    t.not(wal.identity.logId, before.segments.at(-1)?.header?.logId, 'it is another log');
+    await wal.close();
+    t.ok((await disk.list('')).includes('wal.damaged-1'), 'the old files stay');
+  }
+});
+
+t.test('a member of a larger cluster is never repaired, but replaced (R66)', async (t) => {
+  const { root, disk } = await memberDirectory(t);
+  await damageEntry(root, disk, 6);
+  const others = ['00000000000000a2', '00000000000000a3'] as MemberId[];
+  const options = { ...walOptions(disk), applied: meta(10, [MEMBER, ...others]) };
+  await t.rejects(repairLog(options), {
+    message: /keelson member remove, then keelson member add/,
+  });
+  t.same(
+    (await disk.list('')).filter((name) => name !== 'lock'),
+    ['wal'],
+    'nothing was changed',
+  );
+});
+
+t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
+  const { root, disk } = await memberDirectory(t);
+  const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));
+  t.match(await run(() => runWalRepair(root, {})), /without --accept-loss/);
+  t.match(await repair(), /no readable member.json/);
+  writeFileSync(
+    join(root, 'member.json'),
+    JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
+  );
+  t.match(await repair(), /Cannot find damage/);
+  await damageEntry(root, disk, 6);
+  t.match(await repair(), /its store \(state\/\) is gone too/);
+  const home = new LevelHome({ disk, root });
+  const engine = await home.open();
+  const state = await StateStore.open({ engine, clusterId: CLUSTER });
+  const entries = [{ index: 1, term: 1, kind: 'normal' as const, data: new Uint8Array(0) }];
+  await state.apply(entries as never, simpleConfState([MEMBER]));
+  await state.close();
+  await home.close();
+  const lock = await disk.lock('');
+  t.match(await repair(), /while a replica uses it/);
+  if ('release' in lock) await lock.release();
+  t.match(await repair(), /goes on after index 5.*At least 5 entries are lost/s);
+  t.match(await run(() => runWalInspect(root)), /no damage/);
+});

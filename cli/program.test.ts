@@ -1,0 +1,148 @@
+/** The command line, without starting a cluster. */
+import { CommanderError, type Command } from 'commander';
+import t from 'tap';
+import { InvariantError } from '../base/assert';
+import { storeError } from '../store';
+import { advertisedAddress } from '../runtime/apiserver/advertised';
+import { buildProgram } from './program';
+import { CommandError, describeFailure } from '../runtime/failure';
+import { renderTable } from '../base/table';
+
+t.test('an API server is named to the cluster by an address that others reach', (t) => {
+  const address = { netmask: '', mac: '', cidr: null, address: '10.0.0.7' };
+  const inside = { ...address, address: '127.0.0.1', family: 'IPv4' as const, internal: true };
+  const outside = { ...address, family: 'IPv4' as const, internal: false };
+  const interfaces = { lo: [inside], eth0: [outside] };
+  t.equal(advertisedAddress('127.0.0.1:1', interfaces), undefined);
+  t.same(advertisedAddress('10.0.0.9:1', interfaces), { host: '10.0.0.9', port: 1 });
+  t.same(advertisedAddress('0.0.0.0:1', interfaces), { host: '10.0.0.7', port: 1 });
+  t.equal(advertisedAddress('[::]:1', interfaces), undefined, 'none of this family');
+  t.end();
+});
+
+/** Parses without running: what commander says about a command line. */
+async function parseError(args: readonly string[]): Promise<string> {
+  const said: string[] = [];
+  const quiet = (command: Command): void => {
+    command
+      .exitOverride()
+      .configureOutput({ writeErr: (text) => said.push(text), writeOut: () => undefined });
+    if (command.commands.length === 0) command.action(() => undefined);
+  };
+  const program = buildProgram();
+  for (const child of program.commands) {
+    quiet(child);
+    for (const grandchild of child.commands) quiet(grandchild);
+  }
+  program
+    .exitOverride()
+    .configureOutput({ writeErr: (text) => said.push(text), writeOut: () => undefined });
+  try {
+    await program.parseAsync([...args], { from: 'user' });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode !== 0) return said.join('');
+  }
+  return '';
+}
+
+t.test('a wrong flag is refused in one sentence that names it', async (t) => {
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ['up --bogus', /unknown option '--bogus'/],
+    ['up --replica 3', /unknown option '--replica'\n.*--replicas/],
+    ['up --replicas 2', /--replicas.*'2' is invalid. It has to be 1, 3, 5 or 7/],
+    ['up --replicas three', /'three' is invalid/],
+    ['up --apiservers 17', /--apiservers.*from 0 to 16/],
+    ['up --storage mysql', /--storage.*Allowed choices are keelson, etcd/],
+    ['apiserver --etcd-servers a:1', /--etcd-servers.*http:\/\/host:port/],
+    ['up --port 65536', /--port.*from 0 to 65535/],
+    ['up --port -1', /--port/],
+    ['up --bind-address a/b', /--bind-address.*IP address or a host name/],
+    ['up --tls-san a,,b', /--tls-san/],
+    ['up --log-level loud', /--log-level.*Allowed choices are debug, info, warn, error/],
+    ['up extra', /too many arguments/],
+    ['upp', /unknown command 'upp'/],
+    ['transfer-leadership --to R_1', /--to.*lower-case/],
+    ['transfer-leadership now', /too many arguments/],
+    ['transfer-leadership -o table', /--output.*Allowed choices are text, json/],
+    ['status -o yaml', /--output.*Allowed choices are table, json/],
+    ['status --endpoints 127.0.0.1', /--endpoints.*host:port/],
+    ['kv get --revision 0', /--revision.*whole number from 1/],
+    ['kv list --limit x', /--limit/],
+    ['kv list --sort-by size', /--sort-by.*key, version, create, modify or value/],
+    ['kv list --order up', /--order.*ascend or descend/],
+    ['kv put key', /missing required argument 'value'/],
+    ['kv compact 0', /has to be a whole number from 1 to/],
+    ['replica --name a --quota-bytes 2GB', /has to be a whole number from 1048576 to/],
+    ['kv put key value --lease 12', /--lease.*16 lower-case hex/],
+    ['kv frobnicate', /unknown command 'frobnicate'/],
+    ['lease grant 9000000001', /whole number from 1 to 9000000000/],
+    ['lease revoke abc', /'id'.*16 lower-case hex/],
+    ['replica', /required option '--name <name>' not specified/],
+    ['replica --name A_B', /--name.*lower-case/],
+    ['replica --name a --members a=1', /--members/],
+    ['replica --name a --members a=h:1,a=h:2', /stands for two members/],
+    ['replica --name a --cluster-id 12', /--cluster-id.*16 lower-case hex/],
+    ['apiserver --listen 6443', /--listen.*host:port/],
+    ['up --authorization-mode ABAC', /--authorization-mode.*Allowed choices are RBAC, AlwaysAllow/],
+    ['up --anonymous-auth no', /--anonymous-auth.*has to be true or false/],
+    ['apiserver --service-account-issuer a', /--service-account-issuer.*https URL/],
+  ];
+  for (const [line, expected] of cases) {
+    const message = await parseError(line.split(' '));
+    t.match(message, expected, line);
+    t.match(message, /^keelson: /, line);
+    t.notMatch(message, / {4}at /, line);
+  }
+});
+
+t.test('right flags are taken', async (t) => {
+  const lines = [
+    'up --replicas 5 --apiservers 2 --data-dir x --port 0 --kubeconfig f --no-restart',
+    'up --bind-address :: --tls-san a,b --tls-san 10.0.0.1 --log-format json',
+    'up --storage=etcd --etcd-servers=http://a:1,https://[::1]:2 --etcd-cafile f',
+    'migrate --from keelson:a --to https://b:1 --begin-anew --etcd-cafile f',
+    'status -o json --endpoints a:1,[::1]:2 --ca a --cert b --key c --peer-name d',
+    'kv list --prefix /registry --keys-only --data-dir d',
+    'kv list --prefix=/registry --limit 3 -o json --revision 7',
+    'kv list --sort-by=MODIFY --order=DESCEND --limit 1',
+    'kv list --prefix a --count-only --revision 7',
+    'kv get key --serializable --insecure-plaintext --endpoints a:1',
+    'kv delete --prefix /a',
+    'kv compact 7 -o json',
+    'up --quota-bytes 1048576 --compaction-keep-revisions 0',
+    'kv watch --prefix /a --revision 3',
+    'kv watch /a --previous --no-put --no-delete',
+    'kv put key value --lease 0123456789abcdef',
+    'replica --name n1 --members n1=h:1,n2=h:2 --cluster-id 0123456789abcdef --profile fast',
+    'apiserver --no-cache --listen 127.0.0.1:0',
+    'up --authorization-mode AlwaysAllow --anonymous-auth=false',
+    'apiserver --service-account-issuer https://a --service-account-key-file x',
+    'apiserver --help',
+  ];
+  for (const line of lines) t.equal(await parseError(line.split(' ')), '', line);
+});
+
+t.test('failures are sentences; only bugs say that they are', (t) => {
+  t.equal(describeFailure(new CommandError('So it is.')), 'So it is.');
+  t.equal(describeFailure(storeError('STORE_STOPPED', 'It stopped')), 'It stopped');
+  t.equal(
+    describeFailure(Object.assign(new Error('EACCES: no'), { code: 'EACCES' })),
+    'EACCES: no',
+  );
+  t.match(describeFailure(new TypeError('x is not a function')), /this is a bug in keelson/);
+  t.match(describeFailure(new InvariantError('a fact holds')), /this is a bug in keelson/);
+  t.equal(describeFailure('odd'), 'odd');
+  t.end();
+});
+
+t.test('tables line up', (t) => {
+  t.equal(
+    renderTable([
+      ['name', 'role'],
+      ['replica-1', 'leader'],
+    ]),
+    'name       role\nreplica-1  leader\n',
+  );
+  t.end();
+});

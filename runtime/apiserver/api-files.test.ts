@@ -1,0 +1,93 @@
+/** The files of an API server: the audit log with its policy, the keys of encryption at rest. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { ManualClock } from '../../apiserver/storage/testing/manual-clock';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { nullLogger, type Logger } from '../../base/ports/logger';
+import { apiFileArguments } from '../../cli/flags/api-flags';
+import { openAuditLog } from './audit-log';
+import { openEncryption } from './encryption-file';
+
+function temporaryDirectory(t: Test): string {
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-files-'));
+  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+const POLICY = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]';
+
+t.test('a full audit log gets the time into its name; the oldest go', async (t) => {
+  const directory = temporaryDirectory(t);
+  const [auditLogPath, auditPolicyFile] = [join(directory, 'a.log'), join(directory, 'policy')];
+  writeFileSync(auditPolicyFile, POLICY);
+  writeFileSync(auditLogPath, 'from before\n');
+  const parts = { clock: new ManualClock(), logger: nullLogger };
+  // Two lines of 41 bytes fit into 100.
+  const limits = { auditLogMaxsize: 100 / 2 ** 20, auditLogMaxbackup: 2 };
+  const log = openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts);
+  for (let i = 0; i < 9; i++) {
+    parts.clock.advance(1_000);
+    t.ok(log?.write(String(i).repeat(40)));
+  }
+  await log?.close();
+  const files = readdirSync(directory).sort();
+  t.match(files, [/^a-2023-11-14T22-13-\d\d\.000\.log$/, /^a-2023/, 'a.log', 'policy']);
+  t.equal(files.length, 4);
+  const firsts = files.slice(0, 3).map((name) => readFileSync(join(directory, name), 'utf8'));
+  t.same(
+    firsts.map((text) => text.split('\n').map((line) => line.charAt(0))),
+    [
+      ['4', '5', ''],
+      ['6', '7', ''],
+      ['8', ''],
+    ],
+  );
+
+  t.equal(openAuditLog(limits, parts), undefined);
+  t.throws(() => openAuditLog({ auditLogPath, ...limits }, parts), /need each other/);
+  writeFileSync(auditPolicyFile, 'kind: Policy');
+  t.throws(
+    () => openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts),
+    new RegExp(`Cannot use the audit policy ${auditPolicyFile}: apiVersion: Required value`),
+  );
+});
+
+t.test('keys are read again when their file changes; a wrong file changes nothing', (t) => {
+  const file = join(temporaryDirectory(t), 'keys.yaml');
+  const write = (name: string): void =>
+    writeFileSync(
+      file,
+      'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n' +
+        `resources: [{resources: [secrets], providers: [{aesgcm: {keys: [{name: ${name}, ` +
+        `secret: ${Buffer.alloc(32).toString('base64')}}]}}]}]`,
+    );
+  const clock = new ManualClock();
+  const errors: string[] = [];
+  const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
+  t.throws(() => openEncryption(file, { clock, logger }), /Cannot use the encryption.*ENOENT/);
+  write('one');
+  const transformer = openEncryption(file, { clock, logger })?.transformerOf({
+    group: '',
+    resource: 'secrets',
+  });
+  const prefix = (): string =>
+    fromUtf8(transformer?.toStore(utf8('k'), utf8('{}')).subarray(0, 22) ?? utf8(''));
+  t.equal(prefix(), 'k8s:enc:aesgcm:v1:one:');
+  write('two');
+  clock.advance(5_000);
+  t.equal(prefix(), 'k8s:enc:aesgcm:v1:two:');
+  writeFileSync(file, 'kind: Nothing');
+  clock.advance(5_000);
+  t.equal(prefix(), 'k8s:enc:aesgcm:v1:two:');
+  t.same(errors, ['the encryption configuration stays as it was']);
+  t.end();
+});
+
+t.test('keelson up gives each of several API servers an audit log of its own', (t) => {
+  const flags = { auditLogPath: '/x/audit.log', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
+  t.equal(apiFileArguments(flags, 'apiserver-1', true)[1], '/x/audit.log');
+  t.equal(apiFileArguments(flags, 'apiserver-2', false)[1], '/x/audit-apiserver-2.log');
+  t.end();
+});

@@ -1,0 +1,140 @@
+/**
+ * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
+ * into its name and a new one begins. Requests do not wait for the disk: lines that it does not
+ * take in time are dropped, counted, and missed in the file itself.
+ *
+ *   audit.log   audit-2026-01-31T12-00-00.000.log   …
+ */
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
+import { basename, dirname, extname, join } from 'node:path';
+import { parseAuditPolicy } from '../../apiserver/audit';
+import type { AuditLog } from '../../apiserver/http';
+import { droppedLine, LineWriter } from '../../base/node';
+import type { ApiFileFlags } from '../../cli/flags/api-flags';
+import { CommandError } from '../failure';
+import type { ServiceParts } from '../service';
+
+/** An audit log on a disk. */
+export interface FileAuditLog extends AuditLog {
+  /** Resolves when all lines are with the system. */
+  close(): Promise<void>;
+}
+
+/** Enough for some hundred requests with large objects. */
+const QUEUED_MAX = 16 * 1024 * 1024;
+const LAST_LINES_MS = 1_000;
+/** The longest that a timer can wait: a file is closed when it has its lines, not before. */
+const FOREVER_MS = 2 ** 31 - 1;
+
+/** Opens the log that the flags ask for; undefined if they ask for none. */
+export function openAuditLog(
+  flags: ApiFileFlags,
+  parts: Pick<ServiceParts, 'clock' | 'logger'>,
+): FileAuditLog | undefined {
+  const { auditLogPath: path, auditPolicyFile: policyFile } = flags;
+  if (path === undefined && policyFile === undefined) return undefined;
+  if (path === undefined || policyFile === undefined) {
+    throw new CommandError('--audit-log-path and --audit-policy-file need each other.');
+  }
+  const policy = attempt(`use the audit policy ${policyFile}`, () =>
+    parseAuditPolicy(readFileSync(policyFile, 'utf8')),
+  );
+  const file = attempt(`write the audit log ${path}`, () => new AuditFile(path, flags, parts));
+  return { policy, write: (line) => file.write(line), close: () => file.close() };
+}
+
+function attempt<T>(what: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    throw new CommandError(`Cannot ${what}: ${(error as Error).message}`);
+  }
+}
+
+/** A file that is replaced when it is full. */
+class AuditFile {
+  readonly #path: string;
+  readonly #bytesMax: number;
+  readonly #backupsMax: number;
+  readonly #parts: Pick<ServiceParts, 'clock' | 'logger'>;
+  #fd: number;
+  #writer: LineWriter;
+  #bytes: number;
+  /** Ends when the files before this one have all their lines. */
+  #earlier: Promise<unknown> = Promise.resolve();
+
+  constructor(path: string, flags: ApiFileFlags, parts: Pick<ServiceParts, 'clock' | 'logger'>) {
+    this.#path = path;
+    this.#bytesMax = flags.auditLogMaxsize * 1024 * 1024;
+    this.#backupsMax = flags.auditLogMaxbackup;
+    this.#parts = parts;
+    [this.#fd, this.#writer] = openFile(path);
+    this.#bytes = fstatSync(this.#fd).size;
+  }
+
+  write(line: string): boolean {
+    const bytes = Buffer.byteLength(line) + 1;
+    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) this.#replace();
+    this.#bytes += bytes;
+    return this.#writer.write(line);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#earlier, this.#writer.flush(LAST_LINES_MS)]);
+  }
+
+  /** What waits to be written still goes to the old file, under its new name. */
+  #replace(): void {
+    this.#bytes = 0;
+    const [fd, writer] = [this.#fd, this.#writer];
+    try {
+      const { stem, extension } = splitPath(this.#path);
+      const time = new Date(this.#parts.clock.wallMs()).toISOString().slice(0, -1);
+      renameSync(this.#path, `${stem}-${time.replaceAll(':', '-')}${extension}`);
+      [this.#fd, this.#writer] = openFile(this.#path);
+      const closed = writer.flush(FOREVER_MS).then(() => closeSync(fd));
+      this.#earlier = Promise.all([this.#earlier, closed]);
+      this.#removeOldest();
+    } catch (error) {
+      // A request must not fail for it: the log goes on where it can.
+      const { message } = error as Error;
+      this.#parts.logger.error('the audit log could not be replaced', {
+        path: this.#path,
+        message,
+      });
+    }
+  }
+
+  #removeOldest(): void {
+    if (this.#backupsMax === 0) return;
+    const { stem, extension } = splitPath(this.#path);
+    const directory = dirname(this.#path);
+    const prefix = `${basename(stem)}-`;
+    const backups = readdirSync(directory).filter((name) => {
+      const time = name.slice(prefix.length, name.length - extension.length);
+      return name.startsWith(prefix) && name.endsWith(extension) && /^[-\dT.]+$/.test(time);
+    });
+    // Their names sort by time.
+    for (const name of backups.sort().slice(0, -this.#backupsMax)) rmSync(join(directory, name));
+  }
+}
+
+function openFile(path: string): [fd: number, writer: LineWriter] {
+  const fd = openSync(path, 'a', 0o600);
+  const describeDropped = (count: number): string => droppedLine('json', count);
+  return [fd, new LineWriter({ fd, queuedMax: QUEUED_MAX, describeDropped })];
+}
+
+/** `logs/audit.log` as `logs/audit` and `.log`. */
+function splitPath(path: string): { readonly stem: string; readonly extension: string } {
+  const extension = extname(path);
+  return { stem: path.slice(0, path.length - extension.length), extension };
+}

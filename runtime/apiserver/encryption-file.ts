@@ -1,0 +1,48 @@
+/**
+ * The keys of encryption at rest, from the file of `--encryption-provider-config`. It is read again
+ * every few seconds, so that keys are rotated while the server runs; a file that is wrong by then
+ * is reported and changes nothing.
+ */
+import { readFileSync } from 'node:fs';
+import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import { aesGcm } from '../../base/node';
+import { CommandError } from '../failure';
+
+const READ_AGAIN_MS = 5_000;
+
+/** Reads the file, if there is to be one, and follows it until the process ends. */
+export function openEncryption(
+  file: string | undefined,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Encryption | undefined {
+  if (file === undefined) return undefined;
+  let known: string;
+  let encryption: Encryption;
+  try {
+    known = readFileSync(file, 'utf8');
+    encryption = new Encryption(aesGcm, parseEncryptionConfig(known));
+  } catch (error) {
+    throw new CommandError(`Cannot use the encryption configuration ${file}: ${textOf(error)}`);
+  }
+  const readAgain = (): void => {
+    try {
+      const text = readFileSync(file, 'utf8');
+      if (text !== known) {
+        known = text;
+        encryption.use(parseEncryptionConfig(text));
+        logger.info('the encryption configuration was read again', { file });
+      }
+    } catch (error) {
+      logger.error('the encryption configuration stays as it was', { file, error: textOf(error) });
+    }
+    clock.after(READ_AGAIN_MS, readAgain);
+  };
+  clock.after(READ_AGAIN_MS, readAgain);
+  return encryption;
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

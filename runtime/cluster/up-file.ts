@@ -1,0 +1,75 @@
+/** `up.json`: what runs now, for scripts and for the other commands. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { systemCode } from '../../base/node';
+import type { ClusterFile } from '../data-dir/data-directory';
+import type { EtcdServers } from '../../cli/flags/etcd-flags';
+import type { PkiPaths } from '../pki/pki';
+import type { SupervisedProcess } from '../supervisor/supervisor';
+
+/** The contents of `up.json`. */
+export interface UpFile {
+  readonly kubeconfig: string;
+  readonly processes: readonly SupervisedProcess[];
+  /** The front port, with several API servers. */
+  readonly front?: string;
+  /** The etcd that objects are kept in, if they are in one. */
+  readonly storage?: EtcdServers;
+  /** Of the replicas, if objects are kept there. */
+  readonly etcd?: EtcdAccess;
+}
+
+/** Reads `up.json`; undefined if nothing runs. */
+export function readUpFile(path: string): UpFile | undefined {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as UpFile;
+  } catch (error) {
+    // A power cut may leave it empty, and has ended what ran.
+    if (systemCode(error) === 'ENOENT' || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+/** What a client of etcd needs to reach the store. */
+export interface EtcdAccess {
+  /** `host:port` of each replica, with commas between them, as etcdctl takes them. */
+  readonly endpoints: string;
+  /** Files. */
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** The way into a cluster for clients of etcd. */
+export function etcdAccess({ members }: ClusterFile, pki: PkiPaths): EtcdAccess {
+  return {
+    endpoints: members.map(({ address }) => address).join(','),
+    ca: pki.storeAuthority.certificate,
+    cert: pki.storeClient.certificate,
+    key: pki.storeClient.key,
+  };
+}
+
+/** Keeps `up.json` current: each change replaces it in one step, the end removes it. */
+export class UpFileWriter {
+  readonly #path: string;
+  #written = '';
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Writes the file if it differs from what was written last. */
+  write(contents: UpFile): void {
+    const text = `${JSON.stringify(contents, undefined, 2)}\n`;
+    if (text === this.#written) return;
+    // No sync, which would cost time at each change: after a power cut nothing runs anyhow.
+    writeFileSync(`${this.#path}.tmp`, text, { mode: 0o600 });
+    renameSync(`${this.#path}.tmp`, this.#path);
+    this.#written = text;
+  }
+
+  /** Removes it: nothing runs any more. */
+  remove(): void {
+    rmSync(this.#path, { force: true });
+  }
+}

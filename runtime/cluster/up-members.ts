@@ -1,0 +1,143 @@
+/**
+ * Follows `cluster.json` while `keelson up` runs: `keelson member` writes there who belongs to the
+ * cluster. A member that is new gets a process, one that is gone loses it, and what it has left is
+ * kept aside under another name.
+ */
+import { existsSync, renameSync, statSync } from 'node:fs';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import {
+  readClusterFile,
+  writeClusterFile,
+  type ClusterFile,
+  type ClusterMember,
+  type DataPaths,
+} from '../data-dir/data-directory';
+
+/** What it is made of. */
+export interface UpMembersOptions {
+  readonly paths: DataPaths;
+  readonly clock: Clock;
+  readonly cluster: ClusterFile;
+  /** Starts the process of a new member. */
+  readonly start: (member: ClusterMember) => void;
+  /** Stops the process of a member that is gone, if it still runs. */
+  readonly stop: (member: ClusterMember) => Promise<void>;
+  readonly say: (line: string) => void;
+}
+
+const LOOK_EVERY_MS = 200;
+
+/** The members of a cluster as its file has them. */
+export class UpMembers {
+  readonly #options: UpMembersOptions;
+  #cluster: ClusterFile;
+  #seen: string;
+  #cancel: Cancel | undefined;
+  #isStopped = false;
+  /** By name: when what was last begun for a member of that name is done. */
+  readonly #turns = new Map<string, Promise<void>>();
+
+  constructor(options: UpMembersOptions) {
+    this.#options = options;
+    this.#cluster = options.cluster;
+    this.#seen = stampOf(options.paths.cluster);
+  }
+
+  get cluster(): ClusterFile {
+    return this.#cluster;
+  }
+
+  /** Looks from now on; a look costs one call to the system. */
+  watch(): void {
+    this.#cancel = this.#options.clock.after(LOOK_EVERY_MS, () => {
+      this.#look();
+      this.watch();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  /** Whether a member was ready once: from then on its data must be there (R66). */
+  hasStarted(name: string): boolean {
+    return this.#cluster.members.some((member) => member.name === name && member.hasStarted);
+  }
+
+  /** Remembers which members were ready once. */
+  noteStarted(isReady: (name: string) => boolean): void {
+    const isNew = ({ name, hasStarted }: ClusterMember): boolean => !hasStarted && isReady(name);
+    if (!this.#cluster.members.some(isNew)) return;
+    // Somebody may have added or removed members since the last look.
+    const now = this.#read() ?? this.#cluster;
+    const members = now.members.map((member) =>
+      isNew(member) ? { ...member, hasStarted: true } : member,
+    );
+    writeClusterFile(this.#options.paths, { ...now, members });
+    this.#look();
+  }
+
+  #look(): void {
+    const stamp = stampOf(this.#options.paths.cluster);
+    if (stamp === this.#seen) return;
+    const after = this.#read();
+    if (after === undefined) return;
+    this.#seen = stamp;
+    const before = this.#cluster;
+    this.#cluster = after;
+    for (const member of before.members) if (!has(after, member)) this.#gone(member);
+    for (const member of after.members) if (!has(before, member)) this.#came(member);
+  }
+
+  /** Undefined while it cannot be read: somebody edits it by hand, and will be done soon. */
+  #read(): ClusterFile | undefined {
+    try {
+      return readClusterFile(this.#options.paths);
+    } catch (error) {
+      this.#options.say(`the members are left as they are: ${(error as Error).message}`);
+      this.#seen = stampOf(this.#options.paths.cluster);
+      return undefined;
+    }
+  }
+
+  #came(member: ClusterMember): void {
+    this.#inTurn(member, () => {
+      if (!this.#isStopped && has(this.#cluster, member)) this.#options.start(member);
+    });
+  }
+
+  #gone(member: ClusterMember): void {
+    const { paths, stop, say } = this.#options;
+    const kept = paths.removed(member);
+    this.#inTurn(member, async () => {
+      await stop(member);
+      const from = paths.member(member.name);
+      if (existsSync(from)) renameSync(from, kept);
+      say(`${member.name} was removed from the cluster; its data is kept in ${kept}`);
+    });
+  }
+
+  /** A member may have the name of one that still ends: it begins when that one is gone. */
+  #inTurn({ name }: ClusterMember, run: () => void | Promise<void>): void {
+    const turn = (this.#turns.get(name) ?? Promise.resolve()).then(run).catch((error: unknown) => {
+      this.#options.say(`${name} could not be replaced: ${String(error)}`);
+    });
+    this.#turns.set(name, turn);
+  }
+}
+
+function has({ members }: ClusterFile, { memberId }: ClusterMember): boolean {
+  return members.some((each) => each.memberId === memberId);
+}
+
+/** Changes whenever the file is replaced. */
+function stampOf(path: string): string {
+  try {
+    const { ino, mtimeMs, size } = statSync(path);
+    return `${ino} ${mtimeMs} ${size}`;
+  } catch {
+    // It is gone: the next look finds it again, or nothing to follow.
+    return '';
+  }
+}

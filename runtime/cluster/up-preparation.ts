@@ -1,0 +1,138 @@
+/**
+ * What `keelson up` does before it starts a process. All that can be known to be wrong by then
+ * fails here, in one sentence, with nothing started: a directory that is held or holds another
+ * cluster, a port in use.
+ */
+import { delay, type Clock } from '../../base/ports/clock';
+import type { DirectoryLock } from '../../base/ports/disk';
+import { formatAddress, parseAddress, RealDisk, systemRandom } from '../../base/node';
+import {
+  newCluster,
+  probePort,
+  readClusterFile,
+  writeClusterFile,
+  type ClusterFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
+import { CommandError } from '../failure';
+import type { SupervisedProcess } from '../supervisor/supervisor';
+import { readUpFile } from './up-file';
+import { LOOPBACK, type UpFlags } from './up-flags';
+
+const DEFAULT_REPLICAS = 3;
+/** Longer than a process gives itself to stop. */
+const FORMER_END_MS = 16_000;
+const FORMER_LOOK_MS = 50;
+
+/** Takes the data directory for this process. */
+export async function takeDirectory(paths: DataPaths): Promise<DirectoryLock> {
+  const lock = await new RealDisk(paths.root).lock('');
+  if ('release' in lock) return lock;
+  throw new CommandError(
+    `Cannot use the data directory ${paths.root} as another keelson up holds it ` +
+      `(${lock.heldBy ?? 'its process is unknown'}): stop that one, or choose another directory ` +
+      'with --data-dir.',
+  );
+}
+
+/**
+ * Waits for what an earlier `keelson up` left behind if it was killed: its processes end by
+ * themselves, and hold their ports until then.
+ */
+export async function awaitFormer(
+  paths: DataPaths,
+  { clock, say }: { readonly clock: Clock; readonly say: (line: string) => void },
+): Promise<void> {
+  const former = readUpFile(paths.up)?.processes ?? [];
+  const untilMs = clock.monotonicMs() + FORMER_END_MS;
+  for (let look = 0; clock.monotonicMs() < untilMs; look++) {
+    const held = await Promise.all(former.map(holdsPort));
+    if (!held.includes(true)) return;
+    if (look === 0)
+      say('waits for the processes of an earlier keelson up, which end by themselves');
+    await delay(clock, FORMER_LOOK_MS);
+  }
+}
+
+/** A pid alone says little: it may be a zombie's, or somebody else's by now. */
+async function holdsPort({ pid, addresses }: SupervisedProcess): Promise<boolean> {
+  if (!isRunning(pid)) return false;
+  for (const address of addresses) {
+    const at = parseAddress(address);
+    if (at !== undefined && (await probePort(at.host, at.port)) !== 'free') return true;
+  }
+  return false;
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+/** The cluster of a directory; a new one if there is none yet. */
+export async function openCluster(flags: UpFlags, paths: DataPaths): Promise<ClusterFile> {
+  const existing = readClusterFile(paths);
+  const isInEtcd = flags.storage === 'etcd';
+  if (existing === undefined) {
+    const { random } = systemRandom();
+    const count = isInEtcd ? 0 : (flags.replicas ?? DEFAULT_REPLICAS);
+    const cluster = await newCluster(count, LOOPBACK, random);
+    return kept(paths, cluster, isInEtcd);
+  }
+  if (existing.storage === 'etcd' && flags.storage === undefined) {
+    throw new CommandError(
+      `Cannot start replicas as the objects of ${paths.root} are in an etcd: give --storage=etcd ` +
+        'and --etcd-servers, or --storage=keelson for what its replicas had before.',
+    );
+  }
+  if (isInEtcd) return kept(paths, existing, true);
+  if (existing.members.length === 0) {
+    throw new CommandError(
+      `Cannot start replicas as ${paths.root} never had any: choose another directory with ` +
+        '--data-dir, and copy the objects there with keelson migrate.',
+    );
+  }
+  const count = existing.members.length;
+  if (flags.replicas !== undefined && flags.replicas !== count) {
+    throw new CommandError(
+      `Cannot start ${flags.replicas} replicas as ${paths.root} holds a cluster of ${count}: ` +
+        `leave --replicas out, or choose another directory with --data-dir.`,
+    );
+  }
+  return existing.storage === 'etcd' ? kept(paths, existing, false) : existing;
+}
+
+/** Writes down where the objects are, so that nobody takes old ones for the present. */
+function kept(
+  paths: DataPaths,
+  { clusterId, members }: ClusterFile,
+  isInEtcd: boolean,
+): ClusterFile {
+  const cluster = { clusterId, members, ...(isInEtcd ? { storage: 'etcd' as const } : {}) };
+  writeClusterFile(paths, cluster);
+  return cluster;
+}
+
+/** Fails if a port that was asked for cannot be had. */
+export async function checkPorts(flags: UpFlags): Promise<void> {
+  const { port, apiservers, bindAddress } = flags;
+  if (apiservers === 0) return;
+  const count = port === 0 ? 1 : apiservers > 1 ? apiservers + 1 : 1;
+  if (port + count - 1 > 65_535) {
+    throw new CommandError(`Cannot use ports up to ${port + count - 1}: choose a lower --port.`);
+  }
+  for (let wanted = port; wanted < port + count; wanted++) {
+    const found = await probePort(bindAddress, wanted);
+    if (found === 'free') continue;
+    const at = formatAddress({ host: bindAddress, port: wanted });
+    throw new CommandError(
+      found === 'EADDRINUSE'
+        ? `Cannot listen on ${at} as that port is in use: stop the process that listens there, ` +
+            'or choose another with --port (0 takes any free one).'
+        : `Cannot listen on ${at} (${found}): choose another with --bind-address and --port.`,
+    );
+  }
+}

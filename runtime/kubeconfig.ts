@@ -1,0 +1,127 @@
+/**
+ * The kubeconfig of a cluster: the API authority, the admin's certificate, and where the API
+ * servers are. With several there is one context each, and the current one goes through the front
+ * port. It is never written over somebody else's file, and what kubectl has changed in ours, like
+ * the namespace of a context, stays.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { writePrivateFile } from './data-dir/data-directory';
+import { CommandError } from './failure';
+
+/** What a kubeconfig says. */
+export interface KubeconfigOptions {
+  readonly authority: string;
+  readonly certificate: string;
+  readonly key: string;
+  /** The first is the current context. */
+  readonly contexts: readonly { readonly name: string; readonly server: string }[];
+}
+
+/** A comment, so it is gone once kubectl has written the file. */
+const MARK = '# Written by keelson up, which keeps it current. Change it with `kubectl config`.';
+const USER = 'keelson-admin';
+
+/** Entries of ours, also of an earlier start that had more API servers. */
+const OWN_NAME = /^keelson(-admin|-apiserver-\d+)?$/;
+
+/** The parts of a kubeconfig that a change of kubectl may be in; it writes null for none. */
+interface Kubeconfig {
+  readonly 'current-context'?: string;
+  readonly clusters?: readonly Named[] | null;
+  readonly contexts?: readonly Context[] | null;
+  readonly users?: readonly Named[] | null;
+}
+
+interface Named {
+  readonly name: string;
+}
+
+interface Context extends Named {
+  readonly context?: { readonly user?: string } | null;
+}
+
+/** Fails if `path`, which a user chose, is a file that keelson did not write. */
+export function checkKubeconfigPath(path: string): void {
+  const wanted = resolve(path);
+  if (wanted === join(homedir(), '.kube', 'config')) {
+    throw new CommandError(
+      `Cannot write the kubeconfig to ${wanted} as that is your own: name another with --kubeconfig.`,
+    );
+  }
+  if (existsSync(wanted) && !isOurs(readFileSync(wanted, 'utf8'))) {
+    throw new CommandError(
+      `Cannot write the kubeconfig to ${wanted} as keelson did not write what is there: ` +
+        'move it away, or name another file with --kubeconfig.',
+    );
+  }
+}
+
+/** Writes the file, readable by its owner alone. */
+export function writeKubeconfig(path: string, options: KubeconfigOptions): void {
+  const text = renderKubeconfig(options);
+  const before = existsSync(path) ? readFileSync(path, 'utf8') : MARK;
+  writePrivateFile(path, before.startsWith(MARK) ? text : withChanges(text, before));
+}
+
+/** Whether a file speaks of our cluster first: another one may have been merged into it. */
+function isOurs(text: string): boolean {
+  if (text.startsWith(MARK)) return true;
+  const { contexts, 'current-context': current } = parsed(text);
+  return (contexts ?? []).some(({ name, context }) => name === current && context?.user === USER);
+}
+
+/** Ours, with all that is in `before` besides, and what its contexts say besides. */
+function withChanges(text: string, before: string): string {
+  const ours = parsed(text);
+  const theirs = parsed(before);
+  const others = <T extends Named>(all: readonly T[] | null | undefined): readonly T[] =>
+    (all ?? []).filter(({ name }) => !OWN_NAME.test(name));
+  const renewed = (ours.contexts ?? []).map((own) => {
+    const same = theirs.contexts?.find(({ name }) => name === own.name);
+    return { ...own, context: { ...same?.context, ...own.context } };
+  });
+  const contexts = [...renewed, ...others(theirs.contexts)];
+  const current = contexts.find(({ name }) => name === theirs['current-context']);
+  return yaml().stringify({
+    ...theirs,
+    ...ours,
+    'current-context': current?.name ?? ours['current-context'],
+    clusters: [...(ours.clusters ?? []), ...others(theirs.clusters)],
+    contexts,
+    users: [...(ours.users ?? []), ...others(theirs.users)],
+  });
+}
+
+/** What a text says as far as it can be read. */
+function parsed(text: string): Kubeconfig {
+  return (yaml().parseDocument(text).toJS() ?? {}) as Kubeconfig;
+}
+
+/** It takes a while to load, and is needed only once kubectl has written the file. */
+function yaml(): typeof import('yaml') {
+  return require('yaml') as typeof import('yaml');
+}
+
+/** The text of a kubeconfig. Strings are quoted as JSON, which is YAML too. */
+export function renderKubeconfig(options: KubeconfigOptions): string {
+  const base64 = (text: string): string => Buffer.from(text).toString('base64');
+  const quoted = (text: string): string => JSON.stringify(text);
+  const current = options.contexts[0]?.name ?? '';
+  const lines = [MARK, 'apiVersion: v1', 'kind: Config', `current-context: ${quoted(current)}`];
+  lines.push('clusters:');
+  for (const { name, server } of options.contexts) {
+    lines.push(`- name: ${quoted(name)}`, '  cluster:', `    server: ${quoted(server)}`);
+    lines.push(`    certificate-authority-data: ${base64(options.authority)}`);
+  }
+  lines.push('contexts:');
+  for (const { name } of options.contexts) {
+    lines.push(`- name: ${quoted(name)}`, '  context:', `    cluster: ${quoted(name)}`);
+    lines.push(`    user: ${USER}`);
+  }
+  lines.push('users:', `- name: ${USER}`, '  user:');
+  lines.push(`    client-certificate-data: ${base64(options.certificate)}`);
+  lines.push(`    client-key-data: ${base64(options.key)}`);
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,126 @@
+/**
+ * Etcd's API on the port of a replica, beside keelson's own wire. What serves it is loaded when its
+ * first client comes: nobody else's start pays for it.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Clock } from '../../base/ports/clock';
+import { realCredentials, type WebHandler } from '../../base/node';
+import type { Network } from '../../base/ports/network';
+import type { Random } from '../../base/ports/random';
+import type { EtcdServer, ServedMember, WebPages } from '../../store/etcd';
+import type { Replica, ReplicaConfig } from '../../store/replica';
+import { createKvClient, type KvClient, type RequestCount } from '../../store/wire';
+import { STORE_CLIENT } from '../pki/pki';
+import { snapshotBytes } from '../../store/backup/snapshot-file';
+
+/** What etcd's own clients expect of the size of a snapshot without its checksum. */
+const SNAPSHOT_SIZE_STEP = 512;
+
+/** What the face speaks for. */
+export interface EtcdFaceOptions {
+  readonly replica: Replica;
+  readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId'>;
+  /** Without certificates `http`. */
+  readonly scheme: 'http' | 'https';
+  readonly pages: WebPages;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Takes connections from the start, and answers once there is a replica that may. */
+export class EtcdFace implements WebHandler {
+  #options: EtcdFaceOptions | undefined;
+  #server: EtcdServer | undefined;
+  #client: KvClient | undefined;
+
+  /** The replica is there. */
+  begin(options: EtcdFaceOptions): void {
+    this.#options = options;
+  }
+
+  /** What clients were answered so far. */
+  get answers(): readonly RequestCount[] {
+    return this.#server?.answers ?? [];
+  }
+
+  onHttp2(socket: Socket): void {
+    const server = this.#serving();
+    if (server === undefined) socket.destroy();
+    else server.onHttp2(socket);
+  }
+
+  onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const server = this.#serving();
+    if (server === undefined) response.writeHead(503, { connection: 'close' }).end();
+    else server.onRequest(request, response);
+  }
+
+  /** Takes no more, and lets what is under way end. */
+  async close(): Promise<void> {
+    this.#options = undefined;
+    await this.#server?.close();
+    this.#client?.close();
+  }
+
+  #serving(): EtcdServer | undefined {
+    if (this.#options?.replica.mayServe !== true) return undefined;
+    if (this.#server === undefined) {
+      const { EtcdServer: Server } = require('../../store/etcd') as typeof import('../../store/etcd');
+      this.#server = new Server(this.#member(this.#options));
+    }
+    return this.#server;
+  }
+
+  #member(options: EtcdFaceOptions): ServedMember {
+    const { replica, config, clock, scheme, pages, random } = options;
+    const { clusterId, memberId } = config;
+    return {
+      store: replica.kv,
+      clusterId,
+      memberId,
+      health: replica.health,
+      term: () => replica.term,
+      quotaBytes: replica.figures().quotaBytes,
+      scheme,
+      membership: {
+        memberList: () => replica.kv.membership.memberList(),
+        memberAdd: (added) => this.#changes(options).memberAdd(added),
+        memberPromote: (id) => this.#changes(options).memberPromote(id),
+        memberRemove: (id) => this.#changes(options).memberRemove(id),
+        memberMove: (id, address) => this.#changes(options).memberMove(id, address),
+      },
+      snapshotFile: () => snapshotFile(replica, clock),
+      pages,
+      clock,
+      random: random.fork('etcd'),
+      credentials: realCredentials(),
+      ownClient: STORE_CLIENT,
+    };
+  }
+
+  /** Only the leader changes the members: a client finds it, wherever it is. */
+  #changes({ replica, network, clock, random }: EtcdFaceOptions): KvClient {
+    const endpoints = [replica.address];
+    this.#client ??= createKvClient({ network, clock, random: random.fork('members'), endpoints });
+    return this.#client;
+  }
+}
+
+async function* snapshotFile({ kv }: Replica, clock: Clock): AsyncGenerator<Uint8Array> {
+  const reading = await kv.openSnapshot({ serializable: false });
+  const pieces = async function* (): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const piece = await reading.next();
+      if (piece === undefined) return;
+      yield piece;
+    }
+  };
+  try {
+    const head = { madeMs: clock.wallMs(), header: reading.header };
+    yield* snapshotBytes(head, pieces(), SNAPSHOT_SIZE_STEP);
+  } finally {
+    reading.close();
+  }
+}

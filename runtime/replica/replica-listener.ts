@@ -1,0 +1,84 @@
+/**
+ * The small HTTP server beside a replica: `/livez`, `/readyz`, `/healthz`, `/metrics`, `/version`.
+ * It has no TLS and tells nothing secret; by default there is none, and `keelson up` has it listen
+ * on loopback.
+ */
+import { healthAnswer, healthQuestion, type HealthPath } from '../../base/health';
+import { startHttpListener, type HttpAnswer, type HttpListener } from '../../base/node';
+import type { ReplicaFigures } from '../../store/replica';
+import { packageVersion } from '../package-info';
+
+interface Check {
+  readonly name: string;
+  readonly paths: readonly HealthPath[];
+  readonly problem: (figures: ReplicaFigures) => string | undefined;
+}
+
+/** Nothing that a new start of the process would not mend is asked by `/livez`. */
+const CHECKS: readonly Check[] = [
+  { name: 'ping', paths: ['healthz', 'livez', 'readyz'], problem: () => undefined },
+  {
+    name: 'leader',
+    paths: ['healthz', 'readyz'],
+    problem: ({ hasLeader }) => (hasLeader ? undefined : 'no leader is known'),
+  },
+  {
+    name: 'disk',
+    paths: ['healthz', 'readyz'],
+    problem: ({ disk }) => (disk === 'ok' ? undefined : `the disk of the log is in state ${disk}`),
+  },
+  {
+    name: 'state',
+    paths: ['healthz', 'readyz'],
+    problem: ({ hasState }) => (hasState ? undefined : 'the first snapshot has not come yet'),
+  },
+];
+
+/** What is shown of a replica. */
+export interface ShownReplica {
+  readonly figures: () => ReplicaFigures;
+  readonly scrape: () => Promise<string>;
+}
+
+/** Starts it. */
+export function startReplicaListener(
+  address: string,
+  replica: ShownReplica,
+): Promise<HttpListener> {
+  return startHttpListener(address, replicaPages(replica));
+}
+
+/** The page at a path; undefined if there is none. */
+export function replicaPages(
+  replica: ShownReplica,
+): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
+  return async (path, query) => {
+    if (path === '/metrics') {
+      const contentType = 'text/plain; version=0.0.4; charset=utf-8';
+      return { status: 200, contentType, body: await replica.scrape() };
+    }
+    if (path === '/version') {
+      const body = `${JSON.stringify({ keelson: packageVersion() })}\n`;
+      return { status: 200, contentType: 'application/json', body };
+    }
+    return health(path, query, replica.figures());
+  };
+}
+
+function health(
+  path: string,
+  query: URLSearchParams,
+  figures: ReplicaFigures,
+): HttpAnswer | undefined {
+  const question = healthQuestion(path, query);
+  if (question === undefined) return undefined;
+  const findings = CHECKS.filter(
+    ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
+  ).map(({ name, problem }) => ({
+    name,
+    problem: question.excluded.has(name) ? undefined : problem(figures),
+  }));
+  const answer = healthAnswer(question, findings);
+  if (answer === undefined) return undefined;
+  return { status: answer.status, contentType: 'text/plain; charset=utf-8', body: answer.text };
+}

@@ -1,0 +1,250 @@
+/** `keelson replica`: one member of the store, Raft and all, on its own data directory. */
+import { mkdirSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Clock } from '../../base/ports/clock';
+import { delay } from '../../base/ports/clock';
+import type { DirectoryLock } from '../../base/ports/disk';
+import { hasCode } from '../../base/error';
+import { RealDisk, WsNetwork } from '../../base/node';
+import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
+import { LevelHome } from '../../store/engine/level-home';
+import { Replica, type ReplicaConfig } from '../../store/replica';
+import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
+import { EtcdFace } from './etcd-api';
+import { CommandError } from '../failure';
+import type { KeepFlags, LogFlags, NamedMember } from '../../cli/flags/flags';
+import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
+import { peerNameOf, pkiPaths, readIdentity, type CertificatePaths } from '../pki/pki';
+import { replicaPages, startReplicaListener } from './replica-listener';
+import { ReplicaMetrics } from './replica-metrics';
+import { runService, type RunningService, type ServiceParts } from '../service';
+
+/** The flags of `keelson replica`. */
+export interface ReplicaFlags extends LogFlags, KeepFlags {
+  readonly name: string;
+  readonly dataDir: string;
+  readonly existing?: boolean;
+  readonly memberDir?: string;
+  readonly clusterId?: string;
+  readonly members?: readonly NamedMember[];
+  readonly join?: boolean;
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly insecurePlaintext?: boolean;
+  readonly profile: keyof typeof PROFILES;
+  readonly metricsListen?: string;
+}
+
+/** Times of Raft, by what lies between the members. */
+export const PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST } as const;
+
+/** Who this member is, where its files are, and how it proves itself. */
+interface Membership {
+  readonly config: ReplicaConfig;
+  readonly directory: string;
+  readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
+}
+
+/** A predecessor that is still stopping holds the directory for a moment. */
+const LOCK_WAIT_MS = 5_000;
+const LOCK_RETRY_MS = 50;
+
+/** Runs a replica until it is told to stop. */
+export async function runReplica(flags: ReplicaFlags): Promise<void> {
+  process.env['UV_THREADPOOL_SIZE'] ??= '16';
+  await runService(flags.name, flags, (parts) => startReplica(flags, parts));
+}
+
+async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<RunningService> {
+  const { clock, random, logger } = parts;
+  const { config, directory, tls } = membershipOf(flags);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const metrics = new ReplicaMetrics(clock);
+  const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
+  const lock = await takeMemberDirectory(disk, directory, clock);
+  checkMemberFile(directory, config, flags.existing === true);
+  const identity = tls && readIdentity(tls.pair, tls.authority);
+  const etcd = new EtcdFace();
+  const peerName = peerNameOf(config.clusterId);
+  const security = identity && ({ kind: 'mutualTls', identity, peerName } as const);
+  const network = new WsNetwork({ security: security ?? { kind: 'plaintext' }, web: etcd });
+  const replica = await openReplica({
+    config: {
+      ...config,
+      isMutuallyAuthenticated: identity !== undefined,
+      // Its votes were in the log, even if state and log are gone together (R66).
+      isLogCreationAllowed: flags.existing !== true,
+      ...keptBy(flags),
+    },
+    clock,
+    random,
+    disk,
+    network,
+    engines: new LevelHome({ disk, root: directory, onWrite: metrics.onWrite }),
+    logger,
+  });
+  const scrape = metrics.attach({
+    replica,
+    etcdAnswers: () => etcd.answers,
+    traffic: () => network.traffic,
+    residentBytes: () => process.memoryUsage.rss(),
+  });
+  const shown = { figures: () => replica.figures(), scrape };
+  const scheme = identity === undefined ? 'http' : 'https';
+  const pages = replicaPages(shown);
+  etcd.begin({ replica, config, scheme, pages, network, clock, random });
+  const listener =
+    flags.metricsListen === undefined
+      ? undefined
+      : await startReplicaListener(flags.metricsListen, shown);
+  return {
+    addresses: [replica.address],
+    ...(listener && { metrics: listener.address }),
+    ended: replica.run(),
+    renewCertificates: () => {
+      if (tls !== undefined) network.replaceIdentity(readIdentity(tls.pair, tls.authority));
+    },
+    close: async () => {
+      await listener?.close();
+      await etcd.close();
+      await replica.close();
+      await disk.close();
+      await lock.release();
+    },
+  };
+}
+
+function keptBy({
+  quotaBytes,
+  compactionKeepRevisions,
+}: KeepFlags): Pick<ReplicaConfig, 'quotaBytes' | 'historyKeptRevisions'> {
+  return {
+    ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(compactionKeepRevisions !== undefined && {
+      historyKeptRevisions: compactionKeepRevisions,
+    }),
+  };
+}
+
+async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise<Replica> {
+  try {
+    return await Replica.open(options);
+  } catch (error) {
+    if (!hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
+    throw new CommandError(
+      `${error.message}. Other members know this one by that address: stop the process that ` +
+        'has it.',
+    );
+  }
+}
+
+function membershipOf(flags: ReplicaFlags): Membership {
+  if (flags.members !== undefined || flags.clusterId !== undefined) return membershipByFlags(flags);
+  const paths = dataPaths(flags.dataDir);
+  const cluster = requireClusterFile(paths);
+  const own = cluster.members.find((member) => member.name === flags.name);
+  if (own === undefined) {
+    const names = cluster.members.map((member) => member.name).join(', ');
+    throw new CommandError(
+      `Cannot start ${flags.name} as ${paths.cluster} names only ${names}: choose one with --name.`,
+    );
+  }
+  const pki = pkiPaths(paths.pki);
+  return {
+    config: {
+      clusterId: cluster.clusterId,
+      memberId: own.memberId,
+      name: own.name,
+      address: own.address,
+      raft: PROFILES[flags.profile],
+      peers: cluster.members.map(({ memberId, name, address }) => ({ memberId, name, address })),
+      isJoining: own.joins === true,
+    },
+    directory: paths.member(own.name),
+    tls: { pair: pki.member(own.name), authority: pki.storeAuthority.certificate },
+  };
+}
+
+function membershipByFlags(flags: ReplicaFlags): Membership {
+  const { members, clusterId, memberDir, ca, cert, key } = flags;
+  if (members === undefined || clusterId === undefined || memberDir === undefined) {
+    throw new CommandError('--members, --cluster-id and --member-dir are given together.');
+  }
+  const peers = members.map(({ name, address, memberId }) => ({
+    memberId: memberId ?? memberIdOf(clusterId, name),
+    name,
+    address,
+  }));
+  const own = peers.find((peer) => peer.name === flags.name);
+  if (own === undefined) {
+    throw new CommandError(`Cannot start ${flags.name} as --members does not name it.`);
+  }
+  const isPlain = flags.insecurePlaintext === true;
+  if (!isPlain && (ca === undefined || cert === undefined || key === undefined)) {
+    throw new CommandError('--members needs --ca, --cert and --key, or --insecure-plaintext.');
+  }
+  return {
+    config: {
+      clusterId,
+      ...own,
+      peers,
+      raft: PROFILES[flags.profile],
+      isJoining: flags.join === true,
+    },
+    directory: resolve(memberDir),
+    tls:
+      ca === undefined || cert === undefined || key === undefined || isPlain
+        ? undefined
+        : { pair: { certificate: cert, key }, authority: ca },
+  };
+}
+
+async function takeMemberDirectory(
+  disk: RealDisk,
+  directory: string,
+  clock: Clock,
+): Promise<DirectoryLock> {
+  const deadlineMs = clock.monotonicMs() + LOCK_WAIT_MS;
+  for (;;) {
+    const lock = await disk.lock('');
+    if ('release' in lock) return lock;
+    if (clock.monotonicMs() >= deadlineMs) {
+      throw new CommandError(
+        `Cannot use the data directory ${directory} as another replica holds it ` +
+          `(${lock.heldBy ?? 'its process is unknown'}): stop that one first.`,
+      );
+    }
+    await delay(clock, LOCK_RETRY_MS);
+  }
+}
+
+/** `member.json` says whose directory it is; another member's data is never opened. */
+function checkMemberFile(directory: string, config: ReplicaConfig, mustExist: boolean): void {
+  const { clusterId, memberId, name } = config;
+  const found = readMemberFile(directory);
+  if (found === 'missing') {
+    // A crash in the first moment leaves member.json under the name that it is written by.
+    const isEmpty = readdirSync(directory).every((entry) => /^lock$|^member\.json\./.test(entry));
+    if (!isEmpty || mustExist) {
+      throw new CommandError(
+        isEmpty
+          ? `Cannot start ${name} as its data in ${directory} is gone: a member that lost its log ` +
+              'may have voted and must not vote again. Restore the directory, or replace the member: ' +
+              `keelson member remove ${name}, then keelson member add with a new name.`
+          : `Cannot use ${directory} as it is not empty and has no member.json: ` +
+              'it is not the directory of a replica.',
+      );
+    }
+    writeMemberFile(directory, { clusterId, memberId, name });
+    return;
+  }
+  if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;
+  throw new CommandError(
+    found === 'damaged'
+      ? `Cannot use ${join(directory, 'member.json')} as it is not what keelson wrote: restore it ` +
+          'from a backup.'
+      : `Cannot use the data directory ${directory} as it belongs to ${found.name} of cluster ` +
+          `${found.clusterId}, and this is ${name} of cluster ${clusterId}: choose another one.`,
+  );
+}

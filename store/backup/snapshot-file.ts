@@ -1,0 +1,244 @@
+/**
+ * A snapshot of the store in a file. All numbers are big-endian.
+ *
+ *   0     8 bytes   "keelsnap"
+ *   8     u32       version of the format: 1, or 2 with padding
+ *   12    u32       length n of the state's header
+ *   16    u64       when it was made: milliseconds since 1970
+ *   24    n bytes   the state's header (store/state/snapshot/snapshot-format.ts), with its own checksum
+ *   24+n  u32       crc32 of all before
+ *   28+n            the state: records, each with its own checksum
+ *         p bytes   with padding: zeros, the last two bytes are u16 p
+ *   -32   32 bytes  SHA-256 of all before
+ *
+ * It gets its name when it is whole and on the disk: what a broken transfer leaves has another one.
+ */
+import { createHash } from 'node:crypto';
+import { open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { equalBytes, utf8 } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { randomHexId } from '../../base/encoding/hex-id';
+import { systemRandom } from '../../base/node';
+import { isStoreError } from '../errors';
+import { SnapshotCheck } from '../state';
+import { CommandError } from '../../runtime/failure';
+
+const MAGIC = utf8('keelsnap');
+const VERSION = 1;
+const PADDED_VERSION = 2;
+const PADDING_LENGTH_BYTES = 2;
+const FIXED_BYTES = 24;
+const TRAILER_BYTES = 32;
+/** Headers are a few hundred bytes; more is damage, and must not be allocated. */
+const HEADER_BYTES_MAX = 1024 * 1024;
+const READ_BYTES = 1024 * 1024;
+
+/** What stands before the state. */
+export interface SnapshotFileHead {
+  readonly madeMs: number;
+  readonly header: Uint8Array;
+}
+
+/** A file that can be read, at least its begin. */
+export interface SnapshotFile extends SnapshotFileHead {
+  readonly path: string;
+  readonly bytes: number;
+  /** Between the state and the trailer. */
+  readonly paddingBytes: number;
+}
+
+/** Writes a file; resolves with its size when it is whole and on the disk. */
+export async function writeSnapshotFile(
+  path: string,
+  head: SnapshotFileHead,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<number> {
+  // Another backup to the same file may be under way.
+  const partial = `${path}.${randomHexId(systemRandom().random)}.partial`;
+  const file = await open(partial, 'w', 0o600);
+  try {
+    let bytes = 0;
+    for await (const piece of snapshotBytes(head, pieces)) {
+      await file.writeFile(piece);
+      bytes += piece.length;
+    }
+    await file.sync();
+    await file.close();
+    await rename(partial, path);
+    await syncDirectory(dirname(resolve(path)));
+    return bytes;
+  } catch (error) {
+    await file.close();
+    await rm(partial, { force: true });
+    throw error;
+  }
+}
+
+/** The bytes of a file; with a `sizeStep` padding makes all but its trailer a multiple of it. */
+export async function* snapshotBytes(
+  head: SnapshotFileHead,
+  pieces: AsyncIterable<Uint8Array>,
+  sizeStep?: number,
+): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  let bytes = 0;
+  const counted = (piece: Uint8Array): Uint8Array => {
+    hash.update(piece);
+    bytes += piece.length;
+    return piece;
+  };
+  yield counted(encodeHead(head, sizeStep === undefined ? VERSION : PADDED_VERSION));
+  for await (const piece of pieces) yield counted(piece);
+  if (sizeStep !== undefined) {
+    const length = sizeStep - ((bytes + PADDING_LENGTH_BYTES) % sizeStep) + PADDING_LENGTH_BYTES;
+    const padding = Buffer.alloc(length);
+    padding.writeUInt16BE(length, length - PADDING_LENGTH_BYTES);
+    yield counted(padding);
+  }
+  yield hash.digest();
+}
+
+/** Reads the begin of a file. */
+export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
+  return withFile(path, async (file) => {
+    const { size } = await file.stat();
+    const fixed = await read(file, 0, FIXED_BYTES);
+    if (fixed.length < FIXED_BYTES || !equalBytes(fixed.subarray(0, MAGIC.length), MAGIC)) {
+      throw new CommandError(`Cannot read ${path} as it is no snapshot of keelson.`);
+    }
+    const view = new DataView(fixed.buffer, fixed.byteOffset);
+    const version = view.getUint32(8);
+    if (version !== VERSION && version !== PADDED_VERSION) {
+      throw new CommandError(
+        `Cannot read ${path} as its format is none of ${VERSION} and ${PADDED_VERSION}: received version ` +
+          `${version}. Use the keelson that wrote it, or a newer one.`,
+      );
+    }
+    const length = view.getUint32(12);
+    const head = await read(file, 0, FIXED_BYTES + Math.min(length, HEADER_BYTES_MAX) + 4);
+    const end = head.length - 4;
+    const stored = new DataView(head.buffer, head.byteOffset).getUint32(Math.max(end, 0));
+    if (end !== FIXED_BYTES + length || crc32(head.subarray(0, end)) >>> 0 !== stored) {
+      throw damaged(path, 0, 'its header does not match its checksum');
+    }
+    const header = head.subarray(FIXED_BYTES, end);
+    const paddingBytes = version === VERSION ? 0 : await readPaddingLength(file, size);
+    return { path, bytes: size, madeMs: Number(view.getBigUint64(16)), header, paddingBytes };
+  });
+}
+
+/** The state in a file, piece by piece, without any check. */
+export async function* readState({
+  path,
+  header,
+  bytes,
+  paddingBytes,
+}: SnapshotFile): AsyncGenerator<Uint8Array> {
+  const file = await open(path, 'r');
+  try {
+    let at = stateOffset(header);
+    const end = bytes - TRAILER_BYTES - paddingBytes;
+    while (at < end) {
+      const piece = await read(file, at, Math.min(READ_BYTES, end - at));
+      if (piece.length === 0) return;
+      yield piece;
+      at += piece.length;
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Reads all of a file; fails with the place of the first damage. */
+export async function checkSnapshotFile(file: SnapshotFile): Promise<SnapshotCheck> {
+  const { path, header, bytes, paddingBytes } = file;
+  const start = stateOffset(header);
+  const hash = createHash('sha256').update(encodeHead(file, versionOf(file)));
+  const check = new SnapshotCheck(header);
+  try {
+    for await (const piece of readState(file)) {
+      hash.update(piece);
+      check.look(piece);
+    }
+    check.finish();
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    const { what } = error.details;
+    throw damaged(path, start + check.offset, typeof what === 'string' ? what : error.message);
+  }
+  const rest = await withFile(path, (each) =>
+    read(each, bytes - TRAILER_BYTES - paddingBytes, paddingBytes + TRAILER_BYTES),
+  );
+  hash.update(rest.subarray(0, paddingBytes));
+  if (!hash.digest().equals(rest.subarray(paddingBytes))) {
+    throw damaged(path, bytes - TRAILER_BYTES, 'the SHA-256 there is not that of what is before');
+  }
+  return check;
+}
+
+function versionOf({ paddingBytes }: SnapshotFile): number {
+  return paddingBytes === 0 ? VERSION : PADDED_VERSION;
+}
+
+/** What is damaged there makes the checksums wrong. */
+async function readPaddingLength(file: FileHandle, size: number): Promise<number> {
+  const at = size - TRAILER_BYTES - PADDING_LENGTH_BYTES;
+  const length = await read(file, Math.max(0, at), PADDING_LENGTH_BYTES);
+  return length.length < PADDING_LENGTH_BYTES ? 0 : Buffer.from(length).readUInt16BE();
+}
+
+function encodeHead({ madeMs, header }: SnapshotFileHead, version: number): Uint8Array {
+  const bytes = new Uint8Array(FIXED_BYTES + header.length + 4);
+  const view = new DataView(bytes.buffer);
+  bytes.set(MAGIC);
+  view.setUint32(8, version);
+  view.setUint32(12, header.length);
+  view.setBigUint64(16, BigInt(Math.trunc(madeMs)));
+  bytes.set(header, FIXED_BYTES);
+  view.setUint32(bytes.length - 4, crc32(bytes.subarray(0, -4)) >>> 0);
+  return bytes;
+}
+
+function stateOffset(header: Uint8Array): number {
+  return FIXED_BYTES + header.length + 4;
+}
+
+function damaged(path: string, at: number, what: string): CommandError {
+  return new CommandError(
+    `Cannot trust the snapshot ${path} as it is damaged at byte ${at}: ${what}. Use another copy ` +
+      'of it, or an older snapshot.',
+  );
+}
+
+async function withFile<T>(path: string, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  let file: FileHandle;
+  try {
+    file = await open(path, 'r');
+  } catch (error) {
+    throw new CommandError(`Cannot read the snapshot ${path}: ${(error as Error).message}`);
+  }
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Up to `length` bytes, fewer only at the end of the file. */
+async function read(file: FileHandle, offset: number, length: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(length);
+  let done = 0;
+  while (done < length) {
+    const { bytesRead } = await file.read(bytes, done, length - done, offset + done);
+    if (bytesRead === 0) break;
+    done += bytesRead;
+  }
+  return bytes.subarray(0, done);
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, 'r');
+  await directory.sync();
+  await directory.close();
+}

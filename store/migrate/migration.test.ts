@@ -1,0 +1,120 @@
+/** Copying a cluster's objects from store to store, and the flags by which an etcd is one. */
+import t, { type Test } from 'tap';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { nullLogger } from '../../base/ports/logger';
+import { RealClock, systemRandom } from '../../base/node';
+import { SeededRandom } from '../../base/ports/random';
+import type { Revision, TxnKv } from '..';
+import { MemoryEngine } from '../engine';
+import { openLocalStore } from '../replica';
+import { openEtcd } from '../../runtime/etcd-client';
+import { etcdServersOf, type StorageFlags } from '../../cli/flags/etcd-flags';
+import { migrate, type Migrated, type MigrationStep } from './migration';
+
+const NEW = 0 as Revision;
+
+async function openStore(t: Test, name: string): Promise<TxnKv> {
+  const [clock, random] = [new RealClock(), new SeededRandom(name)];
+  const store = await openLocalStore({ engine: new MemoryEngine(), clock, random });
+  t.teardown(() => store.close());
+  return store.kv;
+}
+
+async function put(kv: TxnKv, key: string, value: string, leaseId = NO_ID): Promise<void> {
+  await kv.optimisticPut(utf8(key), utf8(value), NEW, { leaseId });
+}
+
+/** A source with a past: 2,000 objects, some that are gone, one with a lease. */
+async function fill(source: TxnKv): Promise<string> {
+  for (let i = 0; i < 2_000; i++) await put(source, `/registry/pods/ns/p${i}`, `pod ${i}`);
+  for (let i = 0; i < 50; i++) {
+    await source.optimisticDelete(utf8(`/registry/pods/ns/p${i}`), (i + 2) as Revision);
+  }
+  const { leaseId } = await source.grantLease(600);
+  await put(source, '/registry/events/ns/e', 'event', leaseId);
+  await put(source, 'elsewhere', 'not of the registry');
+  return leaseId;
+}
+
+function run(
+  source: TxnKv,
+  target: TxnKv,
+  options: { isAnew?: boolean; onStep?: (step: MigrationStep) => void } = {},
+): Promise<Migrated> {
+  return migrate({ source, target, isAnew: false, onStep: () => undefined, ...options });
+}
+
+t.test('a copy has all objects, at revisions above all that clients have seen', async (t) => {
+  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+  await fill(source);
+  const steps = new Set<string>();
+  const done = await run(source, target, { onStep: ({ name }) => steps.add(name) });
+  t.same([...steps], ['raising the revision', 'copying', 'comparing']);
+  const before = await source.currentRevision();
+  t.same([done.keys, done.sourceRevision], [1_951, before]);
+  const { keyValues } = await target.list({ start: new Uint8Array(0), end: undefined });
+  t.equal(keyValues.length, 1_951, 'and nothing else');
+  t.ok(keyValues.every(({ modRevision }) => modRevision > before));
+  const [event] = keyValues;
+  t.equal(fromUtf8(event!.value), 'event');
+  const { remainingSeconds } = await target.leaseTimeToLive(event!.leaseId);
+  t.ok(remainingSeconds > 590 && remainingSeconds <= 660, `${remainingSeconds} s left`);
+  const old = target.list({ start: utf8('/'), end: undefined }, { revision: before });
+  await t.rejects(old, { code: 'STORE_COMPACTED' }, 'who knows the old one is told to read anew');
+});
+
+t.test('a target with objects is refused; one of an interrupted copy, unless told', async (t) => {
+  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+  await fill(source);
+  const interrupt = ({ name, done }: MigrationStep): void => {
+    if (name === 'copying' && done > 0) throw new Error('interrupted');
+  };
+  await t.rejects(run(source, target, { onStep: interrupt }), /interrupted/);
+  await t.rejects(run(source, target), /interrupted, and has left 1000 keys.*--begin-anew/);
+  target.compact = () => Promise.reject(new Error('no answer at the very end'));
+  await t.rejects(run(source, target, { isAnew: true }), /no answer/);
+  delete (target as Partial<TxnKv>).compact;
+  t.equal((await run(source, target, { isAnew: true })).keys, 1_951);
+  await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys below \/registry/);
+});
+
+t.test('a source that is written to is refused, one whose leases end is not', async (t) => {
+  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+  const leaseId = await fill(source);
+  let change: (() => Promise<unknown>) | undefined = () => source.revokeLease(leaseId);
+  const onStep = ({ name, done }: MigrationStep): void => {
+    if (name !== 'copying' || done === 0) return;
+    void change?.();
+    change = undefined;
+  };
+  t.equal((await run(source, target, { onStep })).keys, 1_950, 'what it took is not copied');
+  change = () => put(source, '/registry/pods/ns/new', '');
+  const other = await openStore(t, 'other');
+  await t.rejects(run(source, other, { onStep }), /\/registry\/pods\/ns\/new was changed/);
+  const last = await openStore(t, 'last');
+  const atTheEnd = ({ name }: MigrationStep): void => {
+    if (name === 'comparing') void put(source, '/registry/pods/ns/late', '');
+  };
+  const late = run(source, last, { onStep: atTheEnd });
+  await t.rejects(late, /\/registry\/pods\/ns\/late was changed/, 'also while it is compared');
+});
+
+t.test('flags of an etcd that do not go together are refused by name', (t) => {
+  const [plain, tls] = [['http://a:1'], ['https://a:1']];
+  const cases: readonly (readonly [StorageFlags, RegExp])[] = [
+    [{ storage: 'etcd' }, /--storage=etcd needs --etcd-servers/],
+    [{ etcdServers: plain }, /--etcd-servers needs --storage=etcd/],
+    [{ storage: 'etcd', etcdServers: tls, etcdCertfile: 'c' }, /--etcd-keyfile need each other/],
+    [{ storage: 'etcd', etcdServers: plain, etcdCafile: 'c' }, /for http:\/\/a:1: say https/],
+  ];
+  for (const [flags, expected] of cases) t.throws(() => etcdServersOf(flags), expected);
+  t.equal(etcdServersOf({}), undefined);
+  const servers = { etcdServers: tls, etcdCafile: '/ca' };
+  t.same(etcdServersOf({ storage: 'etcd', ...servers }), servers);
+  const { random } = systemRandom();
+  const parts = { clock: new RealClock(), random, logger: nullLogger };
+  const wrong = { etcdServers: tls, etcdCafile: __filename };
+  t.throws(() => openEtcd(wrong, parts), /Cannot use --etcd-cafile .*test.ts: /);
+  t.end();
+});

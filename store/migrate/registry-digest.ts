@@ -1,0 +1,80 @@
+/** What two stores are compared by: for each resource, how many keys it has and a hash of them. */
+import { fromUtf8, keyAfter } from '../../base/encoding/bytes';
+import { addHash128, emptyHash128, hash128, hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { KeyRange, KeyValue, Kv, Revision } from '..';
+
+/** What a store has of one resource. */
+export interface ResourceDigest {
+  readonly count: number;
+  /** Of keys, values, and whether a lease ends them. */
+  readonly hash: string;
+}
+
+const PAGE_KEYS = 1_000;
+
+/** All pairs of a range, page by page: of one revision, or each page of its moment. */
+export async function* pagesOf(
+  kv: Kv,
+  range: KeyRange,
+  revision?: Revision,
+): AsyncGenerator<readonly KeyValue[]> {
+  let { start } = range;
+  for (;;) {
+    const options = { limit: PAGE_KEYS, ...(revision === undefined ? {} : { revision }) };
+    const { keyValues, more } = await kv.list({ start, end: range.end }, options);
+    yield keyValues;
+    const last = keyValues.at(-1);
+    if (!more || last === undefined) return;
+    start = keyAfter(last.key);
+  }
+}
+
+/** Reads a range at one revision; by the first part of the keys behind the range's start. */
+export async function digestOf(
+  kv: Kv,
+  range: KeyRange,
+  revision: Revision,
+): Promise<ReadonlyMap<string, ResourceDigest>> {
+  const sums = new Map<string, { count: number; readonly sum: Hash128 }>();
+  for await (const page of pagesOf(kv, range, revision)) {
+    for (const pair of page) {
+      const resource = resourceOf(pair.key, range);
+      const found = sums.get(resource) ?? { count: 0, sum: emptyHash128() };
+      sums.set(resource, found);
+      found.count += 1;
+      addHash128(found.sum, hashOf(pair));
+    }
+  }
+  return new Map(
+    Array.from(sums, ([resource, { count, sum }]) => [
+      resource,
+      { count, hash: hash128ToHex(sum) },
+    ]),
+  );
+}
+
+/** The resources that two stores have not alike, with what each has of them. */
+export function differences(
+  source: ReadonlyMap<string, ResourceDigest>,
+  target: ReadonlyMap<string, ResourceDigest>,
+): readonly string[] {
+  const resources = [...new Set([...source.keys(), ...target.keys()])];
+  return resources.flatMap((resource) => {
+    const [ours, theirs] = [source.get(resource), target.get(resource)];
+    if (ours?.count === theirs?.count && ours?.hash === theirs?.hash) return [];
+    return `${resource} (${ours?.count ?? 0} keys, and ${theirs?.count ?? 0} in the copy)`;
+  });
+}
+
+function resourceOf(key: Uint8Array, { start }: KeyRange): string {
+  return fromUtf8(key.subarray(start.length)).split('/', 1)[0] ?? '';
+}
+
+function hashOf({ key, value, leaseId }: KeyValue): Hash128 {
+  const hash = emptyHash128();
+  hash128(key, hash);
+  hash128(value, hash);
+  hash128(Uint8Array.of(leaseId === NO_ID ? 0 : 1), hash);
+  return hash;
+}
