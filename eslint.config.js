@@ -51,7 +51,10 @@ module.exports = tseslint.config(
   {
     files: [
       'base/node/**',
+      'base/testing/**',
       'bin/**',
+      'cli/**',
+      'runtime/**',
       'bench/**',
       'cluster-test/**',
       'testing/**',
@@ -62,7 +65,7 @@ module.exports = tseslint.config(
   },
   {
     // What a command does is loaded when it runs, and `require` is what the bundler follows.
-    files: ['bin/**', 'base/node/real-credentials.ts'],
+    files: ['bin/**', 'cli/**', 'runtime/**', 'base/node/real-credentials.ts'],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {

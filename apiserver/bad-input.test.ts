@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import t from 'tap';
+import { isLongRun } from '../base/testing/run-size';
 import { CONTROLLER_NAMES } from './controllers';
 import { encodeContinueToken } from './storage/continue-token';
 import { startTestApi, type TestApi, type TestRequest } from './testing/test-api';
@@ -234,7 +235,7 @@ t.test('nothing that a client sends is an exception, a hang or a 500', async (t)
     }
     return answer.status < 500 || answer.status === 501 || answer.status === 504;
   });
-  await fc.assert(property, { numRuns: process.env['CI'] === 'true' ? 10_000 : 1_000 });
+  await fc.assert(property, { numRuns: isLongRun ? 10_000 : 1_000 });
   const reached = [...codes].sort().map((each) => each.join(': '));
   for (const code of [200, 201, 400, 404, 405, 415, 422]) {
     t.ok(codes.has(code), `${code} was reached; all: ${reached.join(', ')}`);

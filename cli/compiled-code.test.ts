@@ -4,12 +4,12 @@ import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSy
 import { join } from 'node:path';
 import t from 'tap';
 
-const loader = join(__dirname, 'compiled-code.ts');
+const loader = join(__dirname, 'compiled-code.js');
 
 /** Runs the file in a process of its own, and returns what it prints. */
 function start(path: string): string {
   const script = `require(${JSON.stringify(loader)}).runWithCompiledCode(process.argv[1], 'test')`;
-  const args = ['-r', 'ts-node/register/transpile-only', '-e', script, path];
+  const args = ['-e', script, path];
   return execFileSync(process.execPath, args, { encoding: 'utf8' });
 }
 

@@ -34,7 +34,7 @@ import type { KvFlags } from './commands/kv/kv';
 import { addLease } from './commands/lease/command';
 import { addMember } from './commands/member/command';
 import { addMigrate } from './commands/migrate/command';
-import { packageVersion } from '../runtime/package-info';
+import { packageVersion } from '../base/node/package-info';
 import type { ReplicaFlags } from '../runtime/replica/start-replica';
 import { addSnapshot, addVerify } from './commands/snapshot/command';
 import type { StatusFlags } from './commands/status/status';
@@ -133,7 +133,9 @@ function addUp(program: Command): void {
         'two ports:  keelson up --data-dir other --port 0',
     )
     .action(async (flags: UpFlags) => {
-      await (require('../runtime/cluster/up') as typeof import('../runtime/cluster/up')).runUp(flags);
+      await (require('../runtime/cluster/up') as typeof import('../runtime/cluster/up')).runUp(
+        flags,
+      );
     });
   const shared = [
     ...[...storageOptions(), ...accessOptions(), ...apiFileOptions()],
@@ -158,7 +160,9 @@ function addStatus(program: Command): void {
       '\nThe exit code is 1 when so many replicas cannot be reached that the store stands still.',
     )
     .action(async (flags: StatusFlags) => {
-      await (require('./commands/status/status') as typeof import('./commands/status/status')).runStatus(flags);
+      await (
+        require('./commands/status/status') as typeof import('./commands/status/status')
+      ).runStatus(flags);
     });
   for (const option of storeOptions()) command.addOption(option);
 }
@@ -178,7 +182,9 @@ function addTransfer(program: Command): void {
         'goes on\nand the exit code is 1.',
     )
     .action(async (flags: TransferFlags) => {
-      await (require('./commands/member/transfer') as typeof import('./commands/member/transfer')).runTransfer(flags);
+      await (
+        require('./commands/member/transfer') as typeof import('./commands/member/transfer')
+      ).runTransfer(flags);
     });
   for (const option of storeOptions()) command.addOption(option);
 }
@@ -196,7 +202,8 @@ function addKv(program: Command): void {
         '  keelson kv list --sort-by modify --order descend --limit 5     the latest changes\n' +
         '  keelson kv watch --prefix /registry --revision 100     from revision 100 on, included',
     );
-  const commands = (): typeof import('./commands/kv/kv') => require('./commands/kv/kv') as typeof import('./commands/kv/kv');
+  const commands = (): typeof import('./commands/kv/kv') =>
+    require('./commands/kv/kv') as typeof import('./commands/kv/kv');
   const add = (usage: string, description: string): Command => {
     const command = kv.command(usage).description(description).addOption(outputOption());
     for (const option of storeOptions()) command.addOption(option);
@@ -289,7 +296,9 @@ function addReplica(program: Command): void {
       address,
     )
     .action(async (flags: ReplicaFlags) => {
-      await (require('../runtime/replica/start-replica') as typeof import('../runtime/replica/start-replica')).runReplica(flags);
+      await (
+        require('../runtime/replica/start-replica') as typeof import('../runtime/replica/start-replica')
+      ).runReplica(flags);
     });
   for (const option of [...keepOptions(), ...logOptions()]) command.addOption(option);
 }
@@ -322,7 +331,9 @@ function addApiServer(program: Command): void {
     )
     .option('--no-cache', 'read from the store only, without a watch cache')
     .action(async (flags: ApiServerFlags) => {
-      await (require('../runtime/apiserver/start-apiserver') as typeof import('../runtime/apiserver/start-apiserver')).runApiServer(flags);
+      await (
+        require('../runtime/apiserver/start-apiserver') as typeof import('../runtime/apiserver/start-apiserver')
+      ).runApiServer(flags);
     });
   const shared = [
     ...[...accessOptions(), ...apiFileOptions(), ...storeOptions()],

@@ -6,9 +6,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
+import { packageRoot } from '../base/node/package-info';
 import { readSources } from './tidy/source-tree';
 
-const root = join(__dirname, '..');
+const root = packageRoot();
 const tests = readSources(root).filter(
   ({ isTest, path }) => isTest && path !== 'cluster-test/rules.test.ts',
 );

@@ -6,10 +6,11 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
+import { packageRoot } from '../base/node/package-info';
 import { DOORS, floorOf, importRefusal, OPEN_FOLDERS, SIDE_DOORS } from './tidy/floors';
 import { readSources, type SourceFile } from './tidy/source-tree';
 
-const root = join(__dirname, '..');
+const root = packageRoot();
 const sources = readSources(root);
 const byPath = new Map(sources.map((file) => [file.path, file]));
 const product = sources.filter((file) => !file.isTest && floorOf(file.path) < 9);
@@ -95,10 +96,9 @@ t.test('there is no cycle of imports', (t) => {
 });
 
 t.test('floors 0 and 1 are pure: no await, no node: module', (t) => {
-  const excepted = new Set(['base/async/serial.ts', 'base/async/bounded-queue.ts']);
   const complaints: string[] = [];
   for (const file of product) {
-    if (floorOf(file.path) > 1 || excepted.has(file.path)) continue;
+    if (floorOf(file.path) > 1 || file.path.startsWith('base/async/')) continue;
     for (const { specifier, line } of file.imports) {
       if (specifier.startsWith('node:'))
         complaints.push(`${file.path}:${String(line)} ${specifier}`);

@@ -1,5 +1,5 @@
-// Has ts-node use esbuild. Each test file runs in a process of its own, and transpiling the sources
-// anew with TypeScript was most of what it did. Types are checked by `npm run check`.
+// Has ts-node transpile with esbuild, so that the build starts quickly. Types are checked by
+// `npm run check`.
 const { transformSync } = require('esbuild');
 
 exports.create = () => ({

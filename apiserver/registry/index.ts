@@ -20,7 +20,6 @@ export {
   type KeptObject,
 } from './bootstrap/objects';
 export type { BeginClaims } from './claims';
-export { customResources, PresentForm, presentForm, PresentStorage } from '../crd/registry';
 export type { DeletionRequest, DeletionResult } from './delete-object';
 export {
   DEFINITION_FINALIZER,
@@ -31,8 +30,7 @@ export {
   type PropagationPolicy,
 } from './finalizers';
 export { newUid } from './generate-name';
-export { inParallel } from '../../base/async/in-parallel';
-export { withMetadata, type MetaChanges } from './object-meta';
+export { withMetadata, withOwnersOf, type MetaChanges } from './object-meta';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';
 export { RegistryStore } from './registry-store';

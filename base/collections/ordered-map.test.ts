@@ -1,6 +1,12 @@
 /** The sorted map against a sorted array, with snapshots taken at random moments; and the hash. */
 import t from 'tap';
-import { addHash128, emptyHash128, hash128, hash128ToHex, subtractHash128 } from '../encoding/hash128';
+import {
+  addHash128,
+  emptyHash128,
+  hash128,
+  hash128ToHex,
+  subtractHash128,
+} from '../encoding/hash128';
 import { OrderedMap, type ReadonlyOrderedMap } from './ordered-map';
 import { SeededRandom } from '../ports/random';
 

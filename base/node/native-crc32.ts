@@ -1,4 +1,4 @@
-/** Tells `base/encoding/crc32.ts` of zlib's function, where this Node has it (20.15, 22.2 and later). */
+/** Tells `crc32.ts` of zlib's function, where this Node has it (20.15, 22.2 and later). */
 import * as zlib from 'node:zlib';
 import { useNativeCrc32, type Crc32 } from '../encoding/crc32';
 

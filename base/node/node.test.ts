@@ -171,7 +171,7 @@ t.test('a pipe that nobody reads stops nothing; lost lines are counted (R69)', a
     for (let i = 0; i < 20000; i++) logger.info('x'.repeat(200), { i });
     setTimeout(() => console.log('alive ' + writer.dropped), 1);
     process.stdin.on('data', () => { logger.warn('last'); writer.flush(10000).then(() => process.exit()); });`;
-  const child = spawn(process.execPath, ['-r', 'ts-node/register/transpile-only', '-e', code], {
+  const child = spawn(process.execPath, ['-e', code], {
     cwd: __dirname,
     stdio: ['pipe', 'pipe', 'pipe'],
   });
@@ -201,7 +201,7 @@ t.test('a reader that goes away harms nobody', async (t) => {
       setTimeout(() => { writer.flushNow(); process.exit(7); }, 20);
     });
     console.log('up');`;
-  const child = spawn(process.execPath, ['-r', 'ts-node/register/transpile-only', '-e', code], {
+  const child = spawn(process.execPath, ['-e', code], {
     cwd: __dirname,
     stdio: ['pipe', 'pipe', 'pipe'],
   });

@@ -187,11 +187,10 @@ for (const guard of guards) {
       const { lockDirectory } = require('./directory-lock');
       void lockDirectory(process.argv[1], '${guard}').then(() => console.log('held'));
       setInterval(() => undefined, 1000);`;
-    const child = spawn(
-      process.execPath,
-      ['-r', 'ts-node/register/transpile-only', '-e', code, directory],
-      { cwd: __dirname, stdio: ['ignore', 'pipe', 'inherit'] },
-    );
+    const child = spawn(process.execPath, ['-e', code, directory], {
+      cwd: __dirname,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
     t.teardown(() => child.kill('SIGKILL'));
     await once(child.stdout, 'data');
     const refused = await lockDirectory(directory, guard);

@@ -4,9 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { builtPath } from '../../base/node/package-info';
 import { waitFor } from '../../cluster-test/harness/processes';
 
-const KEELSON = join(__dirname, '..', 'bin', 'keelson.js');
+const KEELSON = builtPath('bin/keelson.ts');
 
 /** How a client reaches the API; plain data, so that a worker can be told. */
 export interface ApiTarget {

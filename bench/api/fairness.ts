@@ -21,7 +21,7 @@ export async function benchFairness({ seconds }: ApiBenchOptions): Promise<void>
     print('alone', await latencies(quiet, seconds));
     const target = cluster.target('greedy');
     const workerData: Flood = { target, path: PATH, inFlight: IN_FLIGHT };
-    const flood = new Worker(join(__dirname, 'api-flood.js'), { workerData });
+    const flood = new Worker(join(__dirname, 'flood.js'), { workerData });
     await latencies(quiet, 1);
     print(`beside ${String(IN_FLIGHT)} in flight`, await latencies(quiet, seconds));
     const ended = new Promise<FloodResult>((resolve) => flood.once('message', resolve));

@@ -15,7 +15,7 @@ export interface Noticed {
 
 /** Begins to read; the function that it gives ends that. */
 export async function startProbe(target: ApiTarget, path: string): Promise<() => Promise<Noticed>> {
-  const worker = new Worker(join(__dirname, 'api-probe.js'), { workerData: { target, path } });
+  const worker = new Worker(join(__dirname, 'probe.js'), { workerData: { target, path } });
   const next = (): Promise<Noticed> => new Promise((resolve) => worker.once('message', resolve));
   await next();
   return async () => {

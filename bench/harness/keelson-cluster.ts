@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
+import { packageRoot } from '../../base/node/package-info';
 import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { etcdPeer } from '../store/etcd-peer';
@@ -15,7 +16,7 @@ import { MemberProcess, restartAll } from '../raft/fault-cluster';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';
 import type { Listed, Pair, StorePeer, Watches } from '../store/peer';
 
-const PROJECT = join(__dirname, '..', '..');
+const PROJECT = packageRoot();
 const CLUSTER_ID = '00000000000be7c4';
 
 /** Three replicas, where they listen, and the directory of their data. */

@@ -4,10 +4,11 @@
  */
 import t from 'tap';
 import { installNativeCrc32 } from '../../base/node';
+import { isLongRun } from '../../base/testing/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { runSteps } from './run';
 
-const isGate = process.env['CI'] === 'true';
+const isGate = isLongRun;
 
 t.setTimeout(600_000);
 

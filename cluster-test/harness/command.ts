@@ -1,6 +1,6 @@
 /** Commands of keelson as an operator types them, run to their end. */
 import { execFile } from 'node:child_process';
-import { builtPath } from '../../runtime/package-info';
+import { builtPath } from '../../base/node/package-info';
 
 const TIMEOUT_MS = 30_000;
 /** For commands that read a whole state, beside others that do. */

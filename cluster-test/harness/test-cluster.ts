@@ -7,9 +7,13 @@ import { join } from 'node:path';
 import { delay } from '../../base/ports/clock';
 import { installNativeCrc32, RealClock, systemRandom } from '../../base/node';
 import type { ChildSpec } from '../../runtime/supervisor/child-process';
-import { freeAddress, type ClusterMember, type DataPaths } from '../../runtime/data-dir/data-directory';
+import {
+  freeAddress,
+  type ClusterMember,
+  type DataPaths,
+} from '../../runtime/data-dir/data-directory';
 import { CommandError } from '../../runtime/failure';
-import { builtPath } from '../../runtime/package-info';
+import { builtPath } from '../../base/node/package-info';
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import { openStoreAccess, type StoreAccess } from '../../runtime/store-access';
 import { LOOPBACK } from '../../runtime/cluster/up-flags';

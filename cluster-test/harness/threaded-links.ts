@@ -4,7 +4,7 @@
  * stood still for seconds on a busy machine, a fault that nobody had asked for.
  */
 import { Worker } from 'node:worker_threads';
-import { builtPath } from '../../runtime/package-info';
+import { builtPath } from '../../base/node/package-info';
 import type { LinkOrder, OpenedWay } from './link-thread';
 import type { Direction, Links } from './links';
 import type { Flow } from './relay';

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import t from 'tap';
+import { isLongRun } from '../../base/testing/run-size';
 import { findHelm, kubectlReleases, newestKubectl, run } from '../process/kubectl';
 import { ProcessCluster } from '../process/process-cluster';
 import { writeChart } from './helm-chart';
@@ -17,7 +18,7 @@ process.env['KUBE_EDITOR'] = 'sed -i s/value/other/';
 t.test('clients get what they expect from a real cluster', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
-  const isThorough = process.env['CI'] === 'true';
+  const isThorough = isLongRun;
 
   for (const release of isThorough ? kubectlReleases : [newestKubectl]) {
     await t.test(`every command works with kubectl ${release} (K82, T2, T14)`, async (t) => {

@@ -4,11 +4,12 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { packageRoot } from '../../base/node/package-info';
 import type { KubectlCase, KubectlGroup } from './kubectl-case';
 import { reading } from './reading-cases';
 import { writing } from './writing-cases';
 
-const path = join(__dirname, '..', '..', 'docs', 'compatibility.md');
+const path = join(packageRoot(), 'docs', 'compatibility.md');
 const begin = '<!-- npm run docs:kubectl writes what follows -->\n';
 const end = '<!-- up to here -->\n';
 

@@ -2,10 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { packageRoot } from '../../base/node/package-info';
 import { patched } from './mutant';
 import { MUTANTS } from './mutants';
 
-const root = join(__dirname, '..', '..');
+const root = packageRoot();
 
 t.test('every patch applies, once', (t) => {
   for (const { name, patches, killers } of MUTANTS) {

@@ -1,10 +1,6 @@
 /** Runs an operator's program as a Deployment does: whenever it ends, it is started again. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-
-/** tap hands its loaders down, and with one Node needs to be told the format of TypeScript. */
-const PRELOAD = pathToFileURL(join(__dirname, '..', '..', 'tools', 'tap-ts.mjs')).href;
+import { builtPath } from '../../base/node/package-info';
 
 /** One operator. */
 export class Deployment {
@@ -15,7 +11,7 @@ export class Deployment {
 
   /** Starts `program`, a file of this folder, for the cluster of `KUBECONFIG` in `env`. */
   constructor(program: string, env: NodeJS.ProcessEnv) {
-    this.#program = join(__dirname, program);
+    this.#program = builtPath(`cluster-test/operators/${program}`);
     this.#env = { ...process.env, ...env };
     this.#start();
   }
@@ -33,7 +29,7 @@ export class Deployment {
   }
 
   #start(): void {
-    const child = spawn(process.execPath, [`--import=${PRELOAD}`, this.#program], {
+    const child = spawn(process.execPath, [this.#program], {
       env: this.#env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

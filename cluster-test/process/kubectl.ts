@@ -3,6 +3,7 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { unzipSync } from 'fflate';
+import { packageRoot } from '../../base/node/package-info';
 
 /** The releases of kubectl that tests run, from the oldest that is promised to work. */
 export const kubectlReleases = ['v27', 'v34', 'v36'] as const;
@@ -13,7 +14,7 @@ export type KubectlRelease = (typeof kubectlReleases)[number];
 /** The one that tests run if they do not compare releases. */
 export const newestKubectl: KubectlRelease = 'v36';
 
-const PROJECT = join(__dirname, '..', '..');
+const PROJECT = packageRoot();
 
 /** What a command printed and how it ended. */
 export interface CommandResult {

@@ -7,6 +7,8 @@ import { builtinModules } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { packageRoot } from '../../base/node/package-info';
+import { isLongRun } from '../../base/testing/run-size';
 import { watchDemo } from './demo';
 import { run } from './kubectl';
 import { ProcessCluster } from './process-cluster';
@@ -18,8 +20,8 @@ const SHIPPED = 'check|demo|faults|harness|history|report|run|workloads';
 const NOT_SHIPPED = new RegExp(
   `^dist/.*(testing|conformance|\\.test\\.)|^dist/cluster-test/(?!(${SHIPPED})/)`,
 );
-const PROJECT = join(__dirname, '..', '..');
-const skip = process.env['CI'] === 'true' ? false : 'needs the npm registry: run with CI=true';
+const PROJECT = packageRoot();
+const skip = isLongRun ? false : 'needs the npm registry: run with CI=true';
 
 t.test('what ships asks for no package that does not come with it', (t) => {
   const { dependencies } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8')) as {

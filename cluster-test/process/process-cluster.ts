@@ -6,10 +6,11 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { builtPath } from '../../base/node/package-info';
 import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl';
 
 /** The built command; tests run what users run. */
-export const KEELSON = join(__dirname, '..', '..', 'dist', 'bin', 'keelson.js');
+export const KEELSON = builtPath('bin/keelson.ts');
 
 /** One process as `up.json` names it. */
 export interface UpProcess {

@@ -16,6 +16,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t from 'tap';
+import { packageRoot } from '../../base/node/package-info';
 import { findKubectl, run } from './kubectl';
 import { eventually, isAlive, KEELSON, keelson, ProcessCluster } from './process-cluster';
 
@@ -47,7 +48,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
   });
 
   await t.test('the README’s kubectl sample works as it stands', async (t) => {
-    const readme = readFileSync(join(__dirname, '..', '..', 'README.md'), 'utf8');
+    const readme = readFileSync(join(packageRoot(), 'README.md'), 'utf8');
     const sample = /```\n(kubectl[^`]*)```/.exec(readme)?.[1] ?? '';
     t.match(sample, 'kubectl create -f -');
     const { kubeconfig } = cluster.upFile();

@@ -4,11 +4,13 @@
  */
 import { join } from 'node:path';
 import t from 'tap';
+import { packageRoot } from '../../base/node/package-info';
+import { isLongRun } from '../../base/testing/run-size';
 import { run } from '../process/kubectl';
 import { watchDemo } from '../process/demo';
 import { KEELSON } from '../process/process-cluster';
 
-const MINUTES = process.env['CI'] === 'true' ? 3 : 1;
+const MINUTES = isLongRun ? 3 : 1;
 /** Also for the last fault, and for members that are built anew. */
 const DEADLINE_MS = (MINUTES + 5) * 60_000;
 
@@ -22,7 +24,7 @@ t.test('the demo goes on when its leader is killed, and ends when it is told to'
 });
 
 t.test('clients of a cluster that is hurt in every way see all promises kept', async (t) => {
-  const directory = join(__dirname, '..', 'failures');
+  const directory = join(packageRoot(), 'cluster-test', 'failures');
   const args = [KEELSON, 'cluster-test', '--minutes', `${MINUTES}`, '--directory', directory];
   const result = await run(process.execPath, args, { ms: DEADLINE_MS });
   t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);

@@ -36,7 +36,8 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'old leader revoke ignored': OLD_LEADER,
   'progress refused': RARE_WATCH,
   'quota raised and cleared': NO_SUCH_LOAD,
-  'state hash differs': 'it would be a bug; store/replica/maintenance/state-comparison.test.ts makes one',
+  'state hash differs':
+    'it would be a bug; store/replica/maintenance/state-comparison.test.ts makes one',
   'watch at compactRevision with tombstone': RARE_WATCH,
 };
 

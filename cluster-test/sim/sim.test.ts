@@ -4,19 +4,19 @@
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import t from 'tap';
+import { isLongRun } from '../../base/testing/run-size';
 import { minimise } from './shrink/delta-debugging';
 
 /** Runs the simulator's command line; what it printed and how it ended. */
 async function sim(...flags: readonly string[]): Promise<{ code: number | null; text: string }> {
-  // tap hands its loaders down to every child, and with a loader Node refuses an entry in
-  // TypeScript unless the preload of the tests names its format.
-  const preload = pathToFileURL(join(__dirname, '..', '..', 'tools', 'tap-ts.mjs')).href;
-  const loader = [`--import=${preload}`, join(__dirname, 'main.ts')];
-  const child = spawn(process.execPath, [...loader, ...flags], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
+  const child = spawn(
+    process.execPath,
+    ['--stack-trace-limit=6', join(__dirname, 'main.js'), ...flags],
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  );
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (part: string) => (text += part));
   const code = await new Promise<number | null>((resolve) => child.on('close', resolve));
@@ -39,7 +39,7 @@ t.test('kept schedules of found bugs hold', async (t) => {
 });
 
 t.test('a power cut of all members at any engine event loses nothing (S4)', async (t) => {
-  const { code, text } = await sim(`--power-cuts=${process.env['CI'] === 'true' ? 3 : 20}`);
+  const { code, text } = await sim(`--power-cuts=${isLongRun ? 3 : 20}`);
   t.equal(code, 0, text);
   t.match(text, /^[1-9]\d* power cuts, [1-9]\d* calls, 0 failures$/m);
 });

@@ -30,6 +30,8 @@ export const CODE_FOLDERS = [
   'apiserver',
   'cluster-test',
   'bin',
+  'cli',
+  'runtime',
   'testing',
   'bench',
   'tools',

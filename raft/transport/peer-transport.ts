@@ -6,7 +6,14 @@ import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import type { Acceptor, Link, LinkHandler, Listener, Network, Protocol } from '../../base/ports/network';
+import type {
+  Acceptor,
+  Link,
+  LinkHandler,
+  Listener,
+  Network,
+  Protocol,
+} from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { MemberId, Message, Term } from '../core';
 import type { WalIdentity } from '../wal';

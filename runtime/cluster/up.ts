@@ -17,7 +17,7 @@ import { withWholePaths, type EtcdServers } from '../../cli/flags/etcd-flags';
 import { CommandError } from '../failure';
 import { openFrontPort, type FrontPort } from './front-port';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
-import { packageVersion } from '../package-info';
+import { packageVersion } from '../../base/node/package-info';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import { Supervisor } from '../supervisor/supervisor';

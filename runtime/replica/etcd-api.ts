@@ -67,7 +67,8 @@ export class EtcdFace implements WebHandler {
   #serving(): EtcdServer | undefined {
     if (this.#options?.replica.mayServe !== true) return undefined;
     if (this.#server === undefined) {
-      const { EtcdServer: Server } = require('../../store/etcd') as typeof import('../../store/etcd');
+      const { EtcdServer: Server } =
+        require('../../store/etcd') as typeof import('../../store/etcd');
       this.#server = new Server(this.#member(this.#options));
     }
     return this.#server;

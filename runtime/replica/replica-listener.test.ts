@@ -5,7 +5,7 @@ import { SeededRandom } from '../../base/ports/random';
 import type { MemberStatus, Revision } from '../../store';
 import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdFace } from './etcd-api';
-import { packageVersion } from '../package-info';
+import { packageVersion } from '../../base/node/package-info';
 import { startReplicaListener } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 

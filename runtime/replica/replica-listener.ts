@@ -6,7 +6,7 @@
 import { healthAnswer, healthQuestion, type HealthPath } from '../../base/health';
 import { startHttpListener, type HttpAnswer, type HttpListener } from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
-import { packageVersion } from '../package-info';
+import { packageVersion } from '../../base/node/package-info';
 
 interface Check {
   readonly name: string;

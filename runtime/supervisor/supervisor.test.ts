@@ -4,36 +4,19 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import * as ts from 'typescript';
 import { RealClock } from '../../base/node';
+import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { REMOVED_EXIT_CODE } from './child-channel';
 import type { ChildEvents, ChildSpec, RunningChild } from './child-process';
 import { Supervisor, type SupervisedProcess } from './supervisor';
 
-/** The few files that children need, as JavaScript: ts-node in each child takes ten times as long. */
-const COMPILED = mkdtempSync(join(tmpdir(), 'keelson-supervisor-'));
-t.teardown(() => rmSync(COMPILED, { recursive: true, force: true }));
-for (const name of [
-  'runtime/supervisor/child-channel',
-  'runtime/supervisor/child-process',
-  'runtime/supervisor/supervisor',
-  'base/node/real-clock',
-]) {
-  const source = readFileSync(join(__dirname, '..', `${name}.ts`), 'utf8');
-  const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022 };
-  mkdirSync(dirname(join(COMPILED, name)), { recursive: true });
-  writeFileSync(
-    join(COMPILED, `${name}.js`),
-    ts.transpileModule(source, { compilerOptions }).outputText,
-  );
-}
 const requireCompiled = (name: string): string =>
-  `require(${JSON.stringify(join(COMPILED, name))})`;
+  `require(${JSON.stringify(builtPath(`${name}.ts`))})`;
 
 /** A child that opens the real channel; `body` is what it does with it. */
 function childScript(t: Test, body: string): { readonly directory: string; readonly path: string } {

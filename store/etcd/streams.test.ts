@@ -6,6 +6,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { installNativeCrc32 } from '../../base/node';
+import { isLongRun } from '../../base/testing/run-size';
 import type { Revision } from '../kv';
 import { ALL_KEYS, EtcdCaller, idOf, SERVED, withEtcd } from '../testing/etcd-member';
 import type { LeaderHealth } from '../wire';
@@ -246,7 +247,7 @@ t.test('nor do those in JSON, nor bodies that nobody wants', async (t) => {
 
 t.test('very many idle watches on one stream are nobody’s burden', async (t) => {
   const { caller, address } = await withEtcd(t);
-  const count = process.env['CI'] === 'true' ? 100_000 : 10_000;
+  const count = isLongRun ? 100_000 : 10_000;
   const framer = new MessageFramer();
   const session = connectHttp2(`http://${address}`);
   t.teardown(() => session.destroy());

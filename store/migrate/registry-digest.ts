@@ -1,6 +1,12 @@
 /** What two stores are compared by: for each resource, how many keys it has and a hash of them. */
 import { fromUtf8, keyAfter } from '../../base/encoding/bytes';
-import { addHash128, emptyHash128, hash128, hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
+import {
+  addHash128,
+  emptyHash128,
+  hash128,
+  hash128ToHex,
+  type Hash128,
+} from '../../base/encoding/hash128';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, Revision } from '..';
 

@@ -13,6 +13,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { packageRoot } from '../../base/node/package-info';
 import type { JsonObject } from '../../apiserver/machinery/object';
 import {
   builtinTypesFormat,
@@ -39,7 +40,7 @@ import { findResources, type FoundResource } from './resources';
 import { definitionsPrefix, expectShape, reachable } from './schema-json';
 import type { Definitions, SchemaJson } from './schema-json';
 
-const root = join(__dirname, '..', '..');
+const root = packageRoot();
 const output = join(root, 'dist', 'api');
 const packageOf = (name: string): string => join(root, 'node_modules', ...name.split('/'));
 

@@ -10,6 +10,7 @@
  * Nothing is deleted on hearsay: owners are read from the store, and each write names the
  * resourceVersion that was judged, so an object that changed meanwhile is judged again.
  */
+import { inParallel } from '../../../base/async/in-parallel';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
@@ -20,7 +21,7 @@ import {
   type ObjectMeta,
 } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
-import { inParallel, type ResourceDefinition } from '../../registry';
+import { type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
 import { objectPath, type ResourceTable } from '../resource-table';
 import { WorkQueue } from '../work-queue';

@@ -9,6 +9,7 @@
  * It ends with a look that finds nothing: what was created just before the namespace closed, by
  * a server that did not know yet, is found by the next one.
  */
+import { inParallel } from '../../../base/async/in-parallel';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
@@ -16,12 +17,7 @@ import { isJsonObject } from '../../machinery/json';
 import type { KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
-import {
-  inParallel,
-  NAMESPACE_FINALIZER,
-  namespaceFinalizers,
-  type ResourceDefinition,
-} from '../../registry';
+import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
 import { collectionPath, type ResourceTable } from '../resource-table';
 import { WorkQueue } from '../work-queue';

@@ -12,8 +12,12 @@ import {
 } from '../schema';
 import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import type { BuiltinTypes } from '../../schema';
-import type { ResourceDefinition, SubresourceDefinition, Verb } from '../../registry/resource';
-import { SCALE_KIND } from '../../registry/scale';
+import {
+  SCALE_KIND,
+  type ResourceDefinition,
+  type SubresourceDefinition,
+  type Verb,
+} from '../../registry';
 import { decodeCustom } from './decode';
 import { customStrategy } from './strategy';
 

@@ -17,8 +17,7 @@ import { valueAt, withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import type { StructuralSchema } from '../../schema';
-import { withOwnersOf } from '../../registry/object-meta';
-import { strategyOf, type Strategy } from '../../registry/strategy';
+import { strategyOf, withOwnersOf, type Strategy } from '../../registry';
 
 type Errors = readonly FieldError[];
 

@@ -4,19 +4,14 @@
  * leaves the rest alone: a watch of a version that did not change goes on (K89).
  */
 import type { Logger } from '../../../base/ports/logger';
+import { customResources, PresentForm, presentForm, PresentStorage } from '../registry';
 import { Cacher } from '../../cacher';
 import { defaultsOnTheWay, readDefinition, type CustomResourceDefinition } from '../schema';
 import type { ServedResource } from '../../http';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import {
-  customResources,
-  PresentForm,
-  presentForm,
-  PresentStorage,
-  type ResourceDefinition,
-} from '../../registry';
+import { type ResourceDefinition } from '../../registry';
 import type { BuiltinTypes } from '../../schema';
 import type { Storage } from '../../storage';
 

@@ -1,6 +1,10 @@
 /** The body of a PATCH by its media type, and its application to an object (K52, K53). */
 import { isJsonObject, parseJson } from '../../machinery/json';
-import { applyJsonPatch, parseJsonPatch, type JsonPatchOperation } from '../../machinery/json-patch';
+import {
+  applyJsonPatch,
+  parseJsonPatch,
+  type JsonPatchOperation,
+} from '../../machinery/json-patch';
 import { applyMergePatch } from '../../machinery/merge-patch';
 import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import {

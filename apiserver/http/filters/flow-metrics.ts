@@ -2,7 +2,13 @@
  * What is counted about turns, under Kubernetes' names (K65, K71). The priority levels here are
  * `readOnly` and `mutating`, and each has the one flow schema of its name.
  */
-import type { Counter, Gauge, Histogram, MetricOptions, MetricsRegistry } from '../../../base/metrics';
+import type {
+  Counter,
+  Gauge,
+  Histogram,
+  MetricOptions,
+  MetricsRegistry,
+} from '../../../base/metrics';
 
 /** The metrics of the queues before the seats of one API server. */
 export interface FlowMetrics {

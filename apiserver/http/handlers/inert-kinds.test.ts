@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { packageRoot } from '../../../base/node/package-info';
 import { startTestApi, type TestBody } from '../../testing/test-api';
 import { INERT_KINDS } from './inert-kinds';
 
@@ -54,7 +55,7 @@ t.test('each write of a kind without effect is answered with a Warning (K91)', a
     for (const { headers } of [created, changed]) t.match(String(headers['warning']), effect, kind);
     t.notOk(deleted.headers['warning'], `${kind}: to delete it has its effect`);
   }
-  const text = readFileSync(join(__dirname, '../../../docs/compatibility.md'), 'utf8');
+  const text = readFileSync(join(packageRoot(), 'docs/compatibility.md'), 'utf8');
   const [, list = ''] = /answered with a Warning header[^\n]*\n\n([^]*?)\n\n/.exec(text) ?? [];
   const documented = (list.match(/\b[A-Z]\w*[A-Z]\w*/g) ?? []).map(String);
   t.same(new Set(documented), new Set(kinds), 'docs/compatibility.md has the same list');

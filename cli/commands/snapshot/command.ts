@@ -51,8 +51,7 @@ export function addSnapshot(program: Command): void {
       BUMP_REVISION,
     )
     .action(async (file: string, flags: SnapshotRestoreFlags) => {
-      const { runSnapshotRestore } =
-        require('./restore') as typeof import('./restore');
+      const { runSnapshotRestore } = require('./restore') as typeof import('./restore');
       await runSnapshotRestore(file, flags);
     });
 }

@@ -21,7 +21,12 @@ import {
 } from '../../../runtime/data-dir/data-directory';
 import { CommandError } from '../../../runtime/failure';
 import { writeMemberFile } from '../../../runtime/data-dir/member-file';
-import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from '../../../store/backup/snapshot-file';
+import {
+  checkSnapshotFile,
+  openSnapshotFile,
+  readState,
+  type SnapshotFile,
+} from '../../../store/backup/snapshot-file';
 import { LOOPBACK } from '../../../runtime/cluster/up-flags';
 
 /** The flags of `keelson snapshot restore`. */

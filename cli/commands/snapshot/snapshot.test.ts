@@ -15,7 +15,11 @@ import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';
 import { Bench, CLUSTER, CONF, put } from '../../../store/state/testing';
-import { readClusterFile, dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
+import {
+  readClusterFile,
+  dataPaths,
+  makePrivateDirectory,
+} from '../../../runtime/data-dir/data-directory';
 import { writeMemberFile } from '../../../runtime/data-dir/member-file';
 import {
   checkSnapshotFile,

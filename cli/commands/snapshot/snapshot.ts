@@ -5,7 +5,11 @@ import { SnapshotCheck } from '../../../store/state';
 import { openRemoteSnapshot, type SnapshotReading } from '../../../store/wire';
 import { CommandError } from '../../../runtime/failure';
 import type { StoreFlags } from '../../flags/flags';
-import { checkSnapshotFile, openSnapshotFile, writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import {
+  checkSnapshotFile,
+  openSnapshotFile,
+  writeSnapshotFile,
+} from '../../../store/backup/snapshot-file';
 import { openStoreAccess, type StoreAccess } from '../../../runtime/store-access';
 
 /** The form of the answer. */

@@ -6,7 +6,13 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
-import { inspectLog, repairLog, type Index, type LogReport, type SegmentReport } from '../../../raft';
+import {
+  inspectLog,
+  repairLog,
+  type Index,
+  type LogReport,
+  type SegmentReport,
+} from '../../../raft';
 import type { SnapshotMeta, Term } from '../../../raft';
 import { LevelHome } from '../../../store/engine/level-home';
 import { StateStore } from '../../../store/state';

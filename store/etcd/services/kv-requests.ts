@@ -1,6 +1,13 @@
 /** Requests of the service `KV` as operations of the store, with etcd's checks. */
 import { NO_ID } from '../../../base/encoding/hex-id';
-import type { Compare as StoreCompare, KeyRange, Operation, Revision, Selection, Txn } from '../../kv';
+import type {
+  Compare as StoreCompare,
+  KeyRange,
+  Operation,
+  Revision,
+  Selection,
+  Txn,
+} from '../../kv';
 import {
   COMPARE_RESULTS,
   COMPARE_TARGETS,

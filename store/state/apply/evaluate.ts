@@ -5,7 +5,12 @@
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../../alarm';
 import { authRefused, changeAuth, type AuthChange, type Caller } from '../../auth';
-import { refusedByAlarms, refusedByRights, type CommandBody, type CommandResult } from '../../command';
+import {
+  refusedByAlarms,
+  refusedByRights,
+  type CommandBody,
+  type CommandResult,
+} from '../../command';
 import { storeError, type StoreError } from '../../errors';
 import type { OperationResult, Revision, Txn } from '../../kv';
 import { STORE_LIMITS } from '../../limits';

@@ -14,6 +14,7 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/testing/run-size';
 import { MemoryEngine, type EngineHome } from '../../engine';
 import { LevelHome } from '../../engine/level-home';
 import { isStoreError } from '../../errors';
@@ -22,7 +23,7 @@ import { StateImport } from '../snapshot/state-import';
 import { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../testing';
 
-const FLIPS = process.env['CI'] === 'true' ? 1_000 : 100;
+const FLIPS = isLongRun ? 1_000 : 100;
 const SEED = 'bit flips';
 const KEYS = 150;
 

@@ -3,7 +3,12 @@ import type { CloseReason, Link, LinkHandler, Network } from '../../../base/port
 import { writeClientMessage } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
-import { PROTOCOL_VERSION, type ClientBody, type ServerBody, type ServerMessage } from '../messages';
+import {
+  PROTOCOL_VERSION,
+  type ClientBody,
+  type ServerBody,
+  type ServerMessage,
+} from '../messages';
 import { readServerFrame } from '../codec/server-codec';
 
 /** The owner's side. Nothing is told after `onGone`. */

@@ -1,18 +1,16 @@
 /** The API server's tests of what touches storage, on a real etcd; `npm run test:etcd` runs all. */
 import { join } from 'node:path';
 import t from 'tap';
+import { builtPath } from '../../base/node/package-info';
 import { whyUnusable } from './etcd-oracle';
 
 const FILES = ['writes', 'reads', 'deletion'];
-const isGate = process.env['CI'] === 'true';
 
 t.setTimeout(300_000);
 
 for (const file of FILES) {
   const path = join('apiserver', `${file}.test.ts`);
-  const skip = isGate ? (whyUnusable('etcd') ?? false) : 'only with CI=true';
+  const skip = whyUnusable('etcd') ?? false;
   const env = { ...process.env, KEELSON_TEST_STORAGE: 'etcd' };
-  // As tap itself runs them, by .taprc.
-  const args = ['--disable-warning=DEP0205', '--import=./tools/tap-ts.mjs', path];
-  void t.spawn(process.execPath, args, { skip, env }, `${path} on an etcd`);
+  void t.spawn(process.execPath, [builtPath(path)], { skip, env }, `${path} on an etcd`);
 }

@@ -13,7 +13,8 @@ export function builtPath(source: string): string {
   return join(packageRoot(), 'dist', source.replace(/\.ts$/, '.js'));
 }
 
-function packageRoot(): string {
+/** The folder of `package.json`: the checkout, or the installed package. */
+export function packageRoot(): string {
   for (let at = __dirname; ; at = dirname(at)) {
     if (existsSync(join(at, 'package.json')) || at === dirname(at)) return at;
   }

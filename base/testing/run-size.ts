@@ -1,0 +1,7 @@
+/** Whether tests run at full size (`npm run test:long`) or at the quick size of `npm test`. */
+
+/** True under `npm run test:long`. */
+export const isLongRun: boolean = process.env['KEELSON_TEST_LONG'] === '1';
+
+/** tap options for a test that only `npm run test:long` runs. */
+export const longRunOnly = { skip: isLongRun ? false : 'runs in test:long' } as const;

@@ -1,0 +1,62 @@
+/**
+ * Bundles the `keelson` command into one file. A cluster starts four processes, and each would
+ * spend most of its start opening some 500 modules. The modules stay in `dist/` for programs that
+ * import the package.
+ */
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+
+const BUNDLE = 'dist/bin/main.js';
+
+/** Packages with native code, which cannot be bundled. */
+const EXTERNAL_PACKAGES = ['classic-level', '@node-rs/bcrypt', '@node-rs/crc32'];
+
+/** Writes the bundle, and beside it the licences of the packages in it. */
+export function bundleCommand(): void {
+  const { metafile } = buildSync({
+    entryPoints: ['dist/cli/main.js'],
+    outfile: BUNDLE,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'cjs',
+    external: EXTERNAL_PACKAGES,
+    legalComments: 'none',
+    logLevel: 'warning',
+    metafile: true,
+  });
+  writeFileSync(BUNDLE, toAscii(readFileSync(BUNDLE, 'utf8')));
+  writeFileSync('dist/bin/licenses.txt', licenseText(Object.keys(metafile.inputs)));
+  chmodSync('dist/bin/keelson.js', 0o755);
+}
+
+/**
+ * esbuild leaves non-ASCII characters in comments and regular expressions. A single one makes V8
+ * hold the source in twice the memory, and costs each process 20 ms.
+ */
+function toAscii(code: string): string {
+  return code.replace(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function licenseText(inputs: readonly string[]): string {
+  const packages = inputs.flatMap(
+    (path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
+  );
+  const licenses = [...new Set(packages)].sort().map(licenseOf);
+  return ['main.js contains code of these packages:\n', ...licenses].join(`\n${'-'.repeat(72)}\n`);
+}
+
+function licenseOf(directory: string): string {
+  const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
+  const manifest = JSON.parse(read('package.json')) as Record<
+    'name' | 'version' | 'license',
+    string
+  >;
+  const file = readdirSync(directory).find((each) => /^(licen[cs]e|copying)/i.test(each));
+  const text = file === undefined ? '' : `\n\n${read(file).trim()}`;
+  return `${manifest.name} ${manifest.version} (${manifest.license})${text}\n`;
+}

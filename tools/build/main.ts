@@ -1,0 +1,34 @@
+/**
+ * Builds `dist/`, which holds the package and the compiled tests. A step runs only if its inputs
+ * have changed. Types are not checked here: that is `npm run check`.
+ *
+ * `--no-declarations` skips the `.d.ts` files, which only the packed package needs.
+ */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { bundleCommand } from './bundle';
+import { compileSources } from './compile';
+import { listSources } from './sources';
+import { importedFiles, runIfChanged } from './steps';
+
+const { values } = parseArgs({ options: { 'no-declarations': { type: 'boolean' } } });
+process.chdir(join(__dirname, '..', '..'));
+
+function runNode(...args: readonly string[]): void {
+  execFileSync(process.execPath, args, { stdio: 'inherit' });
+}
+
+const sources = listSources();
+compileSources(sources);
+
+const apiGenerator = 'dist/tools/generate-api/main.js';
+runIfChanged('api', importedFiles(apiGenerator), () => runNode(apiGenerator));
+
+const productSources = sources.filter((path) => !path.endsWith('.test.ts'));
+runIfChanged('bundle', productSources, bundleCommand);
+if (values['no-declarations'] !== true) {
+  runIfChanged('declarations', [...productSources, 'tsconfig.build.json'], () =>
+    runNode(require.resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json'),
+  );
+}

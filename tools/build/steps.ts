@@ -1,0 +1,53 @@
+/** Remembers what each build step was last run on, so that an unchanged step is skipped. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+
+/** Inside `dist/`, so that removing that folder forces a full build. */
+const STAMP_FOLDER = 'dist/.stamps';
+
+/** Inputs of every step: the versions of the tools, and the compiler options. */
+export const SHARED_INPUTS: readonly string[] = ['package-lock.json', 'tsconfig.json'];
+
+/** Runs `step` unless it has already succeeded on the same content of `inputs`. */
+export function runIfChanged(name: string, inputs: readonly string[], step: () => void): void {
+  const hash = hashFiles([...SHARED_INPUTS, ...inputs]);
+  if (readStamp(name) === hash) return;
+  // A step that fails halfway leaves output that matches neither the old inputs nor the new.
+  rmSync(join(STAMP_FOLDER, name), { force: true });
+  step();
+  writeStamp(name, hash);
+}
+
+/** `entry` and every project file that it imports, directly or not. */
+export function importedFiles(entry: string): readonly string[] {
+  const { metafile } = buildSync({
+    entryPoints: [entry],
+    bundle: true,
+    platform: 'node',
+    packages: 'external',
+    write: false,
+    metafile: true,
+  });
+  return Object.keys(metafile.inputs);
+}
+
+/** One hash over the names and contents of files. */
+export function hashFiles(paths: readonly string[]): string {
+  const hash = createHash('sha256');
+  for (const path of paths) hash.update(`${path}\0`).update(readFileSync(path));
+  return hash.digest('base64');
+}
+
+/** What a step recorded at its last run, if it has run. */
+export function readStamp(name: string): string | undefined {
+  const path = join(STAMP_FOLDER, name);
+  return existsSync(path) ? readFileSync(path, 'utf8') : undefined;
+}
+
+/** Records what a step has run on. */
+export function writeStamp(name: string, text: string): void {
+  mkdirSync(STAMP_FOLDER, { recursive: true });
+  writeFileSync(join(STAMP_FOLDER, name), text);
+}

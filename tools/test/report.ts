@@ -1,0 +1,43 @@
+/** What a test run prints. */
+import type { FileResult } from './run-file';
+
+const SLOWEST_FILES = 10;
+const FAILURES_SHOWN_PER_FILE = 10;
+
+/** One line for a finished file, followed by the details of its first failures. */
+export function formatFile(result: FileResult): string {
+  const heading = `${result.file} (${result.seconds.toFixed(1)} s)`;
+  if (result.failed === 0) return `ok     ${heading}`;
+  const failures = result.failures
+    .slice(0, FAILURES_SHOWN_PER_FILE)
+    .map(({ name, details }) => `${name}\n${indent(details)}`);
+  return `FAILED ${heading}\n${indent([...failures, result.stderr].join('\n'))}`;
+}
+
+/** The slowest files, what was skipped and what failed. The last line has the totals. */
+export function formatSummary(results: readonly FileResult[]): string {
+  const slowest = results
+    .toSorted((a, b) => b.seconds - a.seconds)
+    .slice(0, SLOWEST_FILES)
+    .map(({ file, seconds }) => `${seconds.toFixed(1).padStart(6)} s  ${file}`);
+  const skipped = results.flatMap((each) => each.skipped.map((name) => `${each.file} > ${name}`));
+  const failures = results.flatMap((each) =>
+    each.failures.map(({ name }) => `${each.file} > ${name}`),
+  );
+  const total = (count: 'passed' | 'failed'): number =>
+    results.reduce((sum, result) => sum + result[count], 0);
+  return [
+    ...section('Slowest files:', results.length > 1 ? slowest : []),
+    ...section('Skipped:', skipped),
+    ...section('Failed (full output is in .tap/results/):', failures),
+    `\n${total('passed')} passed, ${total('failed')} failed, ${skipped.length} skipped`,
+  ].join('\n');
+}
+
+function section(title: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`\n${title}`, ...lines.map(indent)];
+}
+
+function indent(text: string): string {
+  return text.trimEnd().replace(/^/gm, '  ');
+}
