@@ -106,7 +106,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   // What speaks WebSocket needs the types of the server that carries its upgrades.
   [
     /^node:https?2?$/,
-    /^(base\/node\/(http2?-.+|ws-.+)|apiserver\/http\/server\/server|store\/etcd\/grpc\/[\w-]+)\.ts$/,
+    /^(base\/node\/(http2?-.+|ws-.+)|(apiserver\/http\/server|store\/etcd\/grpc)\/.+)\.ts$/,
   ],
   [/^node:(crypto|tls)$/, /^(base\/node|apiserver\/auth)\/|^apiserver\/http\/server\/server\.ts$/],
 ];

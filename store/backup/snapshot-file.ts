@@ -5,7 +5,7 @@
  *   8     u32       version of the format: 1, or 2 with padding
  *   12    u32       length n of the state's header
  *   16    u64       when it was made: milliseconds since 1970
- *   24    n bytes   the state's header (store/state/snapshot/snapshot-format.ts), with its own checksum
+ *   24    n bytes   the state's header (snapshot-format.ts), with its own checksum
  *   24+n  u32       crc32 of all before
  *   28+n            the state: records, each with its own checksum
  *         p bytes   with padding: zeros, the last two bytes are u16 p
