@@ -4,7 +4,7 @@ import { utf8 } from '../base/encoding/bytes';
 import { MetricsRegistry } from '../base/metrics';
 import type { GetResult } from '../store/index';
 import { MeteredKv } from './metered-kv';
-import { ManualClock } from './storage/testing/manual-clock';
+import { ManualClock } from '../base/testing/manual-clock';
 import { ModelKv } from './storage/testing/model-kv';
 
 const KEY = utf8('/registry/pods/ns/a');

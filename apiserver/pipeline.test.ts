@@ -4,7 +4,7 @@ import { fromUtf8 } from '../base/encoding/bytes';
 import type { Logger } from '../base/ports/logger';
 import { storeError } from '../store/index';
 import type { Authorizer } from './auth';
-import { ManualClock } from './storage/testing/manual-clock';
+import { ManualClock } from '../base/testing/manual-clock';
 import { ModelKv } from './storage/testing/model-kv';
 import { MASTER, startTestApi, TestApi, type TestDocument } from './testing/test-api';
 

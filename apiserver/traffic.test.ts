@@ -5,7 +5,7 @@ import { parseAuditPolicy } from './audit';
 import type { AuthorizationAttributes, Authorizer } from './auth';
 import type { AuditLog } from './http';
 import { FairSeats, type Seating } from './http/filters/fair-seats';
-import { ManualClock } from './storage/testing/manual-clock';
+import { ManualClock } from '../base/testing/manual-clock';
 import { startTestApi, type TestAnswer } from './testing/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';

@@ -1,7 +1,7 @@
 /** Runs what the command line says; a failure is one sentence. */
 import { systemCode } from '../base/node';
 import { buildProgram } from './program';
-import { CommandError, reportFailure } from '../runtime/failure';
+import { CommandError, reportFailure } from '../base/failure';
 
 process.stdout.on('error', (error: Error) => {
   // `keelson kv list | head` ends when its reader does.

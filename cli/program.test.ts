@@ -5,7 +5,7 @@ import { InvariantError } from '../base/assert';
 import { storeError } from '../store';
 import { advertisedAddress } from '../runtime/apiserver/advertised';
 import { buildProgram } from './program';
-import { CommandError, describeFailure } from '../runtime/failure';
+import { CommandError, describeFailure } from '../base/failure';
 import { renderTable } from '../base/table';
 
 t.test('an API server is named to the cluster by an address that others reach', (t) => {

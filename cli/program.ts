@@ -6,7 +6,7 @@
 import { Command, Option } from 'commander';
 import { apiFileOptions } from './flags/api-flags';
 import type { ApiServerFlags } from '../runtime/apiserver/start-apiserver';
-import { addClusterTest, addDemo } from './commands/cluster-test';
+import { addClusterTest, addDemo } from './commands/cluster-test/command';
 import { storageOptions } from './flags/etcd-flags';
 import {
   accessOptions,
@@ -38,8 +38,8 @@ import { packageVersion } from '../base/node/package-info';
 import type { ReplicaFlags } from '../runtime/replica/start-replica';
 import { addSnapshot, addVerify } from './commands/snapshot/command';
 import type { StatusFlags } from './commands/status/status';
-import type { TransferFlags } from './commands/member/transfer';
-import type { UpFlags } from '../runtime/cluster/up-flags';
+import type { TransferFlags } from './commands/transfer-leadership/transfer';
+import type { UpFlags } from '../runtime/cluster/options';
 import { addWal } from './commands/wal/command';
 
 /** What Kubernetes' own installer calls a cluster. */
@@ -133,9 +133,9 @@ function addUp(program: Command): void {
         'two ports:  keelson up --data-dir other --port 0',
     )
     .action(async (flags: UpFlags) => {
-      await (require('../runtime/cluster/up') as typeof import('../runtime/cluster/up')).runUp(
-        flags,
-      );
+      await (
+        require('../runtime/cluster/start-cluster') as typeof import('../runtime/cluster/start-cluster')
+      ).runUp(flags);
     });
   const shared = [
     ...[...storageOptions(), ...accessOptions(), ...apiFileOptions()],
@@ -183,7 +183,7 @@ function addTransfer(program: Command): void {
     )
     .action(async (flags: TransferFlags) => {
       await (
-        require('./commands/member/transfer') as typeof import('./commands/member/transfer')
+        require('./commands/transfer-leadership/transfer') as typeof import('./commands/transfer-leadership/transfer')
       ).runTransfer(flags);
     });
   for (const option of storeOptions()) command.addOption(option);

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../base/node/package-info';
-import { DOORS, floorOf, importRefusal, OPEN_FOLDERS, SIDE_DOORS } from './tidy/floors';
+import { DOORS, floorOf, importRefusal, OPEN_FOLDERS, SIDE_DOORS } from './tidy/layers';
 import { readSources, type SourceFile } from './tidy/source-tree';
 
 const root = packageRoot();

@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { writePrivateFile } from './data-dir/data-directory';
-import { CommandError } from './failure';
+import { CommandError } from '../base/failure';
 
 /** What a kubeconfig says. */
 export interface KubeconfigOptions {

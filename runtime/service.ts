@@ -16,7 +16,7 @@ import {
 } from '../base/node';
 import { openChildChannel, REMOVED_EXIT_CODE, type ChildChannel } from './supervisor/child-channel';
 import { hasCode } from '../base/error';
-import { describeFailure } from './failure';
+import { describeFailure } from '../base/failure';
 import type { LogFlags } from '../cli/flags/flags';
 
 /** What a service gets. */

@@ -1,7 +1,7 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
 import { WsNetwork, type WsNetworkLimits } from '../base/node';
 import { dataPaths, requireClusterFile, type ClusterMember } from './data-dir/data-directory';
-import { CommandError } from './failure';
+import { CommandError } from '../base/failure';
 import type { StoreFlags } from '../cli/flags/flags';
 import { peerNameOf, pkiPaths, readIdentity } from './pki/pki';
 

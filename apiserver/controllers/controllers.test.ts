@@ -6,7 +6,7 @@ import type { Authorizer } from '../auth';
 import { Loopback } from '../loopback';
 import { builtinResources, DEFINITION_FINALIZER, isDefinitionResource } from '../registry';
 import { loadBuiltinTypes } from '../schema';
-import { ManualClock } from '../storage/testing/manual-clock';
+import { ManualClock } from '../../base/testing/manual-clock';
 import { ModelKv } from '../storage/testing/model-kv';
 import { startTestApi, type TestApi, type TestBody } from '../testing/test-api';
 import { CONTROLLER_NAMES, Controllers } from './controllers';

@@ -7,7 +7,7 @@ import { KvStorage } from './kv-storage';
 import { decodeStored } from './object-codec';
 import { ObjectLeases } from './object-lease';
 import { joinBytes, SharedParts } from './shared-bytes';
-import { ManualClock } from './testing/manual-clock';
+import { ManualClock } from '../../base/testing/manual-clock';
 import { ModelKv } from './testing/model-kv';
 
 function make(): Promise<Subject> {

@@ -25,7 +25,7 @@ import {
 } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { requestEntityTooLarge } from '../machinery/status';
-import { ManualClock } from '../storage/testing/manual-clock';
+import { ManualClock } from '../../base/testing/manual-clock';
 import { ModelKv, type ModelWrite } from '../storage/testing/model-kv';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 

@@ -1,6 +1,6 @@
 /** A cluster under measurement whose members are killed, started again and asked to hand over. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { REPLICA_ENV } from '../../runtime/cluster/up-processes';
+import { REPLICA_ENV } from '../../runtime/cluster/processes';
 
 /** One member: a process and a client that talks to it alone. */
 export interface FaultMember {

@@ -2,7 +2,7 @@
 import { hasCode } from '../../base/error';
 import { RealClock, systemRandom } from '../../base/node';
 import { createKvClient, type KvClient } from '../../store/wire';
-import { CommandError, describeFailure } from '../../runtime/failure';
+import { CommandError, describeFailure } from '../../base/failure';
 import type { StoreFlags } from '../flags/flags';
 import { openStoreAccess } from '../../runtime/store-access';
 

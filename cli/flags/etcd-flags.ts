@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { parseAddress } from '../../base/node';
-import { CommandError } from '../../runtime/failure';
+import { CommandError } from '../../base/failure';
 
 /** How an etcd is reached. */
 export interface EtcdServers {

@@ -13,7 +13,7 @@ import {
 import { writeKubeconfig } from '../../runtime/kubeconfig';
 import { ensureCertificates, pkiPaths, readPem } from '../../runtime/pki/pki';
 import { ensureSigningKey } from '../../runtime/pki/service-account-keys';
-import { LOOPBACK } from '../../runtime/cluster/up-flags';
+import { LOOPBACK } from '../../runtime/cluster/options';
 import type { AdminIdentity, ApiServerPlace } from './running-cluster';
 
 /** Where everything is, and who belongs to the cluster. */

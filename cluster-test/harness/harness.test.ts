@@ -14,7 +14,7 @@ import { Terminal } from '../demo/terminal';
 import { CATALOGUE, faultsOf } from '../faults/catalogue';
 import { describePlanned, drawSchedule } from '../faults/schedule';
 import { eventually, isAlive } from '../process/process-cluster';
-import { runClusterTestCommand } from '../run/main';
+import { runClusterTestCommand } from '../../cli/commands/cluster-test/cluster-test';
 import { unexplainedEnds } from '../run/own-ends';
 import { ClusterProcess } from './cluster-process';
 import { Guard } from './guard';

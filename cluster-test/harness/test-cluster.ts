@@ -12,11 +12,11 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../../runtime/data-dir/data-directory';
-import { CommandError } from '../../runtime/failure';
+import { CommandError } from '../../base/failure';
 import { builtPath } from '../../base/node/package-info';
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import { openStoreAccess, type StoreAccess } from '../../runtime/store-access';
-import { LOOPBACK } from '../../runtime/cluster/up-flags';
+import { LOOPBACK } from '../../runtime/cluster/options';
 import { UpMembers } from '../../runtime/cluster/up-members';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { makeClusterFiles, readAdmin, writeContexts, type ClusterFiles } from './cluster-files';

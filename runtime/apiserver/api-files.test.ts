@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { ManualClock } from '../../apiserver/storage/testing/manual-clock';
+import { ManualClock } from '../../base/testing/manual-clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { apiFileArguments } from '../../cli/flags/api-flags';

@@ -42,7 +42,7 @@ function replicas(flags: StoreFlags, { clock, random, logger }: ServiceParts): A
 }
 
 function etcd(servers: EtcdServers, parts: ServiceParts): ApiStorage {
-  const { openEtcd, EtcdCompactor } = require('../etcd-client') as typeof import('../etcd-client');
+  const { openEtcd, EtcdCompactor } = require('../etcd/client') as typeof import('../etcd/client');
   const { clock, random, logger } = parts;
   const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger });
   const compactor = new EtcdCompactor({ kv, clock, logger });

@@ -19,7 +19,7 @@ import { parseAuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileFlags } from '../../cli/flags/api-flags';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import type { ServiceParts } from '../service';
 
 /** An audit log on a disk. */

@@ -8,7 +8,7 @@ import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { aesGcm } from '../../base/node';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 
 const READ_AGAIN_MS = 5_000;
 

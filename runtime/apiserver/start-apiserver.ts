@@ -34,7 +34,7 @@ import { openAuditLog } from './audit-log';
 import { dataPaths } from '../data-dir/data-directory';
 import { openEncryption } from './encryption-file';
 import type { StorageFlags } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import type { AccessFlags, LogFlags, StoreFlags } from '../../cli/flags/flags';
 import { pkiPaths, readPem } from '../pki/pki';
 import { runService, type RunningService, type ServiceParts } from '../service';

@@ -7,7 +7,7 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { parse, stringify } from 'yaml';
-import { ManualClock } from '../../apiserver/storage/testing/manual-clock';
+import { ManualClock } from '../../base/testing/manual-clock';
 import { certificateFault, parseAddress, publicKeyOf, type HostPort } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import {

@@ -25,7 +25,7 @@ import { dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
 import { formatAddress, systemCode } from '../../base/node';
 import type { Random } from '../../base/ports/random';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 
 /** A member as `cluster.json` names it. */
 export interface ClusterMember {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode, type RealDisk } from '../../base/node';
 import { writePrivateFile } from './data-directory';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 
 /** What the file says. */
 export interface MemberFile {

@@ -23,7 +23,7 @@ import {
   type CertifiedKey,
   type TlsIdentity,
 } from '../../base/node';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import { makePrivateDirectory, type ClusterFile } from '../data-dir/data-directory';
 import type { ServiceAccountKeyPaths } from './service-account-keys';
 

@@ -11,7 +11,7 @@ import { LevelHome } from '../../store/engine/level-home';
 import { Replica, type ReplicaConfig } from '../../store/replica';
 import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
 import { EtcdFace } from './etcd-api';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import type { KeepFlags, LogFlags, NamedMember } from '../../cli/flags/flags';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
 import { peerNameOf, pkiPaths, readIdentity, type CertificatePaths } from '../pki/pki';

@@ -22,7 +22,7 @@ import { randomHexId } from '../../base/encoding/hex-id';
 import { systemRandom } from '../../base/node';
 import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
-import { CommandError } from '../../runtime/failure';
+import { CommandError } from '../../base/failure';
 
 const MAGIC = utf8('keelsnap');
 const VERSION = 1;

@@ -8,7 +8,7 @@ import { SeededRandom } from '../../base/ports/random';
 import type { Revision, TxnKv } from '..';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
-import { openEtcd } from '../../runtime/etcd-client';
+import { openEtcd } from '../../runtime/etcd/client';
 import { etcdServersOf, type StorageFlags } from '../../cli/flags/etcd-flags';
 import { migrate, type Migrated, type MigrationStep } from './migration';
 

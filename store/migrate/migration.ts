@@ -22,7 +22,7 @@ import {
   type TxnKv,
   type WatchBatch,
 } from '..';
-import { CommandError } from '../../runtime/failure';
+import { CommandError } from '../../base/failure';
 import { differences, digestOf, pagesOf } from './registry-digest';
 
 /** What a migration does now, and how far it is. */

@@ -3,7 +3,7 @@ import type { FaultPoint } from '../../../base/ports/fault-point';
 import { MetricsRegistry } from '../../../base/metrics';
 import { POD_FIELDS, type Subject } from '../../storage/conformance/harness';
 import { KvStorage, ObjectLeases, storageMetrics, type StorageMetrics } from '../../storage/index';
-import { ManualClock } from '../../storage/testing/manual-clock';
+import { ManualClock } from '../../../base/testing/manual-clock';
 import { ModelKv } from '../../storage/testing/model-kv';
 import { Cacher } from '../cacher';
 import type { CacherLimits } from '../limits';

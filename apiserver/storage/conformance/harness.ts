@@ -1,7 +1,7 @@
 /** What the suites of `Storage` share: the subject under test, requests, objects, streams read. */
 import type { KubernetesObject } from '../../machinery/object';
 import type { ModelKv } from '../testing/model-kv';
-import type { ManualClock } from '../testing/manual-clock';
+import type { ManualClock } from '../../../base/testing/manual-clock';
 import {
   everything,
   parseSelection,

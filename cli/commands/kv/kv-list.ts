@@ -5,7 +5,7 @@
 import { fromUtf8, keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, ListResult, Revision, Selection } from '../../../store';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 
 /** Flags about reading a range. */
 export interface ListFlags {

@@ -5,7 +5,7 @@
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-list';
 import { print, stopSignal, withStoreClient } from '../store-client';

@@ -4,7 +4,7 @@
  */
 import { delay } from '../../../base/ports/clock';
 import { RealClock } from '../../../base/node';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import { print, stopSignal, withStoreClient } from '../store-client';
 

@@ -18,12 +18,12 @@ import {
   writeClusterFile,
   type ClusterMember,
 } from '../../../runtime/data-dir/data-directory';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import { ensureMemberCertificate } from '../../../runtime/pki/pki';
 import { openStoreAccess } from '../../../runtime/store-access';
 import { renderTable } from '../../../base/table';
-import { LOOPBACK } from '../../../runtime/cluster/up-flags';
+import { LOOPBACK } from '../../../runtime/cluster/options';
 
 /** The flags of all of them. */
 export interface MemberFlags extends StoreFlags {

@@ -66,7 +66,7 @@ export function addVerify(program: Command): void {
     )
     .addHelpText('after', '\nThe exit code is 1 if a member is damaged, or runs.')
     .action(async (directory: string) => {
-      await (require('./verify') as typeof import('./verify')).runVerify(directory);
+      await (require('../verify/verify') as typeof import('../verify/verify')).runVerify(directory);
     });
 }
 

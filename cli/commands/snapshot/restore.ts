@@ -19,7 +19,7 @@ import {
   type ClusterFile,
   type ClusterMember,
 } from '../../../runtime/data-dir/data-directory';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import { writeMemberFile } from '../../../runtime/data-dir/member-file';
 import {
   checkSnapshotFile,
@@ -27,7 +27,7 @@ import {
   readState,
   type SnapshotFile,
 } from '../../../store/backup/snapshot-file';
-import { LOOPBACK } from '../../../runtime/cluster/up-flags';
+import { LOOPBACK } from '../../../runtime/cluster/options';
 
 /** The flags of `keelson snapshot restore`. */
 export interface SnapshotRestoreFlags {

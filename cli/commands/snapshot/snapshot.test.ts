@@ -29,7 +29,7 @@ import {
   writeSnapshotFile,
 } from '../../../store/backup/snapshot-file';
 import { runSnapshotRestore } from './restore';
-import { runVerify } from './verify';
+import { runVerify } from '../verify/verify';
 
 installNativeCrc32();
 

@@ -3,7 +3,7 @@ import { installNativeCrc32, RealClock } from '../../../base/node';
 import { isStoreError } from '../../../store/errors';
 import { SnapshotCheck } from '../../../store/state';
 import { openRemoteSnapshot, type SnapshotReading } from '../../../store/wire';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import {
   checkSnapshotFile,

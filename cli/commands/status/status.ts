@@ -4,7 +4,7 @@ import type { Alarm, Alarms } from '../../../store';
 import { createKvClient, type EndpointStatus } from '../../../store/wire';
 import { dataPaths, type ClusterMember } from '../../../runtime/data-dir/data-directory';
 import type { EtcdServers } from '../../flags/etcd-flags';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import { openStoreAccess } from '../../../runtime/store-access';
 import { renderTable } from '../../../base/table';
@@ -101,7 +101,8 @@ async function askReplicas(flags: StatusFlags): Promise<Asked> {
 }
 
 async function askEtcd(servers: EtcdServers): Promise<Asked> {
-  const { etcdStatus } = require('./etcd-status') as typeof import('./etcd-status');
+  const { etcdStatus } =
+    require('../../../runtime/etcd/status') as typeof import('../../../runtime/etcd/status');
   return { answers: await etcdStatus(servers), members: [] };
 }
 

@@ -1,14 +1,13 @@
 /** `keelson wal inspect` and `keelson wal repair` on the command line. */
 import type { Command } from 'commander';
-import type { WalRepairFlags } from './wal-tool';
+import type { WalRepairFlags } from './wal';
 
 /** Adds `keelson wal`. */
 export function addWal(program: Command): void {
   const wal = program
     .command('wal')
     .description("Look into a member's log, or go on without a damaged part of it.");
-  const tool = (): typeof import('./wal-tool') =>
-    require('./wal-tool') as typeof import('./wal-tool');
+  const tool = (): typeof import('./wal') => require('./wal') as typeof import('./wal');
   wal
     .command('inspect <dir>')
     .description(

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { ManualClock } from '../../../apiserver/storage/testing/manual-clock';
+import { ManualClock } from '../../../base/testing/manual-clock';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Http2Client } from '../../../base/ports/http2-client';
 import { nullLogger } from '../../../base/ports/logger';

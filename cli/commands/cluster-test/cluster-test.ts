@@ -1,11 +1,11 @@
 /** `keelson cluster-test`: its flags, its seed, its signals, and the exit code. */
 import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
-import { CommandError, reportFailure } from '../../runtime/failure';
-import { renderTable } from '../../base/table';
-import { CATALOGUE, faultsOf } from '../faults/catalogue';
-import type { TestClusterOptions } from '../harness/test-cluster';
-import { runClusterTest } from './cluster-test';
+import { CommandError, reportFailure } from '../../../base/failure';
+import { renderTable } from '../../../base/table';
+import { CATALOGUE, faultsOf } from '../../../cluster-test/faults/catalogue';
+import type { TestClusterOptions } from '../../../cluster-test/harness/test-cluster';
+import { runClusterTest } from '../../../cluster-test/run/cluster-test';
 
 /** The flags. */
 export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 'profile'> {

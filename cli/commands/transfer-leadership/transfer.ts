@@ -2,7 +2,7 @@
 import { RealClock, systemRandom, type WsNetwork } from '../../../base/node';
 import type { MemberStatus, TransferReason, TransferResult } from '../../../store';
 import { createKvClient, type EndpointStatus } from '../../../store/wire';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import type { StoreFlags } from '../../flags/flags';
 import { openStoreAccess } from '../../../runtime/store-access';
 

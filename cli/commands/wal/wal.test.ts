@@ -18,7 +18,7 @@ import {
 } from '../../../raft';
 import { LevelHome } from '../../../store/engine/level-home';
 import { StateStore } from '../../../store/state';
-import { runWalInspect, runWalRepair } from './wal-tool';
+import { runWalInspect, runWalRepair } from './wal';
 
 const CLUSTER = '00000000000000c1';
 const MEMBER = '00000000000000a1' as MemberId;

@@ -5,7 +5,7 @@ import type { ChildSpec } from '../supervisor/child-process';
 import type { DataPaths } from '../data-dir/data-directory';
 import { etcdArguments } from '../../cli/flags/etcd-flags';
 import { accessArguments, keepArguments } from '../../cli/flags/flags';
-import { apiServerAddress, etcdOf, type UpFlags } from './up-flags';
+import { apiServerAddress, etcdOf, type UpFlags } from './options';
 
 /** What all processes of a cluster share. */
 export interface UpContext {

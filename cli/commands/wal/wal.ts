@@ -16,7 +16,7 @@ import {
 import type { SnapshotMeta, Term } from '../../../raft';
 import { LevelHome } from '../../../store/engine/level-home';
 import { StateStore } from '../../../store/state';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import { lockMemberDirectory, requireMemberFile } from '../../../runtime/data-dir/member-file';
 
 /** The flags of `keelson wal repair`. */

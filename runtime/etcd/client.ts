@@ -1,16 +1,16 @@
 /** A client of the etcd that flags name. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { Clock } from '../base/ports/clock';
-import type { Logger } from '../base/ports/logger';
-import { http2Client, type Http2ClientTls } from '../base/node';
-import type { Random } from '../base/ports/random';
-import { EtcdKv } from '../store/etcd/client';
-import type { EtcdServers } from '../cli/flags/etcd-flags';
-import { CommandError } from './failure';
-import { readPem } from './pki/pki';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import { http2Client, type Http2ClientTls } from '../../base/node';
+import type { Random } from '../../base/ports/random';
+import { EtcdKv } from '../../store/etcd/client';
+import type { EtcdServers } from '../../cli/flags/etcd-flags';
+import { CommandError } from '../../base/failure';
+import { readPem } from '../pki/pki';
 
-export { EtcdCompactor } from '../store/etcd/client';
+export { EtcdCompactor } from '../../store/etcd/client';
 
 /** Makes a client; certificates are read again with each connection, so they may be renewed. */
 export function openEtcd(

@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import type { ApiFileFlags } from '../../cli/flags/api-flags';
 import { etcdServersOf, type EtcdServers, type StorageFlags } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import type { AccessFlags, KeepFlags, LogFlags } from '../../cli/flags/flags';
 
 /** The flags of `keelson up`. */

@@ -12,7 +12,7 @@ import { isStoreError } from '../../../store/errors';
 import { META_KEYS } from '../../../store/mvcc';
 import { SnapshotCheck, StateStore } from '../../../store/state';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
-import { CommandError } from '../../../runtime/failure';
+import { CommandError } from '../../../base/failure';
 import { lockMemberDirectory, requireMemberFile } from '../../../runtime/data-dir/member-file';
 
 const LOG_REMEDY =

@@ -1,10 +1,10 @@
 /** The members of the etcd behind a cluster, as `keelson status` shows members. */
-import { delay } from '../../../base/ports/clock';
-import { nullLogger } from '../../../base/ports/logger';
-import { RealClock, systemRandom } from '../../../base/node';
-import type { EndpointStatus } from '../../../store/wire';
-import { openEtcd } from '../../../runtime/etcd-client';
-import type { EtcdServers } from '../../flags/etcd-flags';
+import { delay } from '../../base/ports/clock';
+import { nullLogger } from '../../base/ports/logger';
+import { RealClock, systemRandom } from '../../base/node';
+import type { EndpointStatus } from '../../store/wire';
+import { openEtcd } from './client';
+import type { EtcdServers } from '../../cli/flags/etcd-flags';
 
 const TIMEOUT_MS = 3_000;
 

@@ -3,8 +3,8 @@
  * exit code other than 0. Never a stack trace: `KEELSON_DEBUG=1` shows one to whoever looks for a
  * bug.
  */
-import { InvariantError } from '../base/assert';
-import { KeelsonError } from '../base/error';
+import { InvariantError } from './assert';
+import { KeelsonError } from './error';
 
 /** A failure whose message is complete for a user: what, why, and what to do. */
 export class CommandError extends Error {

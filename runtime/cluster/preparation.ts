@@ -14,10 +14,10 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from '../supervisor/supervisor';
 import { readUpFile } from './up-file';
-import { LOOPBACK, type UpFlags } from './up-flags';
+import { LOOPBACK, type UpFlags } from './options';
 
 const DEFAULT_REPLICAS = 3;
 /** Longer than a process gives itself to stop. */

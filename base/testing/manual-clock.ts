@@ -1,5 +1,5 @@
 /** A clock that moves only when a test says so. */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Cancel, Clock } from '../ports/clock';
 
 interface Timer {
   readonly dueMs: number;

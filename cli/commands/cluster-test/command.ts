@@ -1,11 +1,11 @@
 /** `keelson demo` and `keelson cluster-test` on the command line. */
 import { Option, type Command } from 'commander';
-import type { DemoFlags } from '../../cluster-test/demo/demo';
-import type { ClusterTestFlags } from '../../cluster-test/run/main';
-import { replicaCount, wholeNumber } from '../flags/flags';
+import type { DemoFlags } from '../../../cluster-test/demo/demo';
+import type { ClusterTestFlags } from './cluster-test';
+import { replicaCount, wholeNumber } from '../../flags/flags';
 
-const test = (): typeof import('../../cluster-test/run/main') =>
-  require('../../cluster-test/run/main') as typeof import('../../cluster-test/run/main');
+const test = (): typeof import('./cluster-test') =>
+  require('./cluster-test') as typeof import('./cluster-test');
 
 /** Adds `keelson demo`. */
 export function addDemo(program: Command): void {
@@ -18,7 +18,7 @@ export function addDemo(program: Command): void {
     .option('--replicas <n>', 'how many replicas: 1, 3, 5 or 7', replicaCount, 3)
     .action(async (flags: DemoFlags) => {
       const { runDemo } =
-        require('../../cluster-test/demo/demo') as typeof import('../../cluster-test/demo/demo');
+        require('../../../cluster-test/demo/demo') as typeof import('../../../cluster-test/demo/demo');
       await runDemo(flags);
     });
 }

@@ -14,7 +14,7 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 import { withWholePaths, type EtcdServers } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../failure';
+import { CommandError } from '../../base/failure';
 import { openFrontPort, type FrontPort } from './front-port';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
 import { packageVersion } from '../../base/node/package-info';
@@ -32,9 +32,9 @@ import {
   reachable,
   servingNames,
   type UpFlags,
-} from './up-flags';
-import { apiServerSpec, replicaSpec, type UpContext } from './up-processes';
-import { awaitFormer, checkPorts, openCluster, takeDirectory } from './up-preparation';
+} from './options';
+import { apiServerSpec, replicaSpec, type UpContext } from './processes';
+import { awaitFormer, checkPorts, openCluster, takeDirectory } from './preparation';
 
 const API_GRACE_MS = 12_000;
 const REPLICA_GRACE_MS = 10_000;
