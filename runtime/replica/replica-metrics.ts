@@ -210,7 +210,7 @@ export class ReplicaMetrics {
       }
       rebuilt.set([], status.rebuiltMs / 1_000);
       memory.set([], residentBytes());
-      return registry.expose();
+      return registry.scrape();
     };
   }
 }

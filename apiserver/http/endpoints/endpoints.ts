@@ -56,10 +56,10 @@ export function healthEndpoint(checks: readonly HealthCheck[]): NonResourceEndpo
 
 /** `/metrics` (K65). */
 export function metricsEndpoint(metrics: MetricsRegistry): NonResourceEndpoint {
-  return ({ info }) => {
-    if (info.path !== '/metrics') return Promise.resolve(undefined);
+  return async ({ info }) => {
+    if (info.path !== '/metrics') return undefined;
     const type = 'text/plain; version=0.0.4; charset=utf-8';
-    return Promise.resolve(textResponse(200, metrics.expose(), { 'content-type': type }));
+    return textResponse(200, await metrics.scrape(), { 'content-type': type });
   };
 }
 

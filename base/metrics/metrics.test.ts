@@ -1,5 +1,6 @@
+import { register } from 'prom-client';
 import t from 'tap';
-import { MetricsRegistry } from './metrics';
+import { MetricsRegistry } from '.';
 
 t.test('counters and gauges are exposed with their labels, escaped', (t) => {
   const registry = new MetricsRegistry();
@@ -13,7 +14,7 @@ t.test('counters and gauges are exposed with their labels, escaped', (t) => {
   requests.increment(['a"\\\n', '404']);
   const total = registry.counter({ name: 'total', help: 'Kept elsewhere.' });
   total.set([], 5);
-  t.throws(() => total.set([], 4), /a counter only rises/);
+  t.throws(() => total.set([], 4), /decrease a counter/);
   const open = registry.gauge({ name: 'open', help: 'Open.' });
   open.onExpose((gauge) => gauge.set([], 7));
   t.equal(requests.value(['get', '200']), 3);
@@ -50,7 +51,25 @@ t.test('a histogram counts at and below each bound, and once more beyond the las
 t.test('a wrong number of labels and a name declared twice are bugs', (t) => {
   const registry = new MetricsRegistry();
   const counter = registry.counter({ name: 'c', help: 'c' });
-  t.throws(() => counter.increment(['x']), /each label has its value/);
-  t.throws(() => registry.counter({ name: 'c', help: 'c' }), /declared once/);
+  t.throws(() => counter.increment(['x']), /Invalid number of arguments/);
+  t.throws(() => registry.counter({ name: 'c', help: 'c' }), /already been registered/);
   t.end();
+});
+
+t.test('synchronous reads agree with what prom-client serves', async (t) => {
+  const registry = new MetricsRegistry();
+  const labelNames = ['z', 'a'];
+  const counter = registry.counter({ name: 'c', help: 'a\\b\nc', labelNames }).series(['"', '2']);
+  counter.increment(3);
+  registry.gauge({ name: 'g', help: 'G.' }).onExpose((gauge) => gauge.set([], 7));
+  registry.gauge({ name: 'unset', help: '' });
+  const histogram = registry.histogram({ name: 'h', help: 'H.', labelNames, buckets: [0.5, 2] });
+  for (const value of [0.5, 1, 1, 9]) histogram.series(['1', '2']).observe(value);
+  const { counts, sum, count } = histogram.series(['1', '2']);
+  t.same([counter.value, counts, sum, count], [3, [1, 2, 1], 11.5, 4]);
+  const scraped = await registry.scrape();
+  const normalized = scraped.replaceAll('\n\n', '\n').replace(/\{(le=".*?"),(.*)\}/g, '{$2,$1}');
+  t.equal(registry.expose(), normalized);
+  t.notMatch(scraped, /^unset /m);
+  t.same(register.getMetricsAsArray(), [], 'the global registry stays empty');
 });

@@ -1,0 +1,42 @@
+/** A private prom-client registry. The global one belongs to the program that embeds keelson. */
+import { Registry } from 'prom-client';
+import {
+  Counter,
+  Gauge,
+  Histogram,
+  type HistogramOptions,
+  type MetricOptions,
+} from './instruments';
+
+/** The metrics of one server. Declaring a name twice throws. */
+export class MetricsRegistry {
+  readonly #registry = new Registry();
+  readonly #metrics: (Counter | Gauge | Histogram)[] = [];
+
+  counter(options: MetricOptions): Counter {
+    return this.#add(new Counter(options, this.#registry));
+  }
+
+  gauge(options: MetricOptions): Gauge {
+    return this.#add(new Gauge(options, this.#registry));
+  }
+
+  histogram(options: HistogramOptions): Histogram {
+    return this.#add(new Histogram(options, this.#registry));
+  }
+
+  /** Returns the body of `/metrics`. */
+  scrape(): Promise<string> {
+    return this.#registry.metrics();
+  }
+
+  /** Returns the same samples as {@link scrape}, synchronously. */
+  expose(): string {
+    return this.#metrics.map((metric) => metric.expose()).join('');
+  }
+
+  #add<T extends Counter | Gauge | Histogram>(metric: T): T {
+    this.#metrics.push(metric);
+    return metric;
+  }
+}
