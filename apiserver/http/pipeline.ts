@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
-import { LightAbortController } from '../../base/async/light-abort';
+import { sharedAbortController } from '../../base/async/shared-abort';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import { authenticate, impersonationOf, type Authenticator, type Authorizer } from '../auth';
@@ -169,7 +169,7 @@ async function deadline(
   if (isLongRunning(context.info)) return next(context);
   const askedMs = requestedTimeoutMs(context) ?? Infinity;
   const own = askedMs < limits.requestTimeoutMs ? new CommonDeadline(clock, askedMs) : common;
-  const controller = new LightAbortController();
+  const controller = sharedAbortController();
   context.signal = controller.signal;
   const abort = (): void => controller.abort();
   context.request.signal.addEventListener('abort', abort, { once: true });

@@ -2,7 +2,7 @@
  * Signals that end with their parent. A signal with many listeners looks like a leak to node and
  * to readers, so the parent has one, however many children there are.
  */
-import { LightAbortController } from './light-abort';
+import { ABORTED, sharedAbortController } from './shared-abort';
 
 /** A signal of its own. Its owner ends it when what it was for is over. */
 export interface ChildSignal {
@@ -14,13 +14,13 @@ const families = new WeakMap<AbortSignal, Set<AbortController>>();
 
 /** A signal that aborts when `parent` does, or before if its owner ends it. */
 export function childSignal(parent: AbortSignal): ChildSignal {
-  const child = new LightAbortController();
+  const child = sharedAbortController();
   const family = families.get(parent) ?? beginFamily(parent);
-  if (parent.aborted) child.abort();
+  if (parent.aborted) child.abort(ABORTED);
   else family.add(child);
   const end = (): void => {
     family.delete(child);
-    child.abort();
+    child.abort(ABORTED);
   };
   return { signal: child.signal, end };
 }
@@ -29,7 +29,7 @@ function beginFamily(parent: AbortSignal): Set<AbortController> {
   const family = new Set<AbortController>();
   families.set(parent, family);
   const abortAll = (): void => {
-    for (const child of family) child.abort();
+    for (const child of family) child.abort(ABORTED);
     family.clear();
   };
   parent.addEventListener('abort', abortAll, { once: true });

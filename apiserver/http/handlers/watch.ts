@@ -1,5 +1,5 @@
 /** WATCH (K6, K10, K33, K34): options are checked, then the answer is a stream of frames. */
-import { LightAbortController } from '../../../base/async/light-abort';
+import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectWatch } from '../../machinery/list-options';
 import { targetLabels } from '../filters/measure';
@@ -27,8 +27,8 @@ export async function handleWatch(
   const includeObject = includeObjectOf(context.request.query);
   const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);
 
-  const end = new LightAbortController();
-  const abort = (): void => end.abort();
+  const end = sharedAbortController();
+  const abort = (): void => end.abort(ABORTED);
   const cancelTimeout = parts.clock.after(timeoutMs, abort);
   const forget = parts.watches.add(abort);
   const labels = targetLabels(context.info, true);

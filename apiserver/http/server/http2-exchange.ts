@@ -6,7 +6,7 @@ import {
   type Http2Stream,
   type StreamReader,
 } from '../../../base/http2';
-import { LightAbortController } from '../../../base/async/light-abort';
+import { sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import type { Peer } from './client-certificate';
@@ -40,7 +40,7 @@ const CLOSED = new Error('The client is gone');
 export class Http2Exchange implements StreamReader {
   readonly #options: ExchangeOptions;
   readonly #stream: Http2Stream;
-  readonly #controller = new LightAbortController();
+  readonly #controller = sharedAbortController();
   /** What has come of it, and room for more. Copied: a piece may hold many times its memory. */
   #body: Buffer = Buffer.alloc(0);
   #bytes = 0;

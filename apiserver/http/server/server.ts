@@ -10,7 +10,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
-import { LightAbortController } from '../../../base/async/light-abort';
+import { sharedAbortController } from '../../../base/async/shared-abort';
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
@@ -181,7 +181,7 @@ export class ApiHttpServer {
     upgrade?: UpgradeRequest,
   ): Promise<void> {
     const { handle, logger } = this.#options;
-    const controller = new LightAbortController();
+    const controller = sharedAbortController();
     this.#busy.add(controller);
     const abort = (): void => controller.abort(CLOSED);
     response.on('close', abort);

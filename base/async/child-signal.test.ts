@@ -1,0 +1,32 @@
+import { getEventListeners } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import t from 'tap';
+import { childSignal } from './child-signal';
+
+t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
+  const parent = new AbortController();
+  const [first, second] = [childSignal(parent.signal), childSignal(parent.signal)];
+  const combined = [AbortSignal.any([first.signal]), AbortSignal.any([second.signal])];
+  const aborted = () => combined.map((signal) => signal.aborted);
+  first.end();
+  t.same(aborted(), [true, false]);
+  parent.abort();
+  t.same(aborted(), [true, true]);
+  t.match(combined[1]?.reason, { name: 'AbortError' });
+  t.ok(childSignal(parent.signal).signal.aborted, 'a child of an aborted parent');
+  t.end();
+});
+
+t.test('many children and many listeners cause no leak warning', async (t) => {
+  const warnings: Error[] = [];
+  process.on('warning', (warning) => warnings.push(warning));
+  const parent = new AbortController();
+  const { signal } = childSignal(parent.signal);
+  for (let i = 0; i < 100; i++) {
+    childSignal(parent.signal);
+    signal.addEventListener('abort', () => undefined);
+  }
+  await setImmediate();
+  t.same(warnings, []);
+  t.equal(getEventListeners(parent.signal, 'abort').length, 1);
+});
