@@ -7,7 +7,6 @@ import { assert, InvariantError } from './assert';
 import { BoundedQueue } from './async/bounded-queue';
 import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './encoding/bytes';
 import { pureCrc32 } from './encoding/crc32';
-import { Heap } from './collections/heap';
 import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './encoding/hex-id';
 import { ProtoWriter } from './encoding/proto-writer';
 import { ProtoReader } from './encoding/protobuf';
@@ -149,22 +148,6 @@ t.test('a seed replays; a fork is independent of draws from its parent', (t) => 
   );
   t.throws(() => random.below(0), InvariantError);
   t.throws(() => random.pick([]), InvariantError);
-  t.end();
-});
-
-t.test('a heap gives its items in order', (t) => {
-  fc.assert(
-    fc.property(fc.array(fc.integer()), (items) => {
-      const heap = new Heap<number>((a, b) => a < b);
-      for (const item of items) heap.push(item);
-      const sorted = items.map(() => heap.pop());
-      t.same(
-        sorted,
-        [...items].sort((a, b) => a - b),
-      );
-      t.equal(heap.pop(), undefined);
-    }),
-  );
   t.end();
 });
 

@@ -3,7 +3,7 @@
  * makes it, costs no place of its own in the heap: the old place is looked at when its time comes,
  * and put where it belongs by then. So a lease that is renewed every second for a year has one.
  */
-import { Heap } from '../../base/collections/heap';
+import { Heap } from 'heap-js';
 
 interface Place {
   readonly leaseId: string;
@@ -19,7 +19,7 @@ interface Deadline {
 /** Invalid places that may lie in the heap beside as many as are valid. */
 const SPARE_PLACES = 100;
 
-const newHeap = (): Heap<Place> => new Heap<Place>((a, b) => a.atMs < b.atMs);
+const newHeap = (): Heap<Place> => new Heap<Place>((a, b) => a.atMs - b.atMs);
 
 /** A queue of deadlines, at most one for each lease. */
 export class LeaseQueue {
@@ -28,7 +28,7 @@ export class LeaseQueue {
 
   /** Places in the heap, valid or not. */
   get places(): number {
-    return this.#heap.size;
+    return this.#heap.length;
   }
 
   /** Sets or moves the deadline of a lease. */
@@ -40,7 +40,7 @@ export class LeaseQueue {
 
   delete(leaseId: string): void {
     this.#deadlines.delete(leaseId);
-    if (this.#heap.size > 2 * this.#deadlines.size + SPARE_PLACES) this.#tidy();
+    if (this.#heap.length > 2 * this.#deadlines.size + SPARE_PLACES) this.#tidy();
   }
 
   /** The deadline of a lease; undefined if it has none. */
@@ -72,7 +72,7 @@ export class LeaseQueue {
 
   clear(): void {
     this.#deadlines.clear();
-    while (this.#heap.pop() !== undefined);
+    this.#heap.clear();
   }
 
   /** Leases that were granted for years and revoked at once would keep their places for years. */

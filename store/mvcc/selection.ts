@@ -8,7 +8,7 @@
  */
 import { assertNever } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
-import { Heap } from '../../base/collections/heap';
+import { Heap } from 'heap-js';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
 
@@ -90,7 +90,7 @@ class SortingPicker implements PairPicker {
     this.#wanted = wanted;
     const { limit = 0, keysOnly = false, selection = {} } = wanted;
     this.#compare = comparison(selection);
-    this.#kept = new Heap((a, b) => this.#compare(a, b) > 0);
+    this.#kept = new Heap((a, b) => this.#compare(b, a));
     this.#holdsValues = !keysOnly || selection.sortBy === 'value';
     // etcd reads one pair more than the limit where neither order nor bounds are given, and sorts
     // those: its clients see that, so it is the same here.
@@ -107,7 +107,7 @@ class SortingPicker implements PairPicker {
     for (;;) {
       const last = this.#kept.peek() as KeyValue;
       const isFull = this.#bytes - pairBytes(last) >= bytesMax;
-      if (!isFull && (limit === 0 || this.#kept.size <= limit)) break;
+      if (!isFull && (limit === 0 || this.#kept.length <= limit)) break;
       this.#kept.pop();
       this.#bytes -= pairBytes(last);
       this.#more = true;

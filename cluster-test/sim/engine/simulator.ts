@@ -6,7 +6,7 @@
  */
 import { assert } from '../../../base/assert';
 import type { Cancel } from '../../../base/ports/clock';
-import { Heap } from '../../../base/collections/heap';
+import { Heap } from 'heap-js';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { SimClock } from './sim-clock';
 
@@ -23,7 +23,7 @@ export class Simulator {
   /** Fork it by concern: one more draw here must not shift all others. */
   readonly random: Random;
   readonly #events = new Heap<SimEvent>((a, b) =>
-    a.atMs === b.atMs ? a.sequence < b.sequence : a.atMs < b.atMs,
+    a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs,
   );
   #nowMs = 0;
   #sequence = 0;
