@@ -113,6 +113,9 @@ export class LineWriter {
 function openSink(fd: number): Sink {
   const kind = fstatSync(fd);
   if (!kind.isFIFO() && !kind.isSocket()) return (chunk, written) => write(fd, chunk, written);
+  // Node opens `process.stderr` on first use, for a warning for example, and that throws EEXIST
+  // while the socket below waits on a full pipe. So it is opened now.
+  if (fd === 2) process.stderr.on('error', () => undefined);
   const socket = new Socket({ fd, readable: false, writable: true });
   // Output alone keeps no process alive, and a reader that went away is no reason to fail.
   socket.unref();
