@@ -251,9 +251,13 @@ t.test('a server that starts finds a namespace that another one left half delete
   const url = '/api/v1/namespaces/n/configmaps';
   await first.post(url, configMap('a', { finalizers: ['a.b/c'] }));
   await first.delete('/api/v1/namespaces/n');
+  await first.until(async () => 'deletionTimestamp' in (await first.get(`${url}/a`)).json.metadata);
+  await first.close();
+
   const second = await startTestApi(t, { kv: first.kv, controllers: CONTROLLER_NAMES });
+  t.match((await second.get('/api/v1/namespaces/n')).json.status, { phase: 'Terminating' });
   await second.patch(`${url}/a`, 'merge', { metadata: { finalizers: null } });
-  await second.untilGone('/api/v1/namespaces/n');
+  await t.resolves(second.untilGone('/api/v1/namespaces/n'));
 });
 
 t.test('an event expires after an hour, and watchers see it go (K18, K80, T4)', async (t) => {

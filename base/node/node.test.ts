@@ -1,5 +1,5 @@
 /** The small real edges: clock, chance, checksum, log lines, HTTP, addresses, certificates. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -244,7 +244,11 @@ t.test("certificates are what Node's own verification expects", async (t) => {
   t.ok(Math.abs(certificateEndMs(pair.certificate) - Date.now() - 365 * DAY_MS) < DAY_MS);
 });
 
-t.test('openssl, where it is there, verifies the chain strictly', async (t) => {
+const needsOpenssl = {
+  skip: spawnSync('openssl', ['version']).error === undefined ? false : 'openssl is not installed',
+};
+
+t.test('openssl verifies the chain strictly', needsOpenssl, async (t) => {
   const authority = await createAuthority({
     commonName: 'an authority',
     validDays: 10,
@@ -256,18 +260,9 @@ t.test('openssl, where it is there, verifies the chain strictly', async (t) => {
   const { writeFileSync } = await import('node:fs');
   writeFileSync(join(directory, 'ca.crt'), authority.certificate);
   writeFileSync(join(directory, 'leaf.crt'), pair.certificate);
-  const openssl = spawn('openssl', ['verify', '-x509_strict', '-CAfile', 'ca.crt', 'leaf.crt'], {
-    cwd: directory,
-  });
-  let output = '';
-  openssl.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  openssl.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  const outcome = await new Promise<string>((resolve) => {
-    openssl.once('error', () => resolve('missing'));
-    openssl.once('close', () => resolve(output.trim()));
-  });
-  if (outcome === 'missing') t.pass('there is no openssl here');
-  else t.equal(outcome, 'leaf.crt: OK');
+  const args = ['verify', '-x509_strict', '-CAfile', 'ca.crt', 'leaf.crt'];
+  const { stdout, stderr } = spawnSync('openssl', args, { cwd: directory, encoding: 'utf8' });
+  t.equal(`${stdout}${stderr}`.trim(), 'leaf.crt: OK');
 });
 
 t.test('why a certificate has to be made again', async (t) => {
