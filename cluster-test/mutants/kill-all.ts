@@ -17,7 +17,7 @@ export async function kill(
   { jobs }: { readonly jobs: number },
   say: (line: string) => void,
 ): Promise<Toll> {
-  const workshop = new Workshop(process.cwd());
+  const workshop = new Workshop(process.cwd(), mutants);
   try {
     const sound = workshop.build();
     const killers = new Map<string, Killer>();

@@ -23,7 +23,7 @@ export function nameOf(killer: Killer): string {
 export async function run(place: string, killer: Killer): Promise<Verdict> {
   const [script, ...flags] = commandOf(killer);
   const startMs = performance.now();
-  const child = spawn(process.execPath, [join(place, script), ...flags], {
+  const child = spawn(process.execPath, [join(place, 'dist', script), ...flags], {
     cwd: place,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, TAP_BAIL: '1' },

@@ -1,72 +1,51 @@
 /**
- * Copies of the sources to break: compiled once, and for each mutant linked and changed in one
- * file. They lie below `node_modules`, so that packages are found from there and lint passes by.
+ * Copies of the build to break: each mutant gets hard links to `dist/`, with its patched files
+ * compiled again. The copies are inside the project, so that they find its `node_modules`.
  */
 import {
-  copyFileSync,
+  cpSync,
   linkSync,
   mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
-  statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import * as ts from 'typescript';
 import { patched, type Mutant } from './mutant';
-
-const COPIED = [
-  ...['base', 'raft', 'store', 'apiserver'],
-  ...['cluster-test', 'bin', 'bench', 'tools', 'dist/api'],
-];
 
 /** Where the copies are made. */
 export class Workshop {
   readonly #root: string;
   readonly #place: string;
   readonly #options: ts.CompilerOptions;
-  /** As built: somebody may edit meanwhile. */
+  /** Read once: the sources may be edited during a run. */
   readonly #sources = new Map<string, string>();
   #made = 0;
 
-  constructor(root: string) {
+  constructor(root: string, mutants: readonly Mutant[]) {
     this.#root = root;
-    this.#place = join(root, 'node_modules/.cache/keelson-mutants', `${process.pid}`);
-    const { config } = ts.readConfigFile(join(root, 'tsconfig.json'), (path) =>
-      readFileSync(path, 'utf8'),
-    ) as { config: { compilerOptions: object } };
-    const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, root);
-    const alone = { sourceMap: false, inlineSourceMap: false, declaration: false };
-    this.#options = { ...options, ...alone, module: ts.ModuleKind.CommonJS };
-    delete this.#options.moduleResolution;
+    this.#place = join(root, '.cache', `mutants-${process.pid}`);
+    const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+    const { compilerOptions } = JSON.parse(read('tsconfig.json')) as { compilerOptions: object };
+    const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, root);
+    this.#options = { ...options, sourceMap: false };
+    for (const { file } of mutants.flatMap(({ patches }) => patches)) {
+      this.#sources.set(file, read(file));
+    }
   }
 
-  /** Compiles everything as it is; returns the copy. */
+  /** Copies the build as it is; returns the copy. */
   build(): string {
     const place = join(this.#place, 'whole');
     rmSync(this.#place, { recursive: true, force: true });
-    for (const folder of COPIED) {
-      for (const each of readdirSync(join(this.#root, folder), { recursive: true })) {
-        const path = join(folder, String(each));
-        const from = join(this.#root, path);
-        if (!statSync(from).isFile()) continue;
-        const to = join(place, path);
-        mkdirSync(dirname(to), { recursive: true });
-        if (!path.endsWith('.ts')) copyFileSync(from, to);
-        else {
-          const text = readFileSync(from, 'utf8');
-          this.#sources.set(path, text);
-          this.#compile(text, path, place);
-        }
-      }
-    }
     // A package of its own, so that it starts its own processes.
-    for (const each of readdirSync(place)) {
-      if (each !== 'dist') symlinkSync(join('..', each), join(place, 'dist', each));
+    for (const name of ['dist', 'package.json']) {
+      cpSync(join(this.#root, name), join(place, name), { recursive: true });
     }
-    copyFileSync(join(this.#root, 'package.json'), join(place, 'package.json'));
+    // The bundle would not have the patches.
+    writeFileSync(join(place, 'dist', 'bin', 'main.js'), `require('../cli/main');`);
     return place;
   }
 
@@ -98,7 +77,7 @@ export class Workshop {
       compilerOptions: this.#options,
       fileName: path,
     });
-    const to = join(place, path.replace(/ts$/, 'js'));
+    const to = join(place, 'dist', path.replace(/ts$/, 'js'));
     // A link must not be written through: the other copies share its bytes.
     rmSync(to, { force: true });
     writeFileSync(to, outputText);
