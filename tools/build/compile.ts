@@ -2,7 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import * as ts from 'typescript';
-import { hashFiles, readStamp, SHARED_INPUTS, writeStamp } from './steps';
+import { hashFiles, readStamp, writeStamp } from './steps';
 
 /** Compiles the sources that have changed, and removes the output of deleted ones. */
 export function compileSources(sources: readonly string[]): void {
@@ -10,7 +10,7 @@ export function compileSources(sources: readonly string[]): void {
   // Without a record of what is in there, stale files could end up in the package.
   if (stamp === undefined) rmSync('dist', { recursive: true, force: true });
   const before = new Map(JSON.parse(stamp ?? '[]') as [path: string, hash: string][]);
-  const shared = hashFiles([...SHARED_INPUTS, __filename]);
+  const shared = ts.version + hashFiles(['tsconfig.json', __filename]);
   const after = new Map(sources.map((path) => [path, shared + hashFiles([path])]));
 
   // Outdated files are marked first, in case this build is interrupted.

@@ -8,7 +8,7 @@ import { buildSync } from 'esbuild';
 const STAMP_FOLDER = 'dist/.stamps';
 
 /** Inputs of every step: the versions of the tools, and the compiler options. */
-export const SHARED_INPUTS: readonly string[] = ['package-lock.json', 'tsconfig.json'];
+const SHARED_INPUTS: readonly string[] = ['package-lock.json', 'tsconfig.json'];
 
 /** Runs `step` unless it has already succeeded on the same content of `inputs`. */
 export function runIfChanged(name: string, inputs: readonly string[], step: () => void): void {
