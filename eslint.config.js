@@ -13,7 +13,7 @@ const restrictedGlobals = [
 ].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (floors 0 to 8).' }));
 
 module.exports = tseslint.config(
-  { ignores: ['dist/', 'node_modules/', '.tap/', 'eslint.config.js', 'tools/*.{js,mjs}'] },
+  { ignores: ['dist/', 'node_modules/', '.tap/', '.cache/'] },
   ...tseslint.configs.strictTypeChecked,
   {
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: __dirname } },
@@ -75,5 +75,11 @@ module.exports = tseslint.config(
       '@typescript-eslint/no-floating-promises': 'off',
       '@typescript-eslint/no-non-null-assertion': 'off',
     },
+  },
+  {
+    // Outside the TypeScript project: configuration, and fixtures with dependencies of their own.
+    files: ['**/*.{js,mjs}'],
+    extends: [tseslint.configs.disableTypeChecked],
+    rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
 );

@@ -8,15 +8,13 @@ import { isLongRun } from '../../base/testing/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { runSteps } from './run';
 
-const isGate = isLongRun;
-
 t.setTimeout(600_000);
 
 for (const face of ['wire', 'grpc'] as const) {
   const title = `random operations over ${face} get the same answers from etcd`;
   t.test(title, { skip: whyUnusable('etcd') ?? false }, async (t) => {
     installNativeCrc32();
-    const operations = isGate ? 10_000 : 2_000;
+    const operations = isLongRun ? 10_000 : 2_000;
     const report = await runSteps({ etcd: 'etcd', seed: 'test', face, operations });
     t.same(report.complaints, []);
     t.same(report.failing, []);

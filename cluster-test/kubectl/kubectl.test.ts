@@ -1,6 +1,6 @@
 /**
  * Every form of a kubectl command against one cluster: exit code, what it prints, and that it warns
- * of nothing unexpected. With `CI=true` by all releases of kubectl, else by the newest.
+ * of nothing unexpected. In `test:long` by all releases of kubectl, else by the newest.
  */
 import { join } from 'node:path';
 import t from 'tap';
@@ -18,9 +18,8 @@ process.env['KUBE_EDITOR'] = 'sed -i s/value/other/';
 t.test('clients get what they expect from a real cluster', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
-  const isThorough = isLongRun;
 
-  for (const release of isThorough ? kubectlReleases : [newestKubectl]) {
+  for (const release of isLongRun ? kubectlReleases : [newestKubectl]) {
     await t.test(`every command works with kubectl ${release} (K82, T2, T14)`, async (t) => {
       const kubectl = cluster.kubectl(release);
       const minor = Number(release.slice(1));
@@ -35,7 +34,7 @@ t.test('clients get what they expect from a real cluster', async (t) => {
     });
   }
 
-  for (const release of isThorough ? (['v27', 'v36'] as const) : [newestKubectl]) {
+  for (const release of isLongRun ? (['v27', 'v36'] as const) : [newestKubectl]) {
     await t.test(`helm of ${release} installs, upgrades, rolls back (K62, K86)`, async (t) => {
       const directory = join(cluster.dataDir, `helm-${release}`);
       writeChart(directory);

@@ -1,6 +1,5 @@
 /** Runs an operator's program as a Deployment does: whenever it ends, it is started again. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { builtPath } from '../../base/node/package-info';
 
 /** One operator. */
 export class Deployment {
@@ -9,9 +8,9 @@ export class Deployment {
   #process: ChildProcess | undefined;
   #output = '';
 
-  /** Starts `program`, a file of this folder, for the cluster of `KUBECONFIG` in `env`. */
+  /** Starts the script at `program` for the cluster of `KUBECONFIG` in `env`. */
   constructor(program: string, env: NodeJS.ProcessEnv) {
-    this.#program = builtPath(`cluster-test/operators/${program}`);
+    this.#program = program;
     this.#env = { ...process.env, ...env };
     this.#start();
   }

@@ -5,7 +5,8 @@
  * here that is undone, as far as the rest of a schema shows it.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { fixturePackage } from '../fixtures/install';
 
 /** A CustomResourceDefinition, as far as these tests look at it. */
 export interface Definition {
@@ -31,7 +32,7 @@ const schemaInFile = /^const schema = (\{.*?^\});$/ms;
 
 /** The definitions of a package; what is the scope of a kind it does not say. */
 export function modelDefinitions(name: string): readonly Definition[] {
-  const root = dirname(require.resolve(`${name}/package.json`));
+  const root = fixturePackage('crds', name);
   const byName = new Map<string, Definition>();
   for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' }).sort()) {
     const { group = '', version = '', kind = '' } = modelFile.exec(file)?.groups ?? {};

@@ -4,6 +4,7 @@
  * apply (K54, K55, T16).
  */
 import t from 'tap';
+import { isLongRun } from '../../base/testing/run-size';
 import type { Kubectl } from './kubectl';
 import { ProcessCluster } from './process-cluster';
 
@@ -31,7 +32,7 @@ async function field(kubectl: Kubectl, name: string, path: string): Promise<stri
 t.test('server-side apply works with kubectl of all ages', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
-  for (const release of ['v27', 'v36'] as const) {
+  for (const release of isLongRun ? (['v27', 'v36'] as const) : (['v36'] as const)) {
     await t.test(`kubectl ${release}`, async (t) => {
       const kubectl = cluster.kubectl(release);
       const clientSide = ['apply', '-f', '-'];

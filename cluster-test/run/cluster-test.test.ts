@@ -1,5 +1,5 @@
 /**
- * The cluster test as its users run it, with a new seed each time: a minute, three with `CI=true`.
+ * The cluster test as its users run it, with a new seed each time: a minute, three in `test:long`.
  * What it prints is the failure's message; the report and all data are kept where that says.
  */
 import { join } from 'node:path';

@@ -5,7 +5,7 @@
  * Method: a state on LevelDB, closed with tables, a log that was not flushed, history and a
  * compaction; and the same state as a snapshot. One random bit of one of the files is flipped at a
  * time. Then it is opened as a replica opens it: it is refused, or each answer by every path is
- * that of a model which has every revision. `CI=true` flips 1,000 bits, a plain run 100.
+ * that of a model which has every revision. `test:long` flips 1,000 bits, a plain run 100.
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

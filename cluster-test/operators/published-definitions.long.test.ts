@@ -3,9 +3,10 @@
  * refused. `KEELSON_DEFINITIONS` names one more folder whose YAML files have both.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import t from 'tap';
 import { parseAllDocuments } from 'yaml';
+import { fixturePackage } from '../fixtures/install';
 import { CONTROLLER_NAMES } from '../../apiserver/controllers';
 import { startTestApi } from '../../apiserver/testing/test-api';
 import { MODEL_PACKAGES, modelDefinitions, type Definition } from './model-definitions';
@@ -50,7 +51,7 @@ function nameOf(path: string): string {
 }
 
 t.test('published definitions are created, and their objects validate (K89, A8)', async (t) => {
-  const types = dirname(require.resolve('@kubev2v/types/package.json'));
+  const types = fixturePackage('crds', '@kubev2v/types');
   const more = process.env['KEELSON_DEFINITIONS'];
   const documents = [
     join(types, 'src/generated/forklift/crds'),

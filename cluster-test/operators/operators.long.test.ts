@@ -6,6 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { installedFixture } from '../fixtures/install';
 import { eventually, ProcessCluster } from '../process/process-cluster';
 import { definitionOf, GROUP } from './definition';
 import { Deployment } from './deployment';
@@ -14,9 +15,9 @@ t.setTimeout(300_000);
 
 /** The program of each kind's operator. */
 const programs = {
-  Site: 'framework-operator.ts',
-  Cache: 'informer-operator.ts',
-  Queue: 'fluent-operator.ts',
+  Site: join(installedFixture('operators'), 'framework-operator.mjs'),
+  Cache: join(__dirname, 'informer-operator.js'),
+  Queue: join(installedFixture('operators'), 'fluent-operator.mjs'),
 } as const;
 
 t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => {
@@ -28,7 +29,7 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
   const operators = Object.entries(programs).map(([kind, program]) => {
     const file = join(cluster.dataDir, `${kind}.yaml`);
     writeFileSync(file, JSON.stringify(definitionOf(kind)));
-    const operator = new Deployment(program, { KUBECONFIG: kubeconfig, DEFINITION: file });
+    const operator = new Deployment(program, { KUBECONFIG: kubeconfig, DEFINITION: file, GROUP });
     t.teardown(() => operator.stop());
     return { kind, file, operator, name: `${kind.toLowerCase()}/a` };
   });
