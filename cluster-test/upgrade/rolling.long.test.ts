@@ -1,0 +1,67 @@
+/**
+ * Goal: a three-member cluster of the release is upgraded one member at a time, under writes.
+ * Method: after each replacement every member leads in turn, so that both versions replicate to
+ * both. Current clients record a history, and the release's API server stays up as an old client.
+ */
+import t from 'tap';
+import { SeededRandom } from '../../base/ports/random';
+import { judgeRevisionOrder } from '../check';
+import { KvLoad } from '../process/kv-load';
+import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
+import { outputOf, startService, type Service } from './command';
+import { releasedCommand } from './release';
+
+const RELEASE = releasedCommand();
+
+t.test('members are upgraded one at a time under writes', async (t) => {
+  const cluster = await ProcessCluster.start(['--no-restart'], { command: RELEASE });
+  t.teardown(() => cluster.destroy());
+  const { dataDir } = cluster;
+  const inDataDir = `--data-dir=${dataDir}`;
+  const members = cluster.replicas();
+  const kubectl = cluster.kubectl();
+  const upgraded: Service[] = [];
+  const stopUpgraded = () => Promise.all(upgraded.map((member) => member.stop()));
+  t.teardown(stopUpgraded);
+  const load = new KvLoad({ dataDir, writers: 4, readers: 2, random: new SeededRandom('rolling') });
+  t.teardown(() => load.close());
+
+  const moreWrites = () => {
+    const before = load.acknowledged;
+    return eventually('writes are acknowledged', () => load.acknowledged > before + 200);
+  };
+  const makeLeader = (name: string) =>
+    eventually(`${name} leads`, async () => {
+      // A transfer to a member that is still catching up is rejected.
+      const transfer = ['transfer-leadership', `--to=${name}`, inDataDir];
+      await Promise.allSettled([outputOf(RELEASE, ...transfer)]);
+      return (await cluster.status()).some((row) => row.name === name && row.role === 'leader');
+    });
+
+  for (const { name, pid } of members) {
+    process.kill(pid, 'SIGTERM');
+    await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
+    await moreWrites();
+    const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
+    upgraded.push(await startService(KEELSON, 'replica', ...flags));
+    for (const leader of members) {
+      await makeLeader(leader.name);
+      await moreWrites();
+      await kubectl.ok(['create', 'configmap', `after-${name}-led-by-${leader.name}`]);
+    }
+  }
+
+  const history = await load.stop();
+  t.strictSame(load.problems, [], 'clients saw only retriable errors');
+  t.strictSame(judgeRevisionOrder(history).slice(0, 20), [], 'the history is linearizable');
+  const names = await kubectl.ok(['get', 'configmaps', '-oname']);
+  t.equal(names.match(/after-/g)?.length, 9, 'the old API server sees all that it wrote');
+  t.strictSame(
+    (await cluster.wholeStatus()).map((row) => row.rebuilt),
+    [null, null, null],
+    'no member diverged and had its state rebuilt',
+  );
+  await cluster.stop();
+  t.strictSame(await stopUpgraded(), [0, 0, 0]);
+  await t.resolves(outputOf(KEELSON, 'verify', dataDir));
+});
