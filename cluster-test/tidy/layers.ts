@@ -81,7 +81,12 @@ export function importRefusal(from: string, to: string): string | undefined {
 }
 
 /** Folders that another folder may enter by file: their files are modules of their own. */
-export const OPEN_FOLDERS: readonly string[] = ['base', 'apiserver/machinery'];
+export const OPEN_FOLDERS: readonly string[] = [
+  'base',
+  'apiserver/machinery',
+  'apiserver/registry/resources/defaults',
+  'apiserver/registry/resources/validation',
+];
 
 /** Files that are left out of their folder's index on purpose, so that not all pay for them. */
 export const SIDE_DOORS: readonly string[] = [

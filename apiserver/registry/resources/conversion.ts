@@ -4,7 +4,7 @@
  */
 import type { VersionConversion } from '../resource';
 import { eventFromCore, eventToCore } from './event-conversion';
-import { autoscalerFromV2, autoscalerToV2 } from './autoscaler-conversion';
+import { autoscalerFromV2, autoscalerToV2 } from './workloads/autoscaling/conversion';
 
 interface Served {
   readonly group: string;

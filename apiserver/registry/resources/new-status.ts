@@ -3,7 +3,7 @@
  * whose kubelet registers them with their status.
  */
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { qualityOfService } from '../pods/quality-of-service';
+import { qualityOfService } from './workloads/pod/quality-of-service';
 import { objectAt } from './fields';
 
 const fixed: Readonly<Record<string, JsonObject>> = {

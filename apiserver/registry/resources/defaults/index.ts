@@ -5,8 +5,8 @@
 import type { KubernetesObject } from '../../../machinery/object';
 import { ofObject, type Fill } from './fill';
 import { otherDefaults } from './others';
-import { pod } from './pod';
-import { workloadDefaults } from './workloads';
+import { pod } from '../workloads/pod/defaults';
+import { workloadDefaults } from '../workloads/defaults';
 
 export { inFieldOrder } from './fill';
 

@@ -12,18 +12,18 @@ import type { FieldErrors } from './check';
 import { clusterValidations } from './cluster';
 import { contentValidations } from './content';
 import { extensionValidations } from './extensions';
-import { jobValidations } from './jobs';
+import { jobValidations } from '../workloads/batch/job';
 import { limitValidations } from './limits';
 import { networkValidations } from './network';
-import { podChangeErrors, podErrors } from './pod-changes';
+import { podChangeErrors, podErrors } from '../workloads/pod/validation';
 import { serviceValidations } from './services';
 import { statusValidations } from './status';
 import { storageValidations } from './storage';
-import { workloadValidations } from './workloads';
+import { workloadValidations } from '../workloads/apps/validation';
 
 export { familyOf } from './addresses';
 export type { FieldErrors } from './check';
-export { jobLabels } from './jobs';
+export { jobLabels } from '../workloads/batch/job';
 
 const validations: Readonly<Record<string, Validation>> = {
   ...accessValidations,

@@ -23,7 +23,7 @@ import {
   type Check,
   type FieldErrors,
 } from './check';
-import { protocol } from './containers';
+import { protocol } from '../workloads/pod/spec/containers';
 import {
   dnsLabel,
   dnsSubdomain,

@@ -24,7 +24,7 @@ import {
   text,
   type FieldErrors,
 } from './check';
-import { protocol } from './containers';
+import { protocol } from '../workloads/pod/spec/containers';
 import { dnsLabel, dnsSubdomain, portNumber, portNumberOrName, qualifiedName } from './formats';
 
 /** Whether clients find the pods' own addresses under the service's name. */

@@ -27,7 +27,7 @@ import {
   type Check,
   type FieldErrors,
 } from './check';
-import { containerResourceReference, fieldReference } from './downward-api';
+import { containerResourceReference, fieldReference } from '../workloads/pod/spec/downward-api';
 import { dnsLabel, dnsSubdomain, fileMode, pathInVolume, pathWithoutBacksteps } from './formats';
 import { amountOf } from './quantities';
 

@@ -1,10 +1,10 @@
 /** Pods themselves: what they must satisfy beyond their spec, and what of them may change. */
-import { forbiddenField, invalidField } from '../../../machinery/field-error';
-import { canonicalJson, sameJson } from '../../../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
-import { listAt, numberAt, objectAt, textAt, withoutFields } from '../fields';
-import type { FieldErrors } from './check';
-import { podSpecErrors } from './pod';
+import { forbiddenField, invalidField } from '../../../../machinery/field-error';
+import { canonicalJson, sameJson } from '../../../../machinery/json';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { listAt, numberAt, objectAt, textAt, withoutFields } from '../../fields';
+import type { FieldErrors } from '../../validation/check';
+import { podSpecErrors } from './spec/pod-spec';
 
 /** What is wrong with a pod; `old` is what it replaces. */
 export function podErrors(pod: KubernetesObject, old: KubernetesObject | undefined): FieldErrors {

@@ -5,9 +5,9 @@ import {
   invalidField,
   notFoundField,
   requiredField,
-} from '../../../machinery/field-error';
-import type { Json, JsonObject } from '../../../machinery/object';
-import { isTrueAt, listAt, numberAt, textAt, valueAt } from '../fields';
+} from '../../../../../machinery/field-error';
+import type { Json, JsonObject } from '../../../../../machinery/object';
+import { isTrueAt, listAt, numberAt, textAt, valueAt } from '../../../fields';
 import {
   all,
   atLeast,
@@ -21,7 +21,7 @@ import {
   text,
   type Check,
   type FieldErrors,
-} from './check';
+} from '../../../validation/check';
 import { containerResourceReference, fieldReference } from './downward-api';
 import {
   configKeyProblems,
@@ -33,8 +33,8 @@ import {
   portName,
   portNumber,
   portNumberOrName,
-} from './formats';
-import { containerResourceName, resourceRequirements } from './quantities';
+} from '../../../validation/formats';
+import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
 import { containerSecurityContext } from './security';
 
 /** What a container is judged against, beyond itself. */

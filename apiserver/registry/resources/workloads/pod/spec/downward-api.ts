@@ -1,8 +1,8 @@
 /** References of a pod to its own fields and resources (k8s: core/validation, core/pods). */
-import { invalidField, requiredField, unsupportedField } from '../../../machinery/field-error';
-import { textAt } from '../fields';
-import { all, object, type Check, type FieldErrors } from './check';
-import { qualifiedName } from './formats';
+import { invalidField, requiredField, unsupportedField } from '../../../../../machinery/field-error';
+import { textAt } from '../../../fields';
+import { all, object, type Check, type FieldErrors } from '../../../validation/check';
+import { qualifiedName } from '../../../validation/formats';
 
 /** Fields that a reference may name at all; where it stands decides which of them it may. */
 const knownFields: readonly string[] = [

@@ -4,13 +4,13 @@ import {
   invalidField,
   requiredField,
   unsupportedField,
-} from '../../../machinery/field-error';
-import { sameJson } from '../../../machinery/json';
-import { labelSelectorErrors, selectorMatches } from '../../../machinery/label-validation';
-import type { JsonObject, KubernetesObject } from '../../../machinery/object';
-import { isJsonObject } from '../../../machinery/json';
-import { listAt, numberAt, objectAt, textAt, valueAt, withoutFields } from '../fields';
-import { immutable, type Validation } from './change';
+} from '../../../../machinery/field-error';
+import { sameJson } from '../../../../machinery/json';
+import { labelSelectorErrors, selectorMatches } from '../../../../machinery/label-validation';
+import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { isJsonObject } from '../../../../machinery/json';
+import { listAt, numberAt, objectAt, textAt, valueAt, withoutFields } from '../../fields';
+import { immutable, type Validation } from '../../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -21,10 +21,10 @@ import {
   required,
   type Check,
   type FieldErrors,
-} from './check';
-import { claimSpec } from './claims';
-import { atMostAllPercent, countOrPercent, dnsLabel, isZeroCount } from './formats';
-import { podTemplate } from './pod';
+} from '../../validation/check';
+import { claimSpec } from '../../validation/claims';
+import { atMostAllPercent, countOrPercent, dnsLabel, isZeroCount } from '../../validation/formats';
+import { podTemplate } from '../pod/spec/pod-spec';
 
 /** The selector chooses the pods of the template, and is not empty. `kind` is for the text. */
 function selectsTemplate(kind: string): Check {

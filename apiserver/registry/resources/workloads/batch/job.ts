@@ -1,11 +1,11 @@
 /** Jobs and CronJobs (k8s: batch/validation). */
-import { invalidField, requiredField, unsupportedField } from '../../../machinery/field-error';
-import { sameJson } from '../../../machinery/json';
-import { labelSelectorErrors } from '../../../machinery/label-validation';
-import { dnsLabelProblems } from '../../../machinery/name-validation';
-import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
-import { isTrueAt, listAt, numberAt, objectAt, textAt, valueAt, withoutFields } from '../fields';
-import { allChanges, immutable, type Validation } from './change';
+import { invalidField, requiredField, unsupportedField } from '../../../../machinery/field-error';
+import { sameJson } from '../../../../machinery/json';
+import { labelSelectorErrors } from '../../../../machinery/label-validation';
+import { dnsLabelProblems } from '../../../../machinery/name-validation';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { isTrueAt, listAt, numberAt, objectAt, textAt, valueAt, withoutFields } from '../../fields';
+import { allChanges, immutable, type Validation } from '../../validation/change';
 import {
   all,
   atLeast,
@@ -17,11 +17,11 @@ import {
   text,
   type Check,
   type FieldErrors,
-} from './check';
+} from '../../validation/check';
 import { scheduleProblem } from './cron-schedule';
-import { domainPrefixedPath, qualifiedName } from './formats';
-import { podTemplate } from './pod';
-import { templateLabelErrors } from './workloads';
+import { domainPrefixedPath, qualifiedName } from '../../validation/formats';
+import { podTemplate } from '../pod/spec/pod-spec';
+import { templateLabelErrors } from '../apps/validation';
 
 const indexedParallelismMax = 100_000;
 

@@ -1,8 +1,8 @@
 /** Defaults of workloads (K88). k8s: pkg/apis/{apps,batch,autoscaling}/v1/defaults.go. */
 import type { JsonObject } from '../../../machinery/object';
 import { objectAt, textAt, valueAt } from '../fields';
-import { absent, all, each, emptyText, ensured, inside, when, type Fill } from './fill';
-import { podTemplate } from './pod';
+import { absent, all, each, emptyText, ensured, inside, when, type Fill } from '../defaults/fill';
+import { podTemplate } from './pod/defaults';
 
 const template = inside('template', podTemplate);
 

@@ -1,10 +1,10 @@
 /** Security contexts of pods and containers (k8s: core/validation). */
-import { forbiddenField, invalidField, requiredField } from '../../../machinery/field-error';
-import type { JsonObject } from '../../../machinery/object';
-import { isTrueAt, listAt, textAt, valueAt } from '../fields';
-import { all, each, fields, object, oneOf, required, text, type Check } from './check';
-import { distinct, type FieldErrors } from './check';
-import { descendingPath, unixId } from './formats';
+import { forbiddenField, invalidField, requiredField } from '../../../../../machinery/field-error';
+import type { JsonObject } from '../../../../../machinery/object';
+import { isTrueAt, listAt, textAt, valueAt } from '../../../fields';
+import { all, each, fields, object, oneOf, required, text, type Check } from '../../../validation/check';
+import { distinct, type FieldErrors } from '../../../validation/check';
+import { descendingPath, unixId } from '../../../validation/formats';
 
 /** A profile that may lie on the node; `subject` is how messages call it. */
 function profile(subject: string, field: string): Check {

@@ -3,9 +3,9 @@
  * say travels in annotations of the v1 form, as in k8s pkg/apis/autoscaling/v1/conversion.go, so
  * that a round trip through v1 loses nothing.
  */
-import { isJsonObject, parseTrustedJson, stringifyJson } from '../../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
-import { listAt, numberAt, objectAt, textAt, withoutFields } from './fields';
+import { isJsonObject, parseTrustedJson, stringifyJson } from '../../../../machinery/json';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { listAt, numberAt, objectAt, textAt, withoutFields } from '../../fields';
 
 const prefix = 'autoscaling.alpha.kubernetes.io';
 const metricsAnnotation = `${prefix}/metrics`;

@@ -1,8 +1,8 @@
 /** Defaults of pods and pod templates (K88). k8s: pkg/apis/core/v1/defaults.go. */
-import { isJsonObject } from '../../../machinery/json';
-import type { JsonObject } from '../../../machinery/object';
-import { objectAt, textAt, valueAt, withoutFields } from '../fields';
-import { absent, all, each, emptyText, ensured, inside, nonzero, when, type Fill } from './fill';
+import { isJsonObject } from '../../../../machinery/json';
+import type { JsonObject } from '../../../../machinery/object';
+import { objectAt, textAt, valueAt, withoutFields } from '../../fields';
+import { absent, all, each, emptyText, ensured, inside, nonzero, when, type Fill } from '../../defaults/fill';
 
 const probe = all(
   nonzero({ failureThreshold: 3, periodSeconds: 10, successThreshold: 1, timeoutSeconds: 1 }),

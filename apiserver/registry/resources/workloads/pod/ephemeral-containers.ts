@@ -1,8 +1,8 @@
 /** `pods/ephemeralcontainers` (K46): containers for debugging are added and never change. Pure. */
-import { forbiddenField, type FieldError } from '../../machinery/field-error';
-import { isJsonArray, isJsonObject, sameJson } from '../../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
-import { withOwnersOf } from '../object-meta';
+import { forbiddenField, type FieldError } from '../../../../machinery/field-error';
+import { isJsonArray, isJsonObject, sameJson } from '../../../../machinery/json';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { withOwnersOf } from '../../../object-meta';
 
 /** The old pod with the ephemeral containers of the new one, and nothing else of it. */
 export function withEphemeralContainers(

@@ -3,8 +3,8 @@
  * container has limits for CPU and memory that its requests equal, BestEffort if none asks for
  * anything, else Burstable. Resources of the whole pod stand for those of its containers.
  */
-import { listAt, objectAt } from '../../machinery/fields';
-import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
+import { listAt, objectAt } from '../../../../machinery/fields';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 
 const RESOURCES = ['cpu', 'memory'];
 

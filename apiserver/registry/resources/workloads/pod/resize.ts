@@ -2,7 +2,7 @@
  * `pods/resize` (K46): what the containers of a pod may use is changed while they run. Nothing else
  * of the pod changes that way. Pure. k8s: core/validation, ValidatePodResize.
  */
-import { forbiddenField, invalidField, type FieldError } from '../../machinery/field-error';
+import { forbiddenField, invalidField, type FieldError } from '../../../../machinery/field-error';
 import {
   listAt,
   objectAt,
@@ -10,10 +10,10 @@ import {
   textAt,
   valueAt,
   withoutFields,
-} from '../../machinery/fields';
-import { sameJson } from '../../machinery/json';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { withOwnersOf } from '../object-meta';
+} from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
+import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { withOwnersOf } from '../../../object-meta';
 import { qualityOfService } from './quality-of-service';
 
 type Errors = readonly FieldError[];

@@ -2,12 +2,12 @@
  * What a pod asks for as a whole must have room for what its containers ask for. k8s:
  * validatePodResourceConsistency.
  */
-import { amountsAt, amountsOfContainers, type Amounts } from '../../../machinery/amounts';
-import { invalidField, unsupportedField } from '../../../machinery/field-error';
-import type { JsonObject } from '../../../machinery/object';
-import { formatQuantity } from '../../../machinery/quantity';
-import { listAt, valueAt } from '../fields';
-import type { FieldErrors } from './check';
+import { amountsAt, amountsOfContainers, type Amounts } from '../../../../../machinery/amounts';
+import { invalidField, unsupportedField } from '../../../../../machinery/field-error';
+import type { JsonObject } from '../../../../../machinery/object';
+import { formatQuantity } from '../../../../../machinery/quantity';
+import { listAt, valueAt } from '../../../fields';
+import type { FieldErrors } from '../../../validation/check';
 
 const SUPPORTED = ['cpu', 'hugepages-', 'memory'];
 

@@ -8,12 +8,12 @@ import {
   forbiddenField,
   invalidField,
   requiredField,
-} from '../../../machinery/field-error';
-import { annotationErrors, labelErrors } from '../../../machinery/label-validation';
-import { isJsonObject } from '../../../machinery/json';
-import type { Json, JsonObject } from '../../../machinery/object';
-import { isTrueAt, listAt, numberAt, textAt } from '../fields';
-import { ipAddress } from './addresses';
+} from '../../../../../machinery/field-error';
+import { annotationErrors, labelErrors } from '../../../../../machinery/label-validation';
+import { isJsonObject } from '../../../../../machinery/json';
+import type { Json, JsonObject } from '../../../../../machinery/object';
+import { isTrueAt, listAt, numberAt, textAt } from '../../../fields';
+import { ipAddress } from '../../../validation/addresses';
 import {
   all,
   distinct,
@@ -24,14 +24,14 @@ import {
   required,
   type Check,
   type FieldErrors,
-} from './check';
+} from '../../../validation/check';
 import { containerErrors, hostPortErrors, livingErrors, type ContainerContext } from './containers';
-import { dnsLabel, dnsSubdomain, qualifiedName, searchDomain } from './formats';
-import { containerResourceName, resourceRequirements } from './quantities';
-import { affinity, deadlineSeconds, nodeLabels, tolerations, topologySpread } from './scheduling';
+import { dnsLabel, dnsSubdomain, qualifiedName, searchDomain } from '../../../validation/formats';
+import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
+import { affinity, deadlineSeconds, nodeLabels, tolerations, topologySpread } from '../../../validation/scheduling';
 import { hostNamespaceErrors, podSecurityContext } from './security';
-import { checkVolumes } from './volumes';
-import { wholePodErrors } from './whole-pod';
+import { checkVolumes } from '../../../validation/volumes';
+import { wholePodErrors } from './pod-resources';
 
 /** Where a spec stands: a pod's own must be complete, a template's is completed later. */
 export type PodSpecPlace = 'pod' | 'template';
