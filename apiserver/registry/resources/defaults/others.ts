@@ -145,17 +145,6 @@ const priorityLevels = inside(
   ),
 );
 
-const deviceRequest = all(
-  inside('exactly', emptyText({ allocationMode: 'ExactCount' }), (request) =>
-    request['allocationMode'] === 'ExactCount' ? absent({ count: 1 })(request) : request,
-  ),
-  each('firstAvailable', emptyText({ allocationMode: 'ExactCount' }), (request) =>
-    request['allocationMode'] === 'ExactCount' ? absent({ count: 1 })(request) : request,
-  ),
-);
-
-const claimSpec = inside('spec', inside('devices', each('requests', deviceRequest)));
-
 const nodes: Fill = (node) => {
   const status = objectAt(node, 'status');
   // What a node can hold it also offers, unless its kubelet says otherwise.
@@ -182,8 +171,6 @@ export const otherDefaults: Readonly<Record<string, Fill>> = {
   persistentvolumes: persistentVolumes,
   priorityclasses: priorityClasses,
   prioritylevelconfigurations: priorityLevels,
-  resourceclaims: claimSpec,
-  resourceclaimtemplates: inside('spec', claimSpec),
   rolebindings: roleBindings,
   secrets,
   services,

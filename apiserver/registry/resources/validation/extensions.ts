@@ -1,6 +1,6 @@
 /**
- * What extends the API server: webhooks, admission policies, flow control, devices (k8s:
- * admissionregistration, flowcontrol, resource).
+ * What extends the API server: webhooks, admission policies, flow control (k8s:
+ * admissionregistration, flowcontrol).
  */
 import { policyErrors } from '../../../admission';
 import { invalidField, requiredField } from '../../../machinery/field-error';
@@ -8,7 +8,7 @@ import { labelSelectorErrors } from '../../../machinery/label-validation';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { JsonObject } from '../../../machinery/object';
 import { listAt, textAt, valueAt } from '../fields';
-import { immutable, type Validation } from './change';
+import { type Validation } from './change';
 import {
   all,
   distinct,
@@ -22,7 +22,7 @@ import {
   type Check,
   type FieldErrors,
 } from './check';
-import { dnsLabel, dnsSubdomain } from './formats';
+import { dnsSubdomain } from './formats';
 
 /** A wildcard stands alone. `what` is for the text. */
 function aloneIfWildcard(what: string): Check {
@@ -144,17 +144,6 @@ const flowSchema = fields({
 
 const priorityLevel = fields({ spec: fields({ type: required(oneOf('Exempt', 'Limited')) }) });
 
-const deviceRequests = fields({
-  devices: fields({ requests: all(each(fields({ name: required(dnsLabel) })), distinct('name')) }),
-});
-
-const resourceSlice = fields({
-  spec: fields({
-    driver: required(dnsSubdomain),
-    pool: required(fields({ name: required() })),
-  }),
-});
-
 /** `v1.example.com` is version v1 of the group example.com. */
 function apiServiceErrors(service: JsonObject): FieldErrors {
   const [group, version] = [textAt(service, 'spec', 'group'), textAt(service, 'spec', 'version')];
@@ -174,12 +163,6 @@ export const extensionValidations: Readonly<Record<string, Validation>> = {
   mutatingadmissionpolicybindings: { check: policyBinding },
   mutatingwebhookconfigurations: { check: webhooks },
   prioritylevelconfigurations: { check: priorityLevel },
-  resourceclaims: { check: fields({ spec: deviceRequests }), change: immutable('spec') },
-  resourceclaimtemplates: {
-    check: fields({ spec: fields({ spec: deviceRequests }) }),
-    change: immutable('spec'),
-  },
-  resourceslices: { check: resourceSlice },
   validatingadmissionpolicies: {
     check: all(
       policy,

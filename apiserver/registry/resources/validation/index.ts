@@ -6,6 +6,10 @@
 import { definitionErrors } from '../../../crd/schema';
 import { invalidField } from '../../../machinery/field-error';
 import type { KubernetesObject } from '../../../machinery/object';
+import { workloadStatusValidations } from '../workloads/apps/status';
+import { autoscaler } from '../workloads/autoscaling/autoscaler';
+import { deviceValidations } from '../workloads/devices/validation';
+import { disruptionBudget } from '../workloads/policy/disruption-budget';
 import { accessValidations } from './access';
 import type { Validation } from './change';
 import type { FieldErrors } from './check';
@@ -36,6 +40,9 @@ const validations: Readonly<Record<string, Validation>> = {
   ...serviceValidations,
   ...storageValidations,
   ...workloadValidations,
+  ...deviceValidations,
+  horizontalpodautoscalers: { check: autoscaler },
+  poddisruptionbudgets: { check: disruptionBudget },
 };
 
 /** Finalizers without a domain, of which there are three. */
@@ -76,6 +83,7 @@ export function validationOf(resource: string): ValidationHooks {
       ...(old === undefined ? (checkNew?.(object, '') ?? []) : []),
     ],
     validateUpdate: (object, old) => change?.(object, old) ?? [],
-    validateStatusUpdate: statusValidations[resource] ?? (() => []),
+    validateStatusUpdate:
+      statusValidations[resource] ?? workloadStatusValidations[resource] ?? (() => []),
   };
 }

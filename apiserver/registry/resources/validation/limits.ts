@@ -1,23 +1,10 @@
-/** What bounds others: budgets, quotas, ranges, autoscalers (k8s: policy, core, autoscaling). */
+/** ResourceQuotas and LimitRanges (k8s: core/validation). */
 import { duplicateField, forbiddenField, invalidField } from '../../../machinery/field-error';
-import { labelSelectorErrors } from '../../../machinery/label-validation';
 import { labelKeyProblems } from '../../../machinery/name-validation';
-import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
-import { listAt, numberAt, objectAt, textAt } from '../fields';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import { listAt, objectAt, textAt } from '../fields';
 import type { Validation } from './change';
-import {
-  all,
-  alwaysOneOf,
-  each,
-  fields,
-  number,
-  object,
-  oneOf,
-  required,
-  type Check,
-  type FieldErrors,
-} from './check';
-import { atMostAllPercent, countOrPercent, dnsLabel, pathSegment } from './formats';
+import { all, each, fields, object, type FieldErrors } from './check';
 import {
   amountOf,
   containerResourceName,
@@ -25,21 +12,6 @@ import {
   resourceList,
   resourceName,
 } from './quantities';
-
-const disruptionBudget = fields({
-  spec: all(
-    object((spec, at) => {
-      if (spec['minAvailable'] === undefined || spec['maxUnavailable'] === undefined) return [];
-      return [invalidField(at, spec, 'minAvailable and maxUnavailable cannot be both set')];
-    }),
-    fields({
-      minAvailable: all(countOrPercent, atMostAllPercent),
-      maxUnavailable: all(countOrPercent, atMostAllPercent),
-      selector: labelSelectorErrors,
-      unhealthyPodEvictionPolicy: oneOf('AlwaysAllow', 'IfHealthyBudget'),
-    }),
-  ),
-});
 
 const quotaScopes: readonly string[] = [
   ...['Terminating', 'NotTerminating', 'BestEffort', 'NotBestEffort', 'PriorityClass'],
@@ -140,108 +112,8 @@ const limitRange = fields({
   }),
 });
 
-const metricSources: Readonly<Record<string, string>> = {
-  Object: 'object',
-  Pods: 'pods',
-  Resource: 'resource',
-  External: 'external',
-  ContainerResource: 'containerResource',
-};
-const metricTypes = Object.keys(metricSources).sort();
-
-const positive = (value: Json | undefined, at: string): FieldErrors =>
-  value === undefined || amountOf(value) > 0n ? [] : [invalidField(at, value, 'must be positive')];
-
-const metricTarget = all(
-  object((target, at) => {
-    const type = textAt(target, 'type');
-    if (['Utilization', 'Value', 'AverageValue'].includes(type)) return [];
-    const detail = 'must be either Utilization, Value, or AverageValue';
-    return [invalidField(`${at}.type`, type, detail)];
-  }),
-  fields({
-    value: positive,
-    averageValue: positive,
-    averageUtilization: number((found) => found > 0, 'must be greater than 0'),
-  }),
-);
-
-const metric: Check = all(
-  fields({ type: required(oneOf(...metricTypes), 'must specify a metric source type') }),
-  object((found, at) => {
-    const field = metricSources[textAt(found, 'type')];
-    if (field === undefined) return [];
-    const detail = 'must populate information for the given metric source';
-    return [
-      ...required(fields({ target: metricTarget }), detail)(found[field], `${at}.${field}`),
-      ...Object.values(metricSources)
-        .filter((name) => name !== field && found[name] !== undefined)
-        .map((name) =>
-          forbiddenField(`${at}.${name}`, 'must populate the given metric source only'),
-        ),
-    ];
-  }),
-  fields({
-    resource: fields({ name: required(undefined, 'must specify a resource name') }),
-    containerResource: fields({ container: required(dnsLabel, 'must specify a container') }),
-  }),
-);
-
-const greaterThanZero = number((found) => found > 0, 'must be greater than zero');
-
-const scalingRules = fields({
-  stabilizationWindowSeconds: all(
-    number((found) => found >= 0, 'must be greater than or equal to zero'),
-    number((found) => found <= 3600, 'must be less than or equal to 3600'),
-  ),
-  selectPolicy: oneOf('Disabled', 'Max', 'Min'),
-  policies: required(
-    each(
-      fields({
-        type: alwaysOneOf('Percent', 'Pods'),
-        value: greaterThanZero,
-        periodSeconds: all(
-          greaterThanZero,
-          number((found) => found <= 1800, 'must be less than or equal to 1800'),
-        ),
-      }),
-    ),
-    'must specify at least one Policy',
-  ),
-});
-
-const autoscaler = fields({
-  spec: all(
-    fields({
-      minReplicas: number((found) => found >= 1, 'must be greater than or equal to 1'),
-      maxReplicas: required(
-        number((found) => found >= 1, 'must be greater than or equal to 1'),
-        'must be set and greater than 0',
-      ),
-    }),
-    object((spec, at) => {
-      const [least, most] = [
-        numberAt(spec, 'minReplicas') ?? 0,
-        numberAt(spec, 'maxReplicas') ?? 0,
-      ];
-      const detail = 'must be greater than or equal to `minReplicas`';
-      return most < least ? [invalidField(`${at}.maxReplicas`, most, detail)] : [];
-    }),
-    object((spec, at) => {
-      const reference = fields({ kind: required(pathSegment), name: required(pathSegment) });
-      return reference(spec['scaleTargetRef'] ?? {}, `${at}.scaleTargetRef`);
-    }),
-    fields({
-      metrics: each(metric),
-      behavior: fields({ scaleUp: scalingRules, scaleDown: scalingRules }),
-    }),
-  ),
-});
-
 /** By resource. */
 export const limitValidations: Readonly<Record<string, Validation>> = {
-  horizontalpodautoscalers: { check: autoscaler },
   limitranges: { check: limitRange },
-  poddisruptionbudgets: { check: disruptionBudget },
   resourcequotas: { check: quota, change: quotaChange },
 };

@@ -124,6 +124,17 @@ const autoscalers: Fill = (object) => {
   return ensured('spec', ...fills)(object);
 };
 
+const deviceRequest = all(
+  inside('exactly', emptyText({ allocationMode: 'ExactCount' }), (request) =>
+    request['allocationMode'] === 'ExactCount' ? absent({ count: 1 })(request) : request,
+  ),
+  each('firstAvailable', emptyText({ allocationMode: 'ExactCount' }), (request) =>
+    request['allocationMode'] === 'ExactCount' ? absent({ count: 1 })(request) : request,
+  ),
+);
+
+const claimSpec = inside('spec', inside('devices', each('requests', deviceRequest)));
+
 /** Defaults by resource. */
 export const workloadDefaults: Readonly<Record<string, Fill>> = {
   cronjobs: cronJobs,
@@ -134,5 +145,7 @@ export const workloadDefaults: Readonly<Record<string, Fill>> = {
   podtemplates: template,
   replicasets: replicaSets,
   replicationcontrollers: replicationControllers,
+  resourceclaims: claimSpec,
+  resourceclaimtemplates: inside('spec', claimSpec),
   statefulsets: statefulSets,
 };
