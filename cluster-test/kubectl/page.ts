@@ -36,7 +36,7 @@ function section(): string {
   return [
     '\n| as in Kubernetes | commands |\n|---|---|\n',
     ...works,
-    '\n| differs | answer | why |\n|---|---|---|\n',
+    '\n| differs | error | reason |\n|---|---|---|\n',
     ...differs,
     '\n',
   ].join('');
@@ -44,7 +44,7 @@ function section(): string {
 
 function shown({ command, since }: KubectlCase): string {
   const code = `\`${command.replaceAll('|', '\\|')}\``;
-  return since === undefined ? code : `${code} (from 1.${String(since)} on)`;
+  return since === undefined ? code : `${code} (since 1.${String(since)})`;
 }
 
 if (process.argv.includes('--write')) writeFileSync(path, compatibilityPage().generated);

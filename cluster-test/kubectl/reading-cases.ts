@@ -5,7 +5,7 @@ const podTable = /^NAME +READY +STATUS +RESTARTS +AGE\np +0\/1 +Running +0 +\S+\
 
 const noKubelet = (subresource: string): string =>
   `pods/${subresource} is not supported: keelson has no kubelet behind it`;
-const differs = 'nothing runs in pods';
+const differs = 'no containers run';
 
 /** Groups that only read. */
 export const reading: readonly KubectlGroup[] = [
@@ -65,7 +65,7 @@ export const reading: readonly KubectlGroup[] = [
     ],
   },
   {
-    name: 'the cluster',
+    name: 'cluster info',
     cases: [
       { command: 'version', prints: /^Server Version: .*v1\.36\.0\+keelson/m, warns: /^/ },
       { command: 'cluster-info', prints: /control plane.* is running at .*https:/ },
@@ -83,7 +83,7 @@ export const reading: readonly KubectlGroup[] = [
     ],
   },
   {
-    name: 'who may what',
+    name: 'auth',
     cases: [
       { command: 'auth can-i create pods', prints: /^yes\n$/ },
       { command: 'auth can-i create pods --as=alice', prints: /^no\n$/, exitCode: 1 },
@@ -102,7 +102,7 @@ export const reading: readonly KubectlGroup[] = [
     ],
   },
   {
-    name: 'inside of pods',
+    name: 'containers',
     cases: [
       { command: 'logs p', refused: noKubelet('log'), differs },
       { command: 'exec p -- ls', refused: noKubelet('exec'), differs },

@@ -201,13 +201,13 @@ export const writing: readonly KubectlGroup[] = [
       {
         command: 'rollout undo deployment/web',
         refused: 'no rollout history found for deployment "web"',
-        differs: 'no controller makes the ReplicaSets that are the history',
+        differs: 'no controller creates ReplicaSets',
       },
       {
         command: 'rollout status deployment/web --timeout=5s',
         prints: /^Waiting for deployment/,
         refused: 'timed out waiting for the condition',
-        differs: 'no controller makes pods: it waits until its timeout',
+        differs: 'no controller creates Pods',
       },
     ],
   },

@@ -56,7 +56,7 @@ t.test('each write of a kind without effect is answered with a Warning (K91)', a
     t.notOk(deleted.headers['warning'], `${kind}: to delete it has its effect`);
   }
   const text = readFileSync(join(packageRoot(), 'docs/compatibility.md'), 'utf8');
-  const [, list = ''] = /answered with a Warning header[^\n]*\n\n([^]*?)\n\n/.exec(text) ?? [];
+  const [, list = ''] = /returns a Warning header[^\n]*\n\n([^]*?)\n\n/.exec(text) ?? [];
   const documented = (list.match(/\b[A-Z]\w*[A-Z]\w*/g) ?? []).map(String);
   t.same(new Set(documented), new Set(kinds), 'docs/compatibility.md has the same list');
 });
