@@ -1,8 +1,4 @@
-/**
- * How a command fails: one sentence that names the thing and what to do, on standard error, and an
- * exit code other than 0. Never a stack trace: `KEELSON_DEBUG=1` shows one to whoever looks for a
- * bug.
- */
+/** Errors addressed to an operator, and the one-line description of any error. */
 import { InvariantError } from './assert';
 import { KeelsonError } from './error';
 
@@ -19,13 +15,4 @@ export function describeFailure(error: unknown): string {
     return error.message;
   }
   return `${error.message} (this is a bug in keelson: ${error.name}; KEELSON_DEBUG=1 shows where)`;
-}
-
-/** Writes the failure of a command and sets the exit code. */
-export function reportFailure(error: unknown): void {
-  process.stderr.write(`keelson: ${describeFailure(error)}\n`);
-  if (process.env['KEELSON_DEBUG'] !== undefined && error instanceof Error) {
-    process.stderr.write(`${error.stack ?? ''}\n`);
-  }
-  process.exitCode = 1;
 }

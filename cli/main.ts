@@ -1,7 +1,8 @@
 /** Runs what the command line says; a failure is one sentence. */
+import { CommandError } from '../base/failure';
 import { systemCode } from '../base/node';
+import { reportFailure } from './output/failure';
 import { buildProgram } from './program';
-import { CommandError, reportFailure } from '../base/failure';
 
 process.stdout.on('error', (error: Error) => {
   // `keelson kv list | head` ends when its reader does.

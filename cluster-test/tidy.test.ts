@@ -1,5 +1,5 @@
 /**
- * The house rules that types and lint cannot see: floors, doors, cycles, sizes, documented
+ * The house rules that types and lint cannot see: layers, doors, cycles, sizes, documented
  * exports. A failure names the file, the line and what to do instead.
  */
 import { readFileSync } from 'node:fs';
@@ -7,13 +7,14 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../base/node/package-info';
-import { DOORS, floorOf, importRefusal, OPEN_FOLDERS, SIDE_DOORS } from './tidy/layers';
-import { readSources, type SourceFile } from './tidy/source-tree';
+import { fileCycles, folderCycles } from './tidy/cycles';
+import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './tidy/layers';
+import { parseSource, readSources, type SourceFile } from './tidy/source-tree';
 
 const root = packageRoot();
 const sources = readSources(root);
 const byPath = new Map(sources.map((file) => [file.path, file]));
-const product = sources.filter((file) => !file.isTest && floorOf(file.path) < 9);
+const product = sources.filter((file) => !file.isTest && layerOf(file.path) < 9);
 
 /** The one method of a test that {@link none} needs. */
 interface Check {
@@ -24,15 +25,15 @@ function none(t: Check, complaints: readonly string[], rule: string): void {
   t.equal(complaints.length, 0, `${rule}${complaints.map((c) => `\n      ${c}`).join('')}`);
 }
 
-t.test('no import goes up a floor or across layers', (t) => {
+t.test('no import goes up a layer or across top-level folders', (t) => {
   const complaints: string[] = [];
   for (const file of product) {
     for (const { target, line } of file.imports) {
       if (target === undefined) continue;
       if (!byPath.has(target)) continue;
-      const refusal = importRefusal(file.path, target);
-      if (refusal !== undefined)
-        complaints.push(`${file.path}:${String(line)} ${target} ${refusal}`);
+      const violation = importViolation(file.path, target);
+      if (violation !== undefined)
+        complaints.push(`${file.path}:${String(line)} ${target} ${violation}`);
     }
   }
   none(t, complaints, 'imports go down only');
@@ -47,7 +48,7 @@ t.test('a folder with an index is entered through it', (t) => {
       const folder = dirname(target);
       const isInside = file.path.startsWith(`${folder}/`);
       if (isInside || OPEN_FOLDERS.includes(folder) || !byPath.has(`${folder}/index.ts`)) continue;
-      // The files of a layer's own root are its contract, open to its folders.
+      // The files of a top-level folder's root are its contract, open to its folders.
       if (!folder.includes('/') && file.path.startsWith(`${folder}/`)) continue;
       if (target !== `${folder}/index.ts`) {
         complaints.push(`${file.path}:${String(line)} enters ${target}: import ${folder}`);
@@ -61,7 +62,7 @@ t.test('a folder with an index is entered through it', (t) => {
 t.test('each outside thing has one importer', (t) => {
   const complaints: string[] = [];
   for (const file of sources) {
-    if (file.isTest || floorOf(file.path) === 9) continue;
+    if (file.isTest || layerOf(file.path) === 9) continue;
     for (const { specifier, line } of file.imports) {
       const door = DOORS.find(([pattern]) => pattern.test(specifier));
       if (door !== undefined && !door[1].test(file.path)) {
@@ -76,29 +77,39 @@ t.test('each outside thing has one importer', (t) => {
 });
 
 t.test('there is no cycle of imports', (t) => {
-  const state = new Map<string, 'open' | 'done'>();
-  const complaints: string[] = [];
-  const visit = (path: string, trail: readonly string[]): void => {
-    if (state.get(path) === 'done') return;
-    if (state.get(path) === 'open') {
-      complaints.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
-      return;
-    }
-    state.set(path, 'open');
-    for (const { target } of byPath.get(path)?.imports ?? []) {
-      if (target !== undefined && byPath.has(target)) visit(target, [...trail, path]);
-    }
-    state.set(path, 'done');
-  };
-  for (const file of sources) visit(file.path, []);
-  none(t, complaints, 'no cycles');
+  none(t, fileCycles(sources), 'no cycles of files');
+  none(t, folderCycles(sources), 'no cycles of top-level folders');
   t.end();
 });
 
-t.test('floors 0 and 1 are pure: no await, no node: module', (t) => {
+t.test('a folder cycle is found through lazy requires, type imports and tests', (t) => {
+  const cycles = (files: Record<string, string>) =>
+    folderCycles(Object.entries(files).map(([path, text]) => parseSource(path, text, new Set())));
+  const ring = {
+    'a/x.ts': "const load = () => require('../b/y');",
+    'b/x.ts': "import type { Y } from '../c/y';",
+    'c/x.test.ts': "import '../a/y';",
+  };
+  t.same(cycles(ring), ['a/x.ts:1 -> b/x.ts:1 -> c/x.test.ts:1 -> a']);
+  const simulator = { 'cluster-test/sim.ts': "import '../a/y';" };
+  t.same(cycles({ ...simulator, 'a/x.test.ts': "import '../cluster-test/sim';" }), []);
+  t.equal(cycles({ ...simulator, 'a/x.ts': "import '../cluster-test/sim';" }).length, 1);
+  t.end();
+});
+
+t.test('runtime/ does not parse arguments, print or exit', (t) => {
+  const forbidden = /'commander'|\bconsole\.\w+|\bprocess\.(argv|std(out|err)|exit)|\bfd: [12]\b/g;
+  const complaints = sources
+    .filter((file) => file.path.startsWith('runtime/') && !file.isTest)
+    .flatMap(({ path, text }) => (text.match(forbidden) ?? []).map((use) => `${path}: ${use}`));
+  none(t, complaints, 'that belongs in cli/');
+  t.end();
+});
+
+t.test('layers 0 and 1 are pure: no await, no node: module', (t) => {
   const complaints: string[] = [];
   for (const file of product) {
-    if (floorOf(file.path) > 1 || file.path.startsWith('base/async/')) continue;
+    if (layerOf(file.path) > 1 || file.path.startsWith('base/async/')) continue;
     for (const { specifier, line } of file.imports) {
       if (specifier.startsWith('node:'))
         complaints.push(`${file.path}:${String(line)} ${specifier}`);
@@ -111,7 +122,7 @@ t.test('floors 0 and 1 are pure: no await, no node: module', (t) => {
     };
     visit(file.ast);
   }
-  none(t, complaints, 'pure floors');
+  none(t, complaints, 'pure layers');
   t.end();
 });
 
@@ -168,7 +179,7 @@ t.test('no file is dead: every product file is reachable from an entry', (t) => 
       if (target !== undefined && byPath.has(target)) visit(target);
     }
   };
-  const used = sources.filter((f) => f.isTest || floorOf(f.path) === 9).map((f) => f.path);
+  const used = sources.filter((f) => f.isTest || layerOf(f.path) === 9).map((f) => f.path);
   for (const entry of [...entries, ...used]) visit(entry);
   none(
     t,

@@ -1,30 +1,14 @@
-/**
- * What `keelson replica` and `keelson apiserver` have in common: a logger on standard error, a
- * channel to the supervisor, and an end. A failure to start or a bug reaches the supervisor as one
- * sentence and the log with its stack; the exit code says the rest.
- */
+/** The lifecycle shared by a replica and an API server that run in this process. */
+import { installNativeCrc32 } from '../base/node';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
-import {
-  droppedLine,
-  installNativeCrc32,
-  LineWriter,
-  RealClock,
-  StderrLogger,
-  systemRandom,
-} from '../base/node';
-import { openChildChannel, REMOVED_EXIT_CODE, type ChildChannel } from './supervisor/child-channel';
-import { hasCode } from '../base/error';
-import { describeFailure } from '../base/failure';
-import type { LogFlags } from '../cli/flags/flags';
 
-/** What a service gets. */
-export interface ServiceParts {
+/** What the caller provides to a service. */
+export interface ServiceContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly channel: ChildChannel;
 }
 
 /** A service that is up. */
@@ -39,82 +23,40 @@ export interface RunningService {
   close(): Promise<void>;
 }
 
-/** A stop that takes longer than this is cut off: an orphan is worse than an unclean end. */
-const STOP_MS = 15_000;
-const LAST_LINES_MS = 500;
+/** Registers how to release a resource that was just acquired. */
+export type Defer = (release: () => unknown) => void;
 
-/** Runs a service until it is told to stop or fails, then ends the process. */
-export async function runService(
-  name: string,
-  flags: LogFlags,
-  start: (parts: ServiceParts) => Promise<RunningService>,
-): Promise<never> {
-  process.title = `keelson ${name}`;
+/**
+ * Runs `start`, and releases what it deferred, in reverse order, when the service is closed or
+ * fails to start. A failed start thus leaves no lock, port or timer in the caller's process.
+ */
+export async function startService(
+  logger: Logger,
+  start: (defer: Defer) => Promise<Omit<RunningService, 'close'>>,
+): Promise<RunningService> {
   installNativeCrc32();
-  const clock = new RealClock();
-  const writer = new LineWriter({
-    fd: 2,
-    describeDropped: (count) => droppedLine(flags.logFormat, count),
-  });
-  const logger = new StderrLogger({
-    writer,
-    level: flags.logLevel,
-    format: flags.logFormat,
-    wallMs: () => clock.wallMs(),
-  }).with({ process: name });
-  const channel = openChildChannel();
-  const end = async (exitCode: number): Promise<never> => {
-    await writer.flush(LAST_LINES_MS);
-    process.exit(exitCode);
-  };
-  const fail = (error: unknown): Promise<never> => {
-    const stack = error instanceof Error ? error.stack : undefined;
-    logger.error(describeFailure(error), isExpected(error) ? {} : { stack });
-    channel.tell({ kind: 'failed', message: describeFailure(error) });
-    return end(hasCode(error, 'STORE_MEMBER_REMOVED') ? REMOVED_EXIT_CODE : 1);
-  };
-  // A bug anywhere ends the process (R95): going on with half of an action done is worse.
-  process.on('uncaughtException', (error) => void fail(error));
-  process.on('unhandledRejection', (error) => void fail(error));
+  const releases: (() => unknown)[] = [];
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= releaseAll(releases));
   try {
-    const { random, seed } = systemRandom();
-    logger.debug('the seed of this run', { seed });
-    await serve({ clock, random, logger, channel }, start);
+    return { ...(await start((release) => releases.unshift(release))), close };
   } catch (error) {
-    return fail(error);
+    await close().catch((cause: unknown) => {
+      logger.warn('cleanup after a failed start failed', { error: String(cause) });
+    });
+    throw error;
   }
-  return end(0);
 }
 
-async function serve(
-  parts: ServiceParts,
-  start: (parts: ServiceParts) => Promise<RunningService>,
-): Promise<void> {
-  const { channel, logger, clock } = parts;
-  const stopped = new Promise<'stop'>((resolve) => {
-    if (channel.stop.aborted) resolve('stop');
-    channel.stop.addEventListener('abort', () => resolve('stop'), { once: true });
-  });
-  // Also a start that hangs ends when it is told to.
-  const service = await Promise.race([start(parts), stopped]);
-  if (service === 'stop') return;
-  channel.onRenewCertificates(() => service.renewCertificates());
-  const { addresses, metrics } = service;
-  channel.tell({ kind: 'ready', addresses, ...(metrics !== undefined && { metrics }) });
-  logger.info('ready', { address: addresses.join(' ') });
-  const never = new Promise<void>(() => undefined);
-  await Promise.race([stopped, service.ended ?? never]);
-  logger.info('stopping');
-  const cancel = clock.after(STOP_MS, () => {
-    logger.error('stopping took too long; ending anyway');
-    process.exit(1);
-  });
-  await service.close();
-  cancel();
-  logger.info('stopped');
-}
-
-/** Failures that say all there is to say; anything else is logged with its stack. */
-function isExpected(error: unknown): boolean {
-  return error instanceof Error && !describeFailure(error).includes('this is a bug');
+/** Runs every release even if one fails, then throws the first error. */
+async function releaseAll(releases: readonly (() => unknown)[]): Promise<void> {
+  const errors: unknown[] = [];
+  for (const release of releases) {
+    try {
+      await release();
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  if (errors.length > 0) throw errors[0];
 }

@@ -1,8 +1,8 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
+import { CommandError } from '../base/failure';
 import { WsNetwork, type WsNetworkLimits } from '../base/node';
 import { dataPaths, requireClusterFile, type ClusterMember } from './data-dir/data-directory';
-import { CommandError } from '../base/failure';
-import type { StoreFlags } from '../cli/flags/flags';
+import type { StoreOptions } from './options';
 import { peerNameOf, pkiPaths, readIdentity } from './pki/pki';
 
 /** A way to the store. */
@@ -17,16 +17,16 @@ export interface StoreAccess {
 
 /** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
 export function openStoreAccess(
-  flags: StoreFlags,
+  options: StoreOptions,
   limits: Partial<WsNetworkLimits> = {},
 ): StoreAccess {
-  return flags.endpoints === undefined
-    ? accessByDirectory(flags, limits)
-    : accessByEndpoints(flags, flags.endpoints, limits);
+  return options.endpoints === undefined
+    ? accessByDirectory(options, limits)
+    : accessByEndpoints(options, options.endpoints, limits);
 }
 
-function accessByDirectory(flags: StoreFlags, limits: Partial<WsNetworkLimits>): StoreAccess {
-  const paths = dataPaths(flags.dataDir);
+function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimits>): StoreAccess {
+  const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
   if (cluster.storage === 'etcd') {
     throw new CommandError(
@@ -54,15 +54,15 @@ function accessByDirectory(flags: StoreFlags, limits: Partial<WsNetworkLimits>):
 }
 
 function accessByEndpoints(
-  flags: StoreFlags,
+  options: StoreOptions,
   endpoints: readonly string[],
   limits: Partial<WsNetworkLimits>,
 ): StoreAccess {
-  if (flags.insecurePlaintext === true) {
+  if (options.insecurePlaintext === true) {
     const network = new WsNetwork({ security: { kind: 'plaintext' }, limits });
     return { network, endpoints, members: [], renew: () => undefined };
   }
-  const { ca, cert, key, peerName } = flags;
+  const { ca, cert, key, peerName } = options;
   if (ca === undefined || cert === undefined || key === undefined || peerName === undefined) {
     throw new CommandError(
       '--endpoints needs --ca, --cert, --key and --peer-name (or --insecure-plaintext where the ' +

@@ -1,14 +1,14 @@
 /** A client of the store for one command, and what to do about its failures. */
 import { hasCode } from '../../base/error';
-import { RealClock, systemRandom } from '../../base/node';
-import { createKvClient, type KvClient } from '../../store/wire';
 import { CommandError, describeFailure } from '../../base/failure';
-import type { StoreFlags } from '../flags/flags';
+import { RealClock, systemRandom } from '../../base/node';
+import type { StoreOptions } from '../../runtime/options';
 import { openStoreAccess } from '../../runtime/store-access';
+import { createKvClient, type KvClient } from '../../store/wire';
 
 /** Runs `run` with a client of the store that the flags name. */
 export async function withStoreClient(
-  flags: StoreFlags,
+  flags: StoreOptions,
   run: (client: KvClient) => Promise<void>,
 ): Promise<void> {
   const { network, endpoints } = openStoreAccess(flags);
@@ -32,11 +32,6 @@ export function stopSignal(): AbortSignal {
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
   return stop.signal;
-}
-
-/** Prints a line of an answer. */
-export function print(line: string): void {
-  process.stdout.write(`${line}\n`);
 }
 
 /** Adds what to do to a failure of the store. */

@@ -1,7 +1,7 @@
 /** The harness itself: links do what they are told, schedules replay, and nothing outlives it. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,12 +9,11 @@ import type { ReadStream, WriteStream } from 'node:tty';
 import t from 'tap';
 import type { KvClient } from '../../store/wire';
 import { DemoLoad } from '../demo/demo-load';
-import { paintFor, drawDemo } from '../demo/screen';
+import { drawDemo, paintFor } from '../demo/screen';
 import { Terminal } from '../demo/terminal';
 import { CATALOGUE, faultsOf } from '../faults/catalogue';
 import { describePlanned, drawSchedule } from '../faults/schedule';
 import { eventually, isAlive } from '../process/process-cluster';
-import { runClusterTestCommand } from '../../cli/commands/cluster-test/cluster-test';
 import { unexplainedEnds } from '../run/own-ends';
 import { ClusterProcess } from './cluster-process';
 import { Guard } from './guard';
@@ -175,34 +174,6 @@ t.test('a process that could not be started is not killed: it has no id', async 
   t.same(started, []);
 });
 
-t.test('a run that cannot start says why, and ends; what was there before stays', async (t) => {
-  const directory = temporaryDirectory(t);
-  mkdirSync(join(directory, 'photos'));
-  const { stderr } = process;
-  const exit = process.exit.bind(process);
-  const write = stderr.write.bind(stderr);
-  t.teardown(() => {
-    process.exit = exit;
-    stderr.write = write;
-    // It was the run's.
-    process.exitCode = undefined;
-  });
-  const exits: unknown[] = [];
-  process.exit = ((code) => exits.push(code)) as typeof exit;
-  let said = '';
-  stderr.write = (text: unknown) => {
-    said += String(text);
-    return true;
-  };
-  await runClusterTestCommand({
-    ...{ seed: 'photos', directory, minutes: 1, load: 100, scenario: 'kill-leader' },
-    ...{ replicas: 3, apiservers: 0, profile: 'none' as 'up' },
-  });
-  t.match(said, /^keelson: Cannot start replica-\d: exit code 1/);
-  t.same(exits, [1]);
-  t.ok(existsSync(join(directory, 'photos')));
-});
-
 t.test('a schedule is a function of its seed, and has each fault once before any again', (t) => {
   const options = { seed: 'x', totalMs: 3_600_000, faults: CATALOGUE };
   const schedule = drawSchedule(options);
@@ -227,18 +198,6 @@ t.test('a scenario is made of faults and groups; a word that is neither is refus
   t.equal(faultsOf('links,flap')?.length, CATALOGUE.filter((f) => f.group === 'links').length);
   t.equal(faultsOf('links,nonsense'), undefined);
   t.end();
-});
-
-t.test('a single replica is not tested: it has no majority to bear a fault', async (t) => {
-  const flags = {
-    replicas: 1,
-    apiservers: 1,
-    minutes: 1,
-    load: 100,
-    profile: 'up',
-    directory: '',
-  } as const;
-  await t.rejects(runClusterTestCommand(flags), { message: /^--replicas has to be 3, 5 or 7/ });
 });
 
 t.test('an end is explained by a broken disk of the same process alone', (t) => {

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
-import type { MemberRow } from '../../cli/commands/member/member';
+import type { MemberRow } from '../../runtime/admin/member-rows';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from './kv-load';
 import { eventually, isAlive, keelson, ProcessCluster } from './process-cluster';

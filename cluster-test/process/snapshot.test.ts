@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
-import type { SnapshotSummary } from '../../cli/commands/snapshot/snapshot';
+import type { SnapshotSummary } from '../../runtime/admin/snapshot';
 import { KvLoad } from './kv-load';
 import { eventually, keelson, ProcessCluster } from './process-cluster';
 

@@ -1,10 +1,10 @@
 /**
- * The floors of docs/ARCHITECTURE.md as a table: who may import whom, which file is the one door
+ * The layers of docs/ARCHITECTURE.md as a table: who may import whom, which file is the one door
  * to which outside thing.
  */
 
-/** The first pattern that a path begins with decides its floor. */
-const FLOORS: readonly (readonly [prefix: string, floor: number])[] = [
+/** The first pattern that a path begins with decides its layer. */
+const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
   ['base/http2/', 2],
   ['base/', 0],
@@ -20,8 +20,8 @@ const FLOORS: readonly (readonly [prefix: string, floor: number])[] = [
   ['store/state/', 3],
   ['store/feed/', 3],
   ['store/replica/', 4],
-  ['store/backup/', 9],
-  ['store/migrate/', 9],
+  ['store/backup/', 4],
+  ['store/migrate/', 4],
   ['store/', 1],
   ['apiserver/machinery/', 1],
   ['apiserver/schema/', 1],
@@ -47,37 +47,39 @@ const FLOORS: readonly (readonly [prefix: string, floor: number])[] = [
   ['tools/', 9],
 ];
 
-/** The floor of a file; a new top-level folder must be entered in the table first. */
-export function floorOf(path: string): number {
-  const row = FLOORS.find(([prefix]) => path.startsWith(prefix));
-  if (row === undefined) throw new Error(`No floor is known for ${path}: enter it in floors.ts`);
+/** The layer of a file; a new top-level folder must be entered in the table first. */
+export function layerOf(path: string): number {
+  const row = LAYERS.find(([prefix]) => path.startsWith(prefix));
+  if (row === undefined) throw new Error(`No layer is known for ${path}: enter it in layers.ts`);
   return row[1];
 }
 
 /** `raft`, `store`, `apiserver`, `base`, … */
-export function layerOf(path: string): string {
+export function topFolderOf(path: string): string {
   return path.split('/')[0] ?? '';
 }
 
 /** Why `from` may not import `to`, or undefined if it may. */
-export function importRefusal(from: string, to: string): string | undefined {
-  const [fromFloor, toFloor] = [floorOf(from), floorOf(to)];
+export function importViolation(from: string, to: string): string | undefined {
   const [fromLayer, toLayer] = [layerOf(from), layerOf(to)];
-  if (toFloor > fromFloor) {
-    return `goes up from floor ${String(fromFloor)} to ${String(toFloor)}`;
+  const [fromFolder, toFolder] = [topFolderOf(from), topFolderOf(to)];
+  if (toLayer > fromLayer) {
+    return `goes up from layer ${String(fromLayer)} to ${String(toLayer)}`;
   }
-  if (fromFloor === 9) return undefined;
+  if (fromLayer === 9) return undefined;
   if (to.startsWith('base/node/') && !from.startsWith('base/node/')) {
-    return 'base/node holds the real edges: only floor 9 wires them in';
+    return 'base/node holds the real edges: only layer 9 wires them in';
   }
-  if (toLayer === 'base' || fromLayer === toLayer) return undefined;
-  if (fromLayer === 'store' && toLayer === 'raft') {
-    return from.startsWith('store/replica/') ? undefined : 'only store/replica knows raft';
+  if (toFolder === 'base' || fromFolder === toFolder) return undefined;
+  if (fromFolder === 'store' && toFolder === 'raft') {
+    return /^store\/(replica|backup)\//.test(from)
+      ? undefined
+      : 'only store/replica and store/backup may import raft';
   }
-  if (fromLayer === 'apiserver' && toLayer === 'store') {
+  if (fromFolder === 'apiserver' && toFolder === 'store') {
     return to === 'store/index.ts' ? undefined : 'apiserver sees store/index.ts alone';
   }
-  return `crosses from ${fromLayer} to ${toLayer}`;
+  return `crosses from ${fromFolder} to ${toFolder}`;
 }
 
 /** Folders that another folder may enter by file: their files are modules of their own. */
@@ -107,11 +109,16 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^yaml$/, /^apiserver\/machinery\/yaml\.ts$/],
   [/^@marcbachmann\/cel-js$/, /^apiserver\/cel\/syntax\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
+  // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
+  [/^node:fs\/promises$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
   // What speaks WebSocket needs the types of the server that carries its upgrades.
   [
     /^node:https?2?$/,
     /^(base\/node\/(http2?-.+|ws-.+)|(apiserver\/http\/server|store\/etcd\/grpc)\/.+)\.ts$/,
   ],
-  [/^node:(crypto|tls)$/, /^(base\/node|apiserver\/auth)\/|^apiserver\/http\/server\/server\.ts$/],
+  [
+    /^node:(crypto|tls)$/,
+    /^(base\/node|apiserver\/auth|store\/backup)\/|^apiserver\/http\/server\/server\.ts$/,
+  ],
 ];

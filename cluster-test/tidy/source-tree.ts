@@ -42,11 +42,13 @@ export function readSources(root: string): readonly SourceFile[] {
   const paths: string[] = [];
   for (const folder of CODE_FOLDERS) collect(root, folder, paths);
   const known = new Set(paths);
-  return paths.map((path) => {
-    const text = readFileSync(join(root, path), 'utf8');
-    const ast = ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true);
-    return { path, text, ast, imports: importsOf(ast, path, known), isTest: isTestPath(path) };
-  });
+  return paths.map((path) => parseSource(path, readFileSync(join(root, path), 'utf8'), known));
+}
+
+/** Parses one file, resolving its imports against the `known` paths. */
+export function parseSource(path: string, text: string, known: Set<string>): SourceFile {
+  const ast = ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true);
+  return { path, text, ast, imports: importsOf(ast, path, known), isTest: isTestPath(path) };
 }
 
 /** Tests, and what exists for tests only: exported suites, fixtures, in-memory doubles. */
@@ -81,7 +83,7 @@ function importsOf(ast: ts.SourceFile, path: string, known: Set<string>): readon
   const visit = (node: ts.Node): void => {
     if ((ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) && node.moduleSpecifier) {
       if (ts.isStringLiteral(node.moduleSpecifier)) add(node, node.moduleSpecifier.text);
-    } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
+    } else if (ts.isCallExpression(node) && isModuleLoader(node.expression)) {
       const [argument] = node.arguments;
       if (argument !== undefined && ts.isStringLiteral(argument)) add(node, argument.text);
     } else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
@@ -92,6 +94,13 @@ function importsOf(ast: ts.SourceFile, path: string, known: Set<string>): readon
   };
   visit(ast);
   return found;
+}
+
+function isModuleLoader(callee: ts.Expression): boolean {
+  return (
+    callee.kind === ts.SyntaxKind.ImportKeyword ||
+    (ts.isIdentifier(callee) && callee.text === 'require')
+  );
 }
 
 function resolve(from: string, specifier: string, known: Set<string>): string | undefined {

@@ -3,10 +3,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { ManualClock } from '../../base/testing/manual-clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { apiFileArguments } from '../../cli/flags/api-flags';
+import { ManualClock } from '../../base/testing/manual-clock';
+import { apiFileArguments } from '../cluster/arguments';
+import { openEtcd } from '../etcd/client';
+import { etcdServersOf, type StorageOptions } from '../etcd/servers';
 import { openAuditLog } from './audit-log';
 import { openEncryption } from './encryption-file';
 
@@ -89,5 +92,24 @@ t.test('keelson up gives each of several API servers an audit log of its own', (
   const flags = { auditLogPath: '/x/audit.log', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
   t.equal(apiFileArguments(flags, 'apiserver-1', true)[1], '/x/audit.log');
   t.equal(apiFileArguments(flags, 'apiserver-2', false)[1], '/x/audit-apiserver-2.log');
+  t.end();
+});
+
+t.test('flags of an etcd that do not go together are refused by name', (t) => {
+  const [plain, tls] = [['http://a:1'], ['https://a:1']];
+  const cases: readonly (readonly [StorageOptions, RegExp])[] = [
+    [{ storage: 'etcd' }, /--storage=etcd needs --etcd-servers/],
+    [{ etcdServers: plain }, /--etcd-servers needs --storage=etcd/],
+    [{ storage: 'etcd', etcdServers: tls, etcdCertfile: 'c' }, /--etcd-keyfile need each other/],
+    [{ storage: 'etcd', etcdServers: plain, etcdCafile: 'c' }, /for http:\/\/a:1: say https/],
+  ];
+  for (const [flags, expected] of cases) t.throws(() => etcdServersOf(flags), expected);
+  t.equal(etcdServersOf({}), undefined);
+  const servers = { etcdServers: tls, etcdCafile: '/ca' };
+  t.same(etcdServersOf({ storage: 'etcd', ...servers }), servers);
+  const { random } = systemRandom();
+  const parts = { clock: new RealClock(), random, logger: nullLogger };
+  const wrong = { etcdServers: tls, etcdCafile: __filename };
+  t.throws(() => openEtcd(wrong, parts), /Cannot use --etcd-cafile .*test.js: /);
   t.end();
 });

@@ -1,9 +1,9 @@
 /** Where an API server keeps its objects: with our replicas, or in an etcd. */
 import type { Kv } from '../../store';
 import { createKvClient } from '../../store/wire';
-import { etcdServersOf, type EtcdServers, type StorageFlags } from '../../cli/flags/etcd-flags';
-import type { StoreFlags } from '../../cli/flags/flags';
-import type { ServiceParts } from '../service';
+import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
+import type { StoreOptions } from '../options';
+import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../store-access';
 
 /** An open one. */
@@ -14,10 +14,13 @@ export interface ApiStorage {
   close(): void;
 }
 
-/** Opens what the flags name. */
-export function openApiStorage(flags: StorageFlags & StoreFlags, parts: ServiceParts): ApiStorage {
-  const servers = etcdServersOf(flags);
-  return servers === undefined ? replicas(flags, parts) : etcd(servers, parts);
+/** Opens what the options name. */
+export function openApiStorage(
+  options: StorageOptions & StoreOptions,
+  context: ServiceContext,
+): ApiStorage {
+  const servers = etcdServersOf(options);
+  return servers === undefined ? replicas(options, context) : etcd(servers, context);
 }
 
 /**
@@ -26,8 +29,8 @@ export function openApiStorage(flags: StorageFlags & StoreFlags, parts: ServiceP
  */
 const REQUEST_TIMEOUT_MS = 4_500;
 
-function replicas(flags: StoreFlags, { clock, random, logger }: ServiceParts): ApiStorage {
-  const access = openStoreAccess(flags);
+function replicas(options: StoreOptions, { clock, random, logger }: ServiceContext): ApiStorage {
+  const access = openStoreAccess(options);
   const { network, endpoints } = access;
   const kv = createKvClient({
     network,
@@ -41,9 +44,9 @@ function replicas(flags: StoreFlags, { clock, random, logger }: ServiceParts): A
   return { kv, renew: () => access.renew(), close: () => kv.close() };
 }
 
-function etcd(servers: EtcdServers, parts: ServiceParts): ApiStorage {
+function etcd(servers: EtcdServers, context: ServiceContext): ApiStorage {
   const { openEtcd, EtcdCompactor } = require('../etcd/client') as typeof import('../etcd/client');
-  const { clock, random, logger } = parts;
+  const { clock, random, logger } = context;
   const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger });
   const compactor = new EtcdCompactor({ kv, clock, logger });
   return {

@@ -17,10 +17,10 @@ import {
 import { basename, dirname, extname, join } from 'node:path';
 import { parseAuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
-import { droppedLine, LineWriter } from '../../base/node';
-import type { ApiFileFlags } from '../../cli/flags/api-flags';
 import { CommandError } from '../../base/failure';
-import type { ServiceParts } from '../service';
+import { droppedLine, LineWriter } from '../../base/node';
+import type { ApiFileOptions } from '../options';
+import type { ServiceContext } from '../service';
 
 /** An audit log on a disk. */
 export interface FileAuditLog extends AuditLog {
@@ -34,12 +34,12 @@ const LAST_LINES_MS = 1_000;
 /** The longest that a timer can wait: a file is closed when it has its lines, not before. */
 const FOREVER_MS = 2 ** 31 - 1;
 
-/** Opens the log that the flags ask for; undefined if they ask for none. */
+/** Opens the log that the options ask for; undefined if they ask for none. */
 export function openAuditLog(
-  flags: ApiFileFlags,
-  parts: Pick<ServiceParts, 'clock' | 'logger'>,
+  options: ApiFileOptions,
+  context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): FileAuditLog | undefined {
-  const { auditLogPath: path, auditPolicyFile: policyFile } = flags;
+  const { auditLogPath: path, auditPolicyFile: policyFile } = options;
   if (path === undefined && policyFile === undefined) return undefined;
   if (path === undefined || policyFile === undefined) {
     throw new CommandError('--audit-log-path and --audit-policy-file need each other.');
@@ -47,7 +47,7 @@ export function openAuditLog(
   const policy = attempt(`use the audit policy ${policyFile}`, () =>
     parseAuditPolicy(readFileSync(policyFile, 'utf8')),
   );
-  const file = attempt(`write the audit log ${path}`, () => new AuditFile(path, flags, parts));
+  const file = attempt(`write the audit log ${path}`, () => new AuditFile(path, options, context));
   return { policy, write: (line) => file.write(line), close: () => file.close() };
 }
 
@@ -64,18 +64,22 @@ class AuditFile {
   readonly #path: string;
   readonly #bytesMax: number;
   readonly #backupsMax: number;
-  readonly #parts: Pick<ServiceParts, 'clock' | 'logger'>;
+  readonly #context: Pick<ServiceContext, 'clock' | 'logger'>;
   #fd: number;
   #writer: LineWriter;
   #bytes: number;
   /** Ends when the files before this one have all their lines. */
   #earlier: Promise<unknown> = Promise.resolve();
 
-  constructor(path: string, flags: ApiFileFlags, parts: Pick<ServiceParts, 'clock' | 'logger'>) {
+  constructor(
+    path: string,
+    options: ApiFileOptions,
+    context: Pick<ServiceContext, 'clock' | 'logger'>,
+  ) {
     this.#path = path;
-    this.#bytesMax = flags.auditLogMaxsize * 1024 * 1024;
-    this.#backupsMax = flags.auditLogMaxbackup;
-    this.#parts = parts;
+    this.#bytesMax = options.auditLogMaxsize * 1024 * 1024;
+    this.#backupsMax = options.auditLogMaxbackup;
+    this.#context = context;
     [this.#fd, this.#writer] = openFile(path);
     this.#bytes = fstatSync(this.#fd).size;
   }
@@ -97,7 +101,7 @@ class AuditFile {
     const [fd, writer] = [this.#fd, this.#writer];
     try {
       const { stem, extension } = splitPath(this.#path);
-      const time = new Date(this.#parts.clock.wallMs()).toISOString().slice(0, -1);
+      const time = new Date(this.#context.clock.wallMs()).toISOString().slice(0, -1);
       renameSync(this.#path, `${stem}-${time.replaceAll(':', '-')}${extension}`);
       [this.#fd, this.#writer] = openFile(this.#path);
       const closed = writer.flush(FOREVER_MS).then(() => closeSync(fd));
@@ -106,7 +110,7 @@ class AuditFile {
     } catch (error) {
       // A request must not fail for it: the log goes on where it can.
       const { message } = error as Error;
-      this.#parts.logger.error('the audit log could not be replaced', {
+      this.#context.logger.error('the audit log could not be replaced', {
         path: this.#path,
         message,
       });

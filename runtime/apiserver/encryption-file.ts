@@ -12,10 +12,11 @@ import { CommandError } from '../../base/failure';
 
 const READ_AGAIN_MS = 5_000;
 
-/** Reads the file, if there is to be one, and follows it until the process ends. */
+/** Reads the file, if there is to be one, and follows it until `signal` aborts. */
 export function openEncryption(
   file: string | undefined,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  signal?: AbortSignal,
 ): Encryption | undefined {
   if (file === undefined) return undefined;
   let known: string;
@@ -37,9 +38,10 @@ export function openEncryption(
     } catch (error) {
       logger.error('the encryption configuration stays as it was', { file, error: textOf(error) });
     }
-    clock.after(READ_AGAIN_MS, readAgain);
+    cancel = clock.after(READ_AGAIN_MS, readAgain);
   };
-  clock.after(READ_AGAIN_MS, readAgain);
+  let cancel = clock.after(READ_AGAIN_MS, readAgain);
+  signal?.addEventListener('abort', () => cancel(), { once: true });
   return encryption;
 }
 

@@ -1,4 +1,4 @@
-/** `keelson apiserver`: one stateless Kubernetes API server over the store. */
+/** Wires up one stateless Kubernetes API server over the store. */
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { standardPlugins } from '../../apiserver/admission';
@@ -17,6 +17,7 @@ import {
   type StaticToken,
 } from '../../apiserver/auth';
 import { ApiHttpServer } from '../../apiserver/http';
+import { CommandError } from '../../base/failure';
 import {
   formatAddress,
   isCertificate,
@@ -27,21 +28,19 @@ import {
   sendMessages,
   type HostPort,
 } from '../../base/node';
+import { dataPaths } from '../data-dir/data-directory';
+import type { StorageOptions } from '../etcd/servers';
+import type { AccessOptions, ApiFileOptions, StoreOptions } from '../options';
+import { pkiPaths, readPem } from '../pki/pki';
+import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { advertisedAddress } from './advertised';
-import type { ApiFileFlags } from '../../cli/flags/api-flags';
 import { openApiStorage } from './api-storage';
 import { openAuditLog } from './audit-log';
-import { dataPaths } from '../data-dir/data-directory';
 import { openEncryption } from './encryption-file';
-import type { StorageFlags } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../../base/failure';
-import type { AccessFlags, LogFlags, StoreFlags } from '../../cli/flags/flags';
-import { pkiPaths, readPem } from '../pki/pki';
-import { runService, type RunningService, type ServiceParts } from '../service';
 
-/** The flags of `keelson apiserver`. */
-export interface ApiServerFlags
-  extends LogFlags, StoreFlags, StorageFlags, AccessFlags, ApiFileFlags {
+/** Options of {@link startApiServer}. */
+export interface StartApiServerOptions
+  extends StoreOptions, StorageOptions, AccessOptions, ApiFileOptions {
   readonly name: string;
   readonly listen: string;
   readonly tlsCert?: string;
@@ -61,25 +60,36 @@ interface ServingCertificates {
   readonly clientCa: string;
 }
 
-/** Runs an API server until it is told to stop. */
-export async function runApiServer(flags: ApiServerFlags): Promise<void> {
-  await runService(flags.name, flags, (parts) => startApiServer(flags, parts));
+/** Starts an API server in this process. Resolves once it is ready. */
+export function startApiServer(
+  options: StartApiServerOptions,
+  context: ServiceContext,
+): Promise<RunningService> {
+  return startService(context.logger, (defer) => assemble(options, context, defer));
 }
 
-async function startApiServer(flags: ApiServerFlags, parts: ServiceParts): Promise<RunningService> {
-  const { clock, random, logger } = parts;
-  const staticTokens = readTokens(flags.tokenFile);
-  const tokens = openServiceAccountTokens(flags);
-  const encryption = openEncryption(flags.encryptionProviderConfig, parts);
-  const auditLog = openAuditLog(flags, parts);
-  const storage = openApiStorage(flags, parts);
-  const serving = readServing(flags);
+async function assemble(
+  options: StartApiServerOptions,
+  context: ServiceContext,
+  defer: Defer,
+): Promise<Omit<RunningService, 'close'>> {
+  const { clock, random, logger } = context;
+  const staticTokens = readTokens(options.tokenFile);
+  const tokens = openServiceAccountTokens(options);
+  const closed = new AbortController();
+  defer(() => closed.abort());
+  const encryption = openEncryption(options.encryptionProviderConfig, context, closed.signal);
+  const auditLog = openAuditLog(options, context);
+  defer(() => auditLog?.close());
+  const storage = openApiStorage(options, context);
+  defer(() => storage.close());
+  const serving = readServing(options);
   const api = createApiServer({
-    name: flags.name,
+    name: options.name,
     authorities: {
       clients: serving.clientCa,
       // Of a certificate that was brought along, the authority is not known.
-      ...(flags.tlsCert === undefined ? { serving: serving.clientCa } : {}),
+      ...(options.tlsCert === undefined ? { serving: serving.clientCa } : {}),
     },
     kv: storage.kv,
     clock,
@@ -91,37 +101,36 @@ async function startApiServer(flags: ApiServerFlags, parts: ServiceParts): Promi
       new StaticTokenAuthenticator(staticTokens),
       new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
     ],
-    allowAnonymous: flags.anonymousAuth,
-    authorizer: (server) => authorizerOf(flags, server),
+    allowAnonymous: options.anonymousAuth,
+    authorizer: (server) => authorizerOf(options, server),
     serviceAccountTokens: tokens,
     admissionPlugins: (server) =>
       standardPlugins({ ...server, certificates: { isCertificate, requestedOrganizations } }),
-    withoutCache: !flags.cache,
+    withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),
   });
   const { handle, limits } = api;
   const edge = { handle, sendMessages, clock, logger, limits };
   const server = new ApiHttpServer({ ...edge, ...serving });
-  const address = await listen(server, flags.listen);
+  const address = await listen(server, options.listen);
+  defer(() => server.close());
+  defer(() => api.close());
   await api.start(advertisedAddress(address, networkInterfaces()));
   return {
     addresses: [address],
     ended: api.run(),
     renewCertificates: () => {
       storage.renew();
-      server.renew(readServing(flags));
-    },
-    close: async () => {
-      await api.close();
-      await server.close();
-      await auditLog?.close();
-      storage.close();
+      server.renew(readServing(options));
     },
   };
 }
 
-function authorizerOf({ authorizationMode }: ApiServerFlags, server: ApiServerParts): Authorizer {
+function authorizerOf(
+  { authorizationMode }: StartApiServerOptions,
+  server: ApiServerParts,
+): Authorizer {
   if (authorizationMode === 'AlwaysAllow') return allowAllAuthorizer;
   return unionAuthorizer(mastersAuthorizer, rbacAuthorizer(server));
 }
@@ -135,12 +144,12 @@ async function listen(server: ApiHttpServer, address: string): Promise<string> {
   }
 }
 
-function readServing(flags: ApiServerFlags): ServingCertificates {
-  const { tlsCert, tlsKey, clientCa } = flags;
-  if (flags.endpoints !== undefined && (tlsCert === undefined || tlsKey === undefined)) {
+function readServing(options: StartApiServerOptions): ServingCertificates {
+  const { tlsCert, tlsKey, clientCa } = options;
+  if (options.endpoints !== undefined && (tlsCert === undefined || tlsKey === undefined)) {
     throw new CommandError('--endpoints needs --tls-cert, --tls-key and --client-ca too.');
   }
-  const pki = pkiPaths(dataPaths(flags.dataDir).pki);
+  const pki = pkiPaths(dataPaths(options.dataDir).pki);
   return {
     certificate: readPem(tlsCert ?? pki.apiServer.certificate),
     key: readPem(tlsKey ?? pki.apiServer.key),
@@ -148,11 +157,11 @@ function readServing(flags: ApiServerFlags): ServingCertificates {
   };
 }
 
-function openServiceAccountTokens(flags: ApiServerFlags): ServiceAccountTokens {
-  const { serviceAccountKeyFile = [], serviceAccountIssuer: issuer } = flags;
-  const own = pkiPaths(dataPaths(flags.dataDir).pki).serviceAccounts;
-  const signing = flags.serviceAccountSigningKeyFile;
-  if (flags.endpoints !== undefined && signing === undefined) {
+function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccountTokens {
+  const { serviceAccountKeyFile = [], serviceAccountIssuer: issuer } = options;
+  const own = pkiPaths(dataPaths(options.dataDir).pki).serviceAccounts;
+  const signing = options.serviceAccountSigningKeyFile;
+  if (options.endpoints !== undefined && signing === undefined) {
     throw new CommandError('--endpoints needs --service-account-signing-key-file too.');
   }
   const accepted = [...(signing === undefined ? [own.publicKeys] : []), ...serviceAccountKeyFile];

@@ -1,13 +1,13 @@
-/** What `keelson up` was asked for, and what follows from it for addresses and names. */
+/** A supervised cluster's options, and the addresses and names derived from them. */
 import { isIPv6 } from 'node:net';
-import { formatAddress, parseAddress, type HostPort } from '../../base/node';
-import type { ApiFileFlags } from '../../cli/flags/api-flags';
-import { etcdServersOf, type EtcdServers, type StorageFlags } from '../../cli/flags/etcd-flags';
 import { CommandError } from '../../base/failure';
-import type { AccessFlags, KeepFlags, LogFlags } from '../../cli/flags/flags';
+import { formatAddress, parseAddress, type HostPort } from '../../base/node';
+import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
+import type { AccessOptions, ApiFileOptions, LogOptions, RetentionOptions } from '../options';
 
-/** The flags of `keelson up`. */
-export interface UpFlags extends LogFlags, KeepFlags, StorageFlags, AccessFlags, ApiFileFlags {
+/** Options of a supervised cluster; `keelson up` has a flag for each. */
+export interface ClusterOptions
+  extends LogOptions, RetentionOptions, StorageOptions, AccessOptions, ApiFileOptions {
   readonly replicas?: number;
   readonly apiservers: number;
   readonly dataDir: string;
@@ -23,36 +23,36 @@ export interface UpFlags extends LogFlags, KeepFlags, StorageFlags, AccessFlags,
 export const LOOPBACK = '127.0.0.1';
 
 /** The etcd that objects are kept in, for which no replica runs; undefined without one. */
-export function etcdOf(flags: UpFlags): EtcdServers | undefined {
-  const servers = etcdServersOf(flags);
+export function etcdOf(options: ClusterOptions): EtcdServers | undefined {
+  const servers = etcdServersOf(options);
   if (servers === undefined) return undefined;
-  if (flags.replicas !== undefined) {
+  if (options.replicas !== undefined) {
     throw new CommandError('--replicas is of no use with --storage=etcd: leave one of them out.');
   }
-  if (flags.apiservers === 0) {
+  if (options.apiservers === 0) {
     throw new CommandError('--apiservers 0 leaves nothing to run with --storage=etcd.');
   }
   return servers;
 }
 
 /** `apiserver-1`, `apiserver-2`, … */
-export function apiServerNames(flags: UpFlags): readonly string[] {
-  return Array.from({ length: flags.apiservers }, (_, i) => `apiserver-${i + 1}`);
+export function apiServerNames(options: ClusterOptions): readonly string[] {
+  return Array.from({ length: options.apiservers }, (_, i) => `apiserver-${i + 1}`);
 }
 
 /** The address the `index`-th API server asks for. */
-export function apiServerAddress(flags: UpFlags, index: number): string {
-  return formatAddress({ host: flags.bindAddress, port: portAfter(flags.port, index) });
+export function apiServerAddress(options: ClusterOptions, index: number): string {
+  return formatAddress({ host: options.bindAddress, port: portAfter(options.port, index) });
 }
 
 /** The front port comes after those of the API servers. */
-export function frontAddress(flags: UpFlags): HostPort {
-  return { host: flags.bindAddress, port: portAfter(flags.port, flags.apiservers) };
+export function frontAddress(options: ClusterOptions): HostPort {
+  return { host: options.bindAddress, port: portAfter(options.port, options.apiservers) };
 }
 
 /** Names that the API servers' certificate needs beyond the usual ones. */
-export function servingNames(flags: UpFlags): readonly string[] {
-  const { bindAddress, tlsSan = [] } = flags;
+export function servingNames(options: ClusterOptions): readonly string[] {
+  const { bindAddress, tlsSan = [] } = options;
   return isWildcard(bindAddress) ? tlsSan : [bindAddress, ...tlsSan];
 }
 

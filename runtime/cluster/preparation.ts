@@ -17,7 +17,7 @@ import {
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from '../supervisor/supervisor';
 import { readUpFile } from './up-file';
-import { LOOPBACK, type UpFlags } from './options';
+import { LOOPBACK, type ClusterOptions } from './options';
 
 const DEFAULT_REPLICAS = 3;
 /** Longer than a process gives itself to stop. */
@@ -73,16 +73,19 @@ function isRunning(pid: number): boolean {
 }
 
 /** The cluster of a directory; a new one if there is none yet. */
-export async function openCluster(flags: UpFlags, paths: DataPaths): Promise<ClusterFile> {
+export async function ensureClusterFile(
+  options: ClusterOptions,
+  paths: DataPaths,
+): Promise<ClusterFile> {
   const existing = readClusterFile(paths);
-  const isInEtcd = flags.storage === 'etcd';
+  const isInEtcd = options.storage === 'etcd';
   if (existing === undefined) {
     const { random } = systemRandom();
-    const count = isInEtcd ? 0 : (flags.replicas ?? DEFAULT_REPLICAS);
+    const count = isInEtcd ? 0 : (options.replicas ?? DEFAULT_REPLICAS);
     const cluster = await newCluster(count, LOOPBACK, random);
     return kept(paths, cluster, isInEtcd);
   }
-  if (existing.storage === 'etcd' && flags.storage === undefined) {
+  if (existing.storage === 'etcd' && options.storage === undefined) {
     throw new CommandError(
       `Cannot start replicas as the objects of ${paths.root} are in an etcd: give --storage=etcd ` +
         'and --etcd-servers, or --storage=keelson for what its replicas had before.',
@@ -96,9 +99,9 @@ export async function openCluster(flags: UpFlags, paths: DataPaths): Promise<Clu
     );
   }
   const count = existing.members.length;
-  if (flags.replicas !== undefined && flags.replicas !== count) {
+  if (options.replicas !== undefined && options.replicas !== count) {
     throw new CommandError(
-      `Cannot start ${flags.replicas} replicas as ${paths.root} holds a cluster of ${count}: ` +
+      `Cannot start ${options.replicas} replicas as ${paths.root} holds a cluster of ${count}: ` +
         `leave --replicas out, or choose another directory with --data-dir.`,
     );
   }
@@ -117,8 +120,8 @@ function kept(
 }
 
 /** Fails if a port that was asked for cannot be had. */
-export async function checkPorts(flags: UpFlags): Promise<void> {
-  const { port, apiservers, bindAddress } = flags;
+export async function checkPorts(options: ClusterOptions): Promise<void> {
+  const { port, apiservers, bindAddress } = options;
   if (apiservers === 0) return;
   const count = port === 0 ? 1 : apiservers > 1 ? apiservers + 1 : 1;
   if (port + count - 1 > 65_535) {

@@ -1,28 +1,28 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
 import { join, resolve } from 'node:path';
-import { apiFileArguments } from '../../cli/flags/api-flags';
-import type { ChildSpec } from '../supervisor/child-process';
 import type { DataPaths } from '../data-dir/data-directory';
-import { etcdArguments } from '../../cli/flags/etcd-flags';
-import { accessArguments, keepArguments } from '../../cli/flags/flags';
-import { apiServerAddress, etcdOf, type UpFlags } from './options';
+import type { ChildSpec } from '../supervisor/child-process';
+import { accessArguments, apiFileArguments, etcdArguments, retentionArguments } from './arguments';
+import { apiServerAddress, etcdOf, type ClusterOptions } from './options';
 
 /** What all processes of a cluster share. */
-export interface UpContext {
-  readonly flags: UpFlags;
+export interface ClusterContext {
+  readonly options: ClusterOptions;
   readonly paths: DataPaths;
+  /** Arguments that make `node` run the keelson CLI. */
+  readonly nodeArgs: readonly string[];
 }
 
 /** A replica. `hasStarted` is asked at each start: a member that ran once must find its data. */
 export function replicaSpec(
-  context: UpContext,
+  context: ClusterContext,
   name: string,
   hasStarted: () => boolean,
 ): ChildSpec {
   return processSpec(context, name, 'replica', () => {
     const metrics = ['--metrics-listen', '127.0.0.1:0'];
     const existing = hasStarted() ? ['--existing'] : [];
-    const keep = keepArguments(context.flags);
+    const keep = retentionArguments(context.options);
     return ['--name', name, '--profile', 'up', ...metrics, ...existing, ...keep];
   });
 }
@@ -32,18 +32,19 @@ export function replicaSpec(
  * clients know it: `knownAddress` is what it said when it was ready the last time.
  */
 export function apiServerSpec(
-  context: UpContext,
+  context: ClusterContext,
   { name, index }: { readonly name: string; readonly index: number },
   knownAddress: () => string | undefined,
 ): ChildSpec {
-  const { flags } = context;
-  const tokens = flags.tokenFile === undefined ? [] : ['--token-file', resolve(flags.tokenFile)];
-  const files = apiFileArguments(flags, name, flags.apiservers === 1);
-  const etcd = etcdOf(flags);
+  const { options } = context;
+  const tokens =
+    options.tokenFile === undefined ? [] : ['--token-file', resolve(options.tokenFile)];
+  const files = apiFileArguments(options, name, options.apiservers === 1);
+  const etcd = etcdOf(options);
   const storage = etcd === undefined ? [] : etcdArguments(etcd);
   return processSpec(context, name, 'apiserver', () => {
-    const listen = knownAddress() ?? apiServerAddress(flags, index);
-    const access = accessArguments(flags);
+    const listen = knownAddress() ?? apiServerAddress(options, index);
+    const access = accessArguments(options);
     return ['--name', name, '--listen', listen, ...storage, ...tokens, ...access, ...files];
   });
 }
@@ -63,24 +64,16 @@ export const REPLICA_ENV: ChildSpec['env'] = {
 };
 
 function processSpec(
-  { flags, paths }: UpContext,
+  { options, paths, nodeArgs }: ClusterContext,
   name: string,
   role: ChildSpec['role'],
   args: () => readonly string[],
 ): ChildSpec {
-  const script = process.argv[1] as string;
-  const log = ['--log-level', flags.logLevel, '--log-format', flags.logFormat];
+  const log = ['--log-level', options.logLevel, '--log-format', options.logFormat];
   return {
     name,
     role,
-    args: () => [
-      ...process.execArgv,
-      script,
-      role,
-      ...['--data-dir', paths.root],
-      ...log,
-      ...args(),
-    ],
+    args: () => [...nodeArgs, role, '--data-dir', paths.root, ...log, ...args()],
     env: role === 'replica' ? REPLICA_ENV : {},
     logFile: join(paths.logs, `${name}.log`),
   };

@@ -1,11 +1,14 @@
 /**
- * `keelson up`: a cluster of processes on one machine. It makes what a cluster needs (identity,
- * certificates, ports), starts replicas and API servers at once, writes the kubeconfig, and stays
- * to restart what dies. It holds no data and no connection of anybody, except on the front port.
+ * A supervised cluster of processes on one machine. Prepares its identity, certificates and ports,
+ * starts replicas and API servers in parallel, writes the kubeconfig, and restarts what exits.
+ * Output and signal handling are left to the caller.
  */
 import { resolve } from 'node:path';
-import { LineWriter, RealClock } from '../../base/node';
-import { onParentGone, onTerminalGone } from '../supervisor/child-channel';
+import { assert } from '../../base/assert';
+import { CommandError } from '../../base/failure';
+import { RealClock } from '../../base/node';
+import { builtPath } from '../../base/node/package-info';
+import type { DirectoryLock } from '../../base/ports/disk';
 import {
   dataPaths,
   makePrivateDirectory,
@@ -13,16 +16,13 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { withWholePaths, type EtcdServers } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../../base/failure';
-import { openFrontPort, type FrontPort } from './front-port';
+import { withWholePaths, type EtcdServers } from '../etcd/servers';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
-import { packageVersion } from '../../base/node/package-info';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import { Supervisor } from '../supervisor/supervisor';
-import { etcdAccess, UpFileWriter } from './up-file';
-import { UpMembers } from './up-members';
+import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
+import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerAddress,
   apiServerNames,
@@ -31,36 +31,61 @@ import {
   frontAddress,
   reachable,
   servingNames,
-  type UpFlags,
+  type ClusterOptions,
 } from './options';
-import { apiServerSpec, replicaSpec, type UpContext } from './processes';
-import { awaitFormer, checkPorts, openCluster, takeDirectory } from './preparation';
+import { awaitFormer, checkPorts, ensureClusterFile, takeDirectory } from './preparation';
+import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
+import { etcdAccess, UpFileWriter } from './up-file';
+import { UpMembers } from './up-members';
 
 const API_GRACE_MS = 12_000;
 const REPLICA_GRACE_MS = 10_000;
 const RENEWAL_CHECK_MS = 12 * 60 * 60 * 1000;
 const SLOW_START_MS = 10_000;
 
-/** Runs `keelson up` until it is told to stop. */
-export async function runUp(flags: UpFlags): Promise<void> {
-  const startMs = performance.now();
-  const paths = dataPaths(flags.dataDir);
+/** Starts a cluster and waits until it is ready. On failure, nothing is left running. */
+export async function startCluster(
+  options: ClusterOptions,
+  host: ClusterHost = {},
+): Promise<RunningCluster> {
+  const cluster = await prepareCluster(options, host);
+  try {
+    const info = await cluster.start();
+    assert(info !== undefined, 'a cluster is closed only by its owner');
+    return { ...info, close: () => cluster.close() };
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
+
+/** Locks and prepares the data directory, for a caller that may have to interrupt the start. */
+export async function prepareCluster(
+  options: ClusterOptions,
+  host: ClusterHost = {},
+): Promise<Cluster> {
+  const { log = () => undefined, nodeArgs = [builtPath('bin/keelson.ts')] } = host;
+  const paths = dataPaths(options.dataDir);
   makePrivateDirectory(paths.root);
   makePrivateDirectory(paths.logs);
   const lock = await takeDirectory(paths);
   try {
-    await new Up(flags, paths, startMs).run();
-  } finally {
+    const cluster = new SupervisedCluster({ options, paths, nodeArgs }, lock, log);
+    await cluster.prepare();
+    return cluster;
+  } catch (error) {
     await lock.release();
+    throw error;
   }
 }
 
-class Up {
-  readonly #flags: UpFlags;
+class SupervisedCluster implements Cluster {
+  readonly #options: ClusterOptions;
   readonly #paths: DataPaths;
-  readonly #startMs: number;
+  readonly #context: ClusterContext;
+  readonly #lock: DirectoryLock;
+  readonly #log: (line: string) => void;
   readonly #clock = new RealClock();
-  readonly #out = new LineWriter({ fd: 1, describeDropped: (n) => `(${n} lines were not read)` });
   readonly #etcd: EtcdServers | undefined;
   readonly #kubeconfig: string;
   readonly #upFile: UpFileWriter;
@@ -68,92 +93,87 @@ class Up {
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
-  #signals = 0;
+  #closing: Promise<void> | undefined;
   /** Why the last change could not be written down. */
   #notNoted = '';
   #waiters: (() => void)[] = [];
 
-  constructor(flags: UpFlags, paths: DataPaths, startMs: number) {
-    this.#flags = flags;
+  constructor(context: ClusterContext, lock: DirectoryLock, log: (line: string) => void) {
+    const { options, paths } = context;
+    this.#options = options;
     this.#paths = paths;
-    this.#startMs = startMs;
-    this.#etcd = etcdOf(flags);
+    this.#context = context;
+    this.#lock = lock;
+    this.#log = log;
+    this.#etcd = etcdOf(options);
     this.#kubeconfig =
-      flags.kubeconfig === undefined ? paths.kubeconfig : resolve(flags.kubeconfig);
+      options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);
     this.#upFile = new UpFileWriter(paths.up);
     this.#supervisor = new Supervisor({
       clock: this.#clock,
-      restart: flags.restart,
-      say: (line) => this.#say(line),
+      restart: options.restart,
+      say: this.#log,
       onChange: () => this.#changed(),
     });
   }
 
-  async run(): Promise<void> {
+  async prepare(): Promise<void> {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
-    this.#members = this.#followMembers(await openCluster(this.#flags, this.#paths));
-    await awaitFormer(this.#paths, { clock: this.#clock, say: (line) => this.#say(line) });
-    await checkPorts(this.#flags);
+    this.#members = this.#followMembers(await ensureClusterFile(this.#options, this.#paths));
+    await awaitFormer(this.#paths, { clock: this.#clock, say: this.#log });
+    await checkPorts(this.#options);
     await this.#ensureCertificates();
     ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
-    const onSignal = (): void => this.#signalled();
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, onSignal);
-    onTerminalGone(onSignal);
-    onParentGone(onSignal);
-    // The channel alone is no reason to go on.
-    process.channel?.unref();
-    const stopped = new Promise<void>((resolve) => {
-      this.#stop.signal.addEventListener('abort', () => resolve());
-    });
-    try {
-      const problem = await Promise.race([this.#start(), stopped]);
-      if (problem !== undefined) throw problem;
-      await stopped;
-    } finally {
-      await this.#stopAll();
-    }
   }
 
-  /** Starts everything at once; resolves with what makes going on pointless. */
-  async #start(): Promise<CommandError | undefined> {
+  async start(): Promise<ClusterInfo | undefined> {
+    if (this.#isStopping()) return undefined;
     this.#changed();
     const slow = this.#clock.after(SLOW_START_MS, () =>
-      this.#say(`not ready yet; what the processes say is in ${this.#paths.logs}`),
+      this.#log(`not ready yet; what the processes say is in ${this.#paths.logs}`),
     );
     this.#stop.signal.addEventListener('abort', slow, { once: true });
     const failures = await this.#startProcesses();
     if (this.#isStopping()) return undefined;
     const problem = failures.find((failure) => failure !== undefined);
-    if (problem !== undefined && !this.#flags.restart) {
-      return new CommandError(`Cannot start an API server: ${problem}`);
+    if (problem !== undefined && !this.#options.restart) {
+      throw new CommandError(`Cannot start an API server: ${problem}`);
     }
     await this.#apiServersReady();
     slow();
     if (this.#isStopping()) return undefined;
     await this.#openFront();
+    if (this.#isStopping()) {
+      this.#front?.close();
+      return undefined;
+    }
     this.#writeKubeconfig();
     this.#changed();
-    this.#greet();
     this.#members?.watch();
     this.#watchCertificates();
-    return undefined;
+    return this.#info();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#stopAll().finally(() => this.#lock.release());
+    return this.#closing;
+  }
+
+  kill(): void {
+    this.#supervisor.killAll();
   }
 
   /** Resolves when each was ready or failed once, with why API servers failed. */
   async #startProcesses(): Promise<readonly (string | undefined)[]> {
     const members = this.#etcd === undefined ? this.#cluster.members : [];
     const replicas = members.map((member) => this.#startReplica(member));
-    const apiServers = apiServerNames(this.#flags).map((name, index) => {
+    const apiServers = apiServerNames(this.#options).map((name, index) => {
       const known = (): string | undefined => this.#supervisor.addressesOf(name)[0];
       const spec = apiServerSpec(this.#context, { name, index }, known);
-      return this.#supervisor.start(spec, [apiServerAddress(this.#flags, index)]);
+      return this.#supervisor.start(spec, [apiServerAddress(this.#options, index)]);
     });
     await Promise.all(replicas);
     return (await Promise.all(apiServers)).map(({ failure }) => failure);
-  }
-
-  get #context(): UpContext {
-    return { flags: this.#flags, paths: this.#paths };
   }
 
   get #cluster(): ClusterFile {
@@ -172,17 +192,17 @@ class Up {
       clock: this.#clock,
       cluster,
       start: (member) => {
-        this.#say(`${member.name} joins the cluster at ${member.address}`);
+        this.#log(`${member.name} joins the cluster at ${member.address}`);
         void this.#startReplica(member);
       },
       stop: ({ name }) => this.#supervisor.remove(name, REPLICA_GRACE_MS),
-      say: (line) => this.#say(line),
+      say: this.#log,
     });
   }
 
   /** Also those that failed at first and came up at a later try. */
   async #apiServersReady(): Promise<void> {
-    const names = apiServerNames(this.#flags);
+    const names = apiServerNames(this.#options);
     while (!this.#isStopping() && !names.every((name) => this.#supervisor.isReady(name))) {
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
@@ -200,7 +220,7 @@ class Up {
     } catch (error) {
       // A full disk, most likely: what runs goes on, and the next change is noted with this one.
       const { message } = error as Error;
-      if (message !== this.#notNoted) this.#say(`cannot note what runs: ${message}`);
+      if (message !== this.#notNoted) this.#log(`cannot note what runs: ${message}`);
       this.#notNoted = message;
     }
     for (const wake of this.#waiters.splice(0)) wake();
@@ -222,7 +242,7 @@ class Up {
     const made = await ensureCertificates({
       directory: this.#paths.pki,
       cluster: this.#cluster,
-      apiNames: servingNames(this.#flags),
+      apiNames: servingNames(this.#options),
       nowMs: this.#clock.wallMs(),
     });
     return made.length > 0;
@@ -233,7 +253,7 @@ class Up {
     const cancel = this.#clock.after(RENEWAL_CHECK_MS, () => {
       void this.#renewCertificates()
         .catch((error: unknown) => {
-          this.#say(`certificates could not be renewed: ${String(error)}`);
+          this.#log(`certificates could not be renewed: ${String(error)}`);
         })
         .then(() => this.#watchCertificates());
     });
@@ -245,13 +265,13 @@ class Up {
     if (isNew) this.#supervisor.renewCertificates();
     // Also if nothing is new: it may have failed the last time.
     this.#writeKubeconfig();
-    if (isNew) this.#say('certificates were renewed');
+    if (isNew) this.#log('certificates were renewed');
   }
 
   async #openFront(): Promise<void> {
-    if (this.#flags.apiservers < 2) return;
+    if (this.#options.apiservers < 2) return;
     this.#front = await openFrontPort({
-      listen: frontAddress(this.#flags),
+      listen: frontAddress(this.#options),
       backends: () =>
         this.#apiServers()
           .filter(({ name }) => this.#supervisor.isReady(name))
@@ -261,14 +281,14 @@ class Up {
 
   /** All API servers, dead ones too: the kubeconfig names them while they are restarted. */
   #apiServers(): readonly { readonly name: string; readonly address: string }[] {
-    return apiServerNames(this.#flags).map((name, index) => ({
+    return apiServerNames(this.#options).map((name, index) => ({
       name,
-      address: this.#supervisor.addressesOf(name)[0] ?? apiServerAddress(this.#flags, index),
+      address: this.#supervisor.addressesOf(name)[0] ?? apiServerAddress(this.#options, index),
     }));
   }
 
   #writeKubeconfig(): void {
-    if (this.#flags.apiservers === 0) return;
+    if (this.#options.apiservers === 0) return;
     const pki = pkiPaths(this.#paths.pki);
     const front = this.#front;
     const servers = this.#apiServers().map(({ name, address }) => ({
@@ -286,54 +306,25 @@ class Up {
     });
   }
 
-  #greet(): void {
-    const seconds = ((performance.now() - this.#startMs) / 1000).toFixed(1);
-    const { clusterId } = this.#cluster;
-    this.#say(`keelson ${packageVersion()}: cluster ${clusterId} in ${this.#paths.root}`);
-    for (const { name, addresses, pid } of this.#supervisor.processes) {
-      this.#say(`  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`);
-    }
-    if (this.#etcd !== undefined) this.#say(`  objects in ${this.#etcd.etcdServers.join(' ')}`);
-    if (this.#flags.apiservers === 0) {
-      this.#say(`Ready in ${seconds} s, without an API server. Control-C stops it.`);
-      return;
-    }
-    const url = apiUrl(this.#front?.address ?? this.#apiServers()[0]?.address ?? '');
-    const front = this.#front === undefined ? '' : ' (front port of all API servers)';
-    this.#say(`Ready in ${seconds} s. Kubernetes API: ${url}${front}`);
-    this.#say('Control-C stops it; the data stays. For kubectl:');
-    this.#say(`export KUBECONFIG=${quoteForShell(this.#kubeconfig)}`);
-  }
-
-  #say(line: string): void {
-    this.#out.write(line);
-  }
-
-  /** The first signal stops in order, a second one at once. */
-  #signalled(): void {
-    this.#signals += 1;
-    if (this.#signals === 1) {
-      this.#say('stopping');
-      this.#stop.abort();
-      for (const wake of this.#waiters.splice(0)) wake();
-    } else {
-      this.#supervisor.killAll();
-    }
+  #info(): ClusterInfo {
+    const address = this.#front?.address ?? this.#apiServers()[0]?.address;
+    return {
+      clusterId: this.#cluster.clusterId,
+      dataDir: this.#paths.root,
+      processes: this.#supervisor.processes,
+      api:
+        address === undefined ? undefined : { url: apiUrl(address), kubeconfig: this.#kubeconfig },
+    };
   }
 
   /** API servers first: while they finish what they do, the store still answers. */
   async #stopAll(): Promise<void> {
     this.#stop.abort();
+    for (const wake of this.#waiters.splice(0)) wake();
     this.#members?.stop();
     this.#front?.close();
     await this.#supervisor.stop('apiserver', API_GRACE_MS);
     await this.#supervisor.stop('replica', REPLICA_GRACE_MS);
     this.#upFile.remove();
-    if (this.#signals > 0) this.#say('stopped');
-    await this.#out.flush(1_000);
   }
-}
-
-function quoteForShell(path: string): string {
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }

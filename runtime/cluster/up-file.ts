@@ -2,7 +2,7 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { systemCode } from '../../base/node';
 import type { ClusterFile } from '../data-dir/data-directory';
-import type { EtcdServers } from '../../cli/flags/etcd-flags';
+import type { EtcdServers } from '../etcd/servers';
 import type { PkiPaths } from '../pki/pki';
 import type { SupervisedProcess } from '../supervisor/supervisor';
 

@@ -7,9 +7,16 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { parse, stringify } from 'yaml';
-import { ManualClock } from '../../base/testing/manual-clock';
 import { certificateFault, parseAddress, publicKeyOf, type HostPort } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
+import { ManualClock } from '../../base/testing/manual-clock';
+import { addMember } from '../admin/members';
+import { readUpFile, UpFileWriter } from '../cluster/up-file';
+import { UpMembers } from '../cluster/up-members';
+import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
+import { clientNameOf, ensureCertificates, peerNameOf, pkiPaths } from '../pki/pki';
+import { ensureSigningKey } from '../pki/service-account-keys';
+import { openStoreAccess } from '../store-access';
 import {
   dataPaths,
   makePrivateDirectory,
@@ -23,14 +30,6 @@ import {
   type ClusterMember,
   type DataPaths,
 } from './data-directory';
-import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
-import { runKvGet } from '../../cli/commands/kv/kv';
-import { runMemberAdd } from '../../cli/commands/member/member';
-import { clientNameOf, ensureCertificates, peerNameOf, pkiPaths } from '../pki/pki';
-import { ensureSigningKey } from '../pki/service-account-keys';
-import { openStoreAccess } from '../store-access';
-import { readUpFile, UpFileWriter } from '../cluster/up-file';
-import { UpMembers } from '../cluster/up-members';
 
 function temporaryPaths(t: Test): DataPaths {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bin-'));
@@ -343,10 +342,10 @@ t.test('a member that has the name of one that hangs begins when that one has en
 t.test('no member is added under a name that keelson up uses itself', async (t) => {
   const { root } = temporaryPaths(t);
   for (const name of ['pki', 'logs', 'kubeconfig', 'lock', 'apiserver-1']) {
-    const added = runMemberAdd(name, { dataDir: root, output: 'text' });
+    const added = addMember(name, { dataDir: root });
     await t.rejects(added, /keelson up uses that name itself: choose another/, name);
   }
-  await t.rejects(runMemberAdd('replica-4', { dataDir: root, output: 'text' }), /no cluster.json/);
+  await t.rejects(addMember('replica-4', { dataDir: root }), /no cluster.json/);
 });
 
 t.test('the store is found by directory, or by endpoints with certificates', async (t) => {
@@ -376,6 +375,4 @@ t.test('the store is found by directory, or by endpoints with certificates', asy
     peerName: peerNameOf(made.clusterId),
   };
   t.same(openStoreAccess({ ...flags, endpoints, ...identity }).endpoints, endpoints);
-  await t.rejects(runKvGet(undefined, { ...flags, output: 'text' }), /Name a key/);
-  await t.rejects(runKvGet('a', { ...flags, output: 'text', prefix: 'b' }), /Name the prefix once/);
 });

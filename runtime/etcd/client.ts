@@ -1,14 +1,14 @@
 /** A client of the etcd that flags name. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { CommandError } from '../../base/failure';
+import { http2Client, type Http2ClientTls } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import { http2Client, type Http2ClientTls } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import { EtcdKv } from '../../store/etcd/client';
-import type { EtcdServers } from '../../cli/flags/etcd-flags';
-import { CommandError } from '../../base/failure';
 import { readPem } from '../pki/pki';
+import type { EtcdServers } from './servers';
 
 export { EtcdCompactor } from '../../store/etcd/client';
 

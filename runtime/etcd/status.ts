@@ -1,10 +1,10 @@
 /** The members of the etcd behind a cluster, as `keelson status` shows members. */
+import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { RealClock, systemRandom } from '../../base/node';
 import type { EndpointStatus } from '../../store/wire';
 import { openEtcd } from './client';
-import type { EtcdServers } from '../../cli/flags/etcd-flags';
+import type { EtcdServers } from './servers';
 
 const TIMEOUT_MS = 3_000;
 

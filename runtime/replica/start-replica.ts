@@ -1,26 +1,25 @@
-/** `keelson replica`: one member of the store, Raft and all, on its own data directory. */
+/** Wires up one member of the store, Raft and all, on its own data directory. */
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Clock } from '../../base/ports/clock';
-import { delay } from '../../base/ports/clock';
-import type { DirectoryLock } from '../../base/ports/disk';
 import { hasCode } from '../../base/error';
+import { CommandError } from '../../base/failure';
 import { RealDisk, WsNetwork } from '../../base/node';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
 import { LevelHome } from '../../store/engine/level-home';
 import { Replica, type ReplicaConfig } from '../../store/replica';
 import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
-import { EtcdFace } from './etcd-api';
-import { CommandError } from '../../base/failure';
-import type { KeepFlags, LogFlags, NamedMember } from '../../cli/flags/flags';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
+import type { NamedMember, RetentionOptions } from '../options';
 import { peerNameOf, pkiPaths, readIdentity, type CertificatePaths } from '../pki/pki';
+import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import { EtcdFace } from './etcd-api';
 import { replicaPages, startReplicaListener } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
-import { runService, type RunningService, type ServiceParts } from '../service';
 
-/** The flags of `keelson replica`. */
-export interface ReplicaFlags extends LogFlags, KeepFlags {
+/** Options of {@link startReplica}. */
+export interface StartReplicaOptions extends RetentionOptions {
   readonly name: string;
   readonly dataDir: string;
   readonly existing?: boolean;
@@ -50,20 +49,28 @@ interface Membership {
 const LOCK_WAIT_MS = 5_000;
 const LOCK_RETRY_MS = 50;
 
-/** Runs a replica until it is told to stop. */
-export async function runReplica(flags: ReplicaFlags): Promise<void> {
-  process.env['UV_THREADPOOL_SIZE'] ??= '16';
-  await runService(flags.name, flags, (parts) => startReplica(flags, parts));
+/** Starts a replica in this process. Resolves once it is listening. */
+export function startReplica(
+  options: StartReplicaOptions,
+  context: ServiceContext,
+): Promise<RunningService> {
+  return startService(context.logger, (defer) => assemble(options, context, defer));
 }
 
-async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<RunningService> {
-  const { clock, random, logger } = parts;
-  const { config, directory, tls } = membershipOf(flags);
+async function assemble(
+  options: StartReplicaOptions,
+  context: ServiceContext,
+  defer: Defer,
+): Promise<Omit<RunningService, 'close'>> {
+  const { clock, random, logger } = context;
+  const { config, directory, tls } = membershipOf(options);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const metrics = new ReplicaMetrics(clock);
   const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
   const lock = await takeMemberDirectory(disk, directory, clock);
-  checkMemberFile(directory, config, flags.existing === true);
+  defer(() => lock.release());
+  defer(() => disk.close());
+  checkMemberFile(directory, config, options.existing === true);
   const identity = tls && readIdentity(tls.pair, tls.authority);
   const etcd = new EtcdFace();
   const peerName = peerNameOf(config.clusterId);
@@ -74,8 +81,8 @@ async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<R
       ...config,
       isMutuallyAuthenticated: identity !== undefined,
       // Its votes were in the log, even if state and log are gone together (R66).
-      isLogCreationAllowed: flags.existing !== true,
-      ...keptBy(flags),
+      isLogCreationAllowed: options.existing !== true,
+      ...keptBy(options),
     },
     clock,
     random,
@@ -84,6 +91,8 @@ async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<R
     engines: new LevelHome({ disk, root: directory, onWrite: metrics.onWrite }),
     logger,
   });
+  defer(() => replica.close());
+  defer(() => etcd.close());
   const scrape = metrics.attach({
     replica,
     etcdAnswers: () => etcd.answers,
@@ -95,9 +104,10 @@ async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<R
   const pages = replicaPages(shown);
   etcd.begin({ replica, config, scheme, pages, network, clock, random });
   const listener =
-    flags.metricsListen === undefined
+    options.metricsListen === undefined
       ? undefined
-      : await startReplicaListener(flags.metricsListen, shown);
+      : await startReplicaListener(options.metricsListen, shown);
+  defer(() => listener?.close());
   return {
     addresses: [replica.address],
     ...(listener && { metrics: listener.address }),
@@ -105,20 +115,13 @@ async function startReplica(flags: ReplicaFlags, parts: ServiceParts): Promise<R
     renewCertificates: () => {
       if (tls !== undefined) network.replaceIdentity(readIdentity(tls.pair, tls.authority));
     },
-    close: async () => {
-      await listener?.close();
-      await etcd.close();
-      await replica.close();
-      await disk.close();
-      await lock.release();
-    },
   };
 }
 
 function keptBy({
   quotaBytes,
   compactionKeepRevisions,
-}: KeepFlags): Pick<ReplicaConfig, 'quotaBytes' | 'historyKeptRevisions'> {
+}: RetentionOptions): Pick<ReplicaConfig, 'quotaBytes' | 'historyKeptRevisions'> {
   return {
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...(compactionKeepRevisions !== undefined && {
@@ -139,15 +142,16 @@ async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise
   }
 }
 
-function membershipOf(flags: ReplicaFlags): Membership {
-  if (flags.members !== undefined || flags.clusterId !== undefined) return membershipByFlags(flags);
-  const paths = dataPaths(flags.dataDir);
+function membershipOf(options: StartReplicaOptions): Membership {
+  if (options.members !== undefined || options.clusterId !== undefined)
+    return membershipByFlags(options);
+  const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
-  const own = cluster.members.find((member) => member.name === flags.name);
+  const own = cluster.members.find((member) => member.name === options.name);
   if (own === undefined) {
     const names = cluster.members.map((member) => member.name).join(', ');
     throw new CommandError(
-      `Cannot start ${flags.name} as ${paths.cluster} names only ${names}: choose one with --name.`,
+      `Cannot start ${options.name} as ${paths.cluster} names only ${names}: choose one with --name.`,
     );
   }
   const pki = pkiPaths(paths.pki);
@@ -157,7 +161,7 @@ function membershipOf(flags: ReplicaFlags): Membership {
       memberId: own.memberId,
       name: own.name,
       address: own.address,
-      raft: PROFILES[flags.profile],
+      raft: PROFILES[options.profile],
       peers: cluster.members.map(({ memberId, name, address }) => ({ memberId, name, address })),
       isJoining: own.joins === true,
     },
@@ -166,8 +170,8 @@ function membershipOf(flags: ReplicaFlags): Membership {
   };
 }
 
-function membershipByFlags(flags: ReplicaFlags): Membership {
-  const { members, clusterId, memberDir, ca, cert, key } = flags;
+function membershipByFlags(options: StartReplicaOptions): Membership {
+  const { members, clusterId, memberDir, ca, cert, key } = options;
   if (members === undefined || clusterId === undefined || memberDir === undefined) {
     throw new CommandError('--members, --cluster-id and --member-dir are given together.');
   }
@@ -176,11 +180,11 @@ function membershipByFlags(flags: ReplicaFlags): Membership {
     name,
     address,
   }));
-  const own = peers.find((peer) => peer.name === flags.name);
+  const own = peers.find((peer) => peer.name === options.name);
   if (own === undefined) {
-    throw new CommandError(`Cannot start ${flags.name} as --members does not name it.`);
+    throw new CommandError(`Cannot start ${options.name} as --members does not name it.`);
   }
-  const isPlain = flags.insecurePlaintext === true;
+  const isPlain = options.insecurePlaintext === true;
   if (!isPlain && (ca === undefined || cert === undefined || key === undefined)) {
     throw new CommandError('--members needs --ca, --cert and --key, or --insecure-plaintext.');
   }
@@ -189,8 +193,8 @@ function membershipByFlags(flags: ReplicaFlags): Membership {
       clusterId,
       ...own,
       peers,
-      raft: PROFILES[flags.profile],
-      isJoining: flags.join === true,
+      raft: PROFILES[options.profile],
+      isJoining: options.join === true,
     },
     directory: resolve(memberDir),
     tls:

@@ -13,16 +13,14 @@
  *
  * It gets its name when it is whole and on the disk: what a broken transfer leaves has another one.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
-import { randomHexId } from '../../base/encoding/hex-id';
-import { systemRandom } from '../../base/node';
+import { CommandError } from '../../base/failure';
 import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
-import { CommandError } from '../../base/failure';
 
 const MAGIC = utf8('keelsnap');
 const VERSION = 1;
@@ -55,7 +53,7 @@ export async function writeSnapshotFile(
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<number> {
   // Another backup to the same file may be under way.
-  const partial = `${path}.${randomHexId(systemRandom().random)}.partial`;
+  const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
   const file = await open(partial, 'w', 0o600);
   try {
     let bytes = 0;

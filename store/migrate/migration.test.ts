@@ -1,15 +1,12 @@
-/** Copying a cluster's objects from store to store, and the flags by which an etcd is one. */
+/** Copying a cluster's objects from store to store. */
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { nullLogger } from '../../base/ports/logger';
-import { RealClock, systemRandom } from '../../base/node';
+import { RealClock } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import type { Revision, TxnKv } from '..';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
-import { openEtcd } from '../../runtime/etcd/client';
-import { etcdServersOf, type StorageFlags } from '../../cli/flags/etcd-flags';
 import { migrate, type Migrated, type MigrationStep } from './migration';
 
 const NEW = 0 as Revision;
@@ -98,23 +95,4 @@ t.test('a source that is written to is refused, one whose leases end is not', as
   };
   const late = run(source, last, { onStep: atTheEnd });
   await t.rejects(late, /\/registry\/pods\/ns\/late was changed/, 'also while it is compared');
-});
-
-t.test('flags of an etcd that do not go together are refused by name', (t) => {
-  const [plain, tls] = [['http://a:1'], ['https://a:1']];
-  const cases: readonly (readonly [StorageFlags, RegExp])[] = [
-    [{ storage: 'etcd' }, /--storage=etcd needs --etcd-servers/],
-    [{ etcdServers: plain }, /--etcd-servers needs --storage=etcd/],
-    [{ storage: 'etcd', etcdServers: tls, etcdCertfile: 'c' }, /--etcd-keyfile need each other/],
-    [{ storage: 'etcd', etcdServers: plain, etcdCafile: 'c' }, /for http:\/\/a:1: say https/],
-  ];
-  for (const [flags, expected] of cases) t.throws(() => etcdServersOf(flags), expected);
-  t.equal(etcdServersOf({}), undefined);
-  const servers = { etcdServers: tls, etcdCafile: '/ca' };
-  t.same(etcdServersOf({ storage: 'etcd', ...servers }), servers);
-  const { random } = systemRandom();
-  const parts = { clock: new RealClock(), random, logger: nullLogger };
-  const wrong = { etcdServers: tls, etcdCafile: __filename };
-  t.throws(() => openEtcd(wrong, parts), /Cannot use --etcd-cafile .*test.ts: /);
-  t.end();
 });

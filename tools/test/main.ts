@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { inParallel } from '../../base/async/in-parallel';
-import { wholeNumber } from '../../cli/flags/flags';
+import { wholeNumber } from '../../cli/flags/parsers';
 import { listSources } from '../build/sources';
 import { formatFile, formatSummary } from './report';
 import { runFile, type FileResult } from './run-file';

@@ -1,11 +1,12 @@
 /** `keelson cluster-test`: its flags, its seed, its signals, and the exit code. */
 import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
-import { CommandError, reportFailure } from '../../../base/failure';
+import { CommandError } from '../../../base/failure';
 import { renderTable } from '../../../base/table';
 import { CATALOGUE, faultsOf } from '../../../cluster-test/faults/catalogue';
 import type { TestClusterOptions } from '../../../cluster-test/harness/test-cluster';
 import { runClusterTest } from '../../../cluster-test/run/cluster-test';
+import { reportFailure } from '../../output/failure';
 
 /** The flags. */
 export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 'profile'> {
@@ -38,7 +39,12 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
     );
   }
   const run = runClusterTest({
-    ...{ replicas, profile, minutes, load, seed, faults },
+    replicas,
+    profile,
+    minutes,
+    load,
+    seed,
+    faults,
     apiServers: apiservers,
     directory: resolve(directory),
     out: process.stdout,

@@ -1,30 +1,13 @@
-/** `keelson demo` and `keelson cluster-test` on the command line. */
+/** Flags and help of `keelson cluster-test`. */
 import { Option, type Command } from 'commander';
-import type { DemoFlags } from '../../../cluster-test/demo/demo';
+import { replicaCount, wholeNumber } from '../../flags/parsers';
 import type { ClusterTestFlags } from './cluster-test';
-import { replicaCount, wholeNumber } from '../../flags/flags';
 
 const test = (): typeof import('./cluster-test') =>
   require('./cluster-test') as typeof import('./cluster-test');
 
-/** Adds `keelson demo`. */
-export function addDemo(program: Command): void {
-  program
-    .command('demo')
-    .description(
-      'Watch a small cluster work, and kill, pause and cut off its members by keys.\n\n' +
-        'It has a directory of its own, which goes with it.',
-    )
-    .option('--replicas <n>', 'how many replicas: 1, 3, 5 or 7', replicaCount, 3)
-    .action(async (flags: DemoFlags) => {
-      const { runDemo } =
-        require('../../../cluster-test/demo/demo') as typeof import('../../../cluster-test/demo/demo');
-      await runDemo(flags);
-    });
-}
-
 /** Adds `keelson cluster-test`. */
-export function addClusterTest(program: Command): void {
+export function registerClusterTest(program: Command): void {
   program
     .command('cluster-test')
     .description(

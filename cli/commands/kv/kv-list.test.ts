@@ -6,6 +6,7 @@ import { Simulator } from '../../../cluster-test/sim';
 import type { Revision } from '../../../store';
 import { MemoryEngine } from '../../../store/engine';
 import { openLocalStore } from '../../../store/replica';
+import { runKvGet } from './kv';
 import { printList, type ListFlags } from './kv-list';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
@@ -46,4 +47,10 @@ t.test('kv list sorts, counts, limits and reads the past', async (t) => {
   const refused = printed({ order: 'descending' });
   await t.rejects(refused, /Only the first 3 keys.*--limit of at most 3.*--keys-only/);
   t.equal(await printed({ keysOnly, order: 'descending' }), 'g f e d c b a');
+});
+
+t.test('get requires exactly one key or prefix', async (t) => {
+  const flags = { dataDir: t.testdir(), output: 'text' } as const;
+  await t.rejects(runKvGet(undefined, flags), /Name a key/);
+  await t.rejects(runKvGet('a', { ...flags, prefix: 'b' }), /Name the prefix once/);
 });

@@ -4,14 +4,15 @@
  */
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
 import { CommandError } from '../../../base/failure';
-import type { StoreFlags } from '../../flags/flags';
+import type { StoreOptions } from '../../../runtime/options';
+import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
+import { print } from '../../output/print';
+import { stopSignal, withStoreClient } from '../store-client';
 import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-list';
-import { print, stopSignal, withStoreClient } from '../store-client';
 
 /** Flags of every `keelson kv` command; each uses those that mean something to it. */
-export interface KvFlags extends StoreFlags, ListFlags {
+export interface KvFlags extends StoreOptions, ListFlags {
   /** `--prefix` alone says that the key is one; with a value it is the prefix itself. */
   readonly prefix?: string | boolean;
   /** The id of a lease. */

@@ -1,11 +1,12 @@
 /** `keelson lease …`: its commands, flags and help. */
 import type { Command } from 'commander';
 import { STORE_LIMITS } from '../../../store';
-import { hexId, outputOption, storeOptions, wholeNumber } from '../../flags/flags';
+import { outputOption, storeOptions } from '../../flags/flags';
+import { hexId, wholeNumber } from '../../flags/parsers';
 import type { LeaseFlags } from './lease';
 
 /** Adds the commands. */
-export function addLease(program: Command): void {
+export function registerLease(program: Command): void {
   const lease = program
     .command('lease')
     .description('Grant, renew and end leases of the store: keys that go when nobody renews them.')

@@ -2,14 +2,15 @@
  * `keelson lease`: leases of the store, below Kubernetes. Keys that are put with a lease go when
  * nobody renews it. `-o json` says everything; text is one fact a line.
  */
-import { delay } from '../../../base/ports/clock';
-import { RealClock } from '../../../base/node';
 import { CommandError } from '../../../base/failure';
-import type { StoreFlags } from '../../flags/flags';
-import { print, stopSignal, withStoreClient } from '../store-client';
+import { RealClock } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
+import type { StoreOptions } from '../../../runtime/options';
+import { print } from '../../output/print';
+import { stopSignal, withStoreClient } from '../store-client';
 
 /** Flags of every `keelson lease` command. */
-export interface LeaseFlags extends StoreFlags {
+export interface LeaseFlags extends StoreOptions {
   readonly output: 'json' | 'text';
 }
 

@@ -1,10 +1,11 @@
 /** `keelson member …`: its commands, flags and help. */
-import { Option, type Command } from 'commander';
-import { address, memberName, storeOptions } from '../../flags/flags';
+import type { Command } from 'commander';
+import { outputOption, storeOptions } from '../../flags/flags';
+import { address, memberName } from '../../flags/parsers';
 import type { MemberFlags } from './member';
 
 /** Adds the commands. */
-export function addMember(program: Command): void {
+export function registerMember(program: Command): void {
   const member = program
     .command('member')
     .description('Show, add, promote and remove the members of the store.')
@@ -18,43 +19,32 @@ export function addMember(program: Command): void {
     );
   const commands = (): typeof import('./member') =>
     require('./member') as typeof import('./member');
-  const add = (usage: string, description: string, forms: readonly string[]): Command => {
+  const add = (usage: string, description: string, format?: 'table'): Command => {
     const [name = '', argument] = usage.split(' ');
-    const command = member.command(name).description(description).addOption(output(forms));
+    const command = member.command(name).description(description).addOption(outputOption(format));
     if (argument !== undefined) command.argument(argument, 'name of the member', memberName);
     for (const option of storeOptions()) command.addOption(option);
     return command;
   };
-  add('list', 'Show the members: role, who leads, how many entries each lacks.', [
-    'table',
-    'json',
-  ]).action(async (flags: MemberFlags) => commands().runMemberList(flags));
-  add('add <name>', 'Add a member. It has no vote until it is promoted.', ['text', 'json'])
+  add('list', 'Show the members: role, who leads, how many entries each lacks.', 'table').action(
+    async (flags: MemberFlags) => commands().runMemberList(flags),
+  );
+  add('add <name>', 'Add a member. It has no vote until it is promoted.')
     .option('--address <host:port>', 'where it listens (default: a free port here)', address)
     .action(async (name: string, flags: MemberFlags & { address?: string }) =>
       commands().runMemberAdd(name, flags),
     );
-  add('promote <name>', 'Give a member its vote, once it is caught up.', ['text', 'json'])
+  add('promote <name>', 'Give a member its vote, once it is caught up.')
     .option('--wait', 'wait until it is caught up')
     .action(async (name: string, flags: MemberFlags & { wait?: boolean }) =>
       commands().runMemberPromote(name, flags),
     );
-  add('remove <name>', 'Remove a member for good: its id is never used again.', [
-    'text',
-    'json',
-  ]).action(async (name: string, flags: MemberFlags) => commands().runMemberRemove(name, flags));
-  add('move <name>', 'Say that a member is found at another address; nothing else.', [
-    'text',
-    'json',
-  ])
+  add('remove <name>', 'Remove a member for good: its id is never used again.').action(
+    async (name: string, flags: MemberFlags) => commands().runMemberRemove(name, flags),
+  );
+  add('move <name>', 'Say that a member is found at another address; nothing else.')
     .requiredOption('--address <host:port>', 'where it listens', address)
     .action(async (name: string, flags: MemberFlags & { address: string }) =>
       commands().runMemberMove(name, flags),
     );
-}
-
-function output(forms: readonly string[]): Option {
-  return new Option('-o, --output <form>', 'form of the answer')
-    .choices([...forms])
-    .default(forms[0]);
 }

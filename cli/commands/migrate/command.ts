@@ -4,7 +4,7 @@ import { etcdOptions } from '../../flags/etcd-flags';
 import type { MigrateFlags } from './migrate';
 
 /** Adds the command. */
-export function addMigrate(program: Command): void {
+export function registerMigrate(program: Command): void {
   const command = program
     .command('migrate')
     .description(

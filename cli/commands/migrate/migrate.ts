@@ -1,15 +1,17 @@
 /** `keelson migrate`: opens both stores, copies, and tells how far it is. */
-import { nullLogger } from '../../../base/ports/logger';
+import { CommandError } from '../../../base/failure';
 import { RealClock, systemRandom } from '../../../base/node';
-import type { TxnKv } from '../../../store';
-import { createKvClient } from '../../../store/wire';
+import { nullLogger } from '../../../base/ports/logger';
+import { readUpFile } from '../../../runtime/cluster/up-file';
 import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import { openEtcd } from '../../../runtime/etcd/client';
-import { checkedServers, etcdUrls, type EtcdServers } from '../../flags/etcd-flags';
-import { CommandError } from '../../../base/failure';
-import { migrate, type MigrationStep } from '../../../store/migrate/migration';
+import { checkedServers, type EtcdServers } from '../../../runtime/etcd/servers';
 import { openStoreAccess } from '../../../runtime/store-access';
-import { readUpFile } from '../../../runtime/cluster/up-file';
+import type { TxnKv } from '../../../store';
+import { migrate } from '../../../store/migrate/migration';
+import { createKvClient } from '../../../store/wire';
+import { etcdUrls } from '../../flags/etcd-flags';
+import { ProgressLine } from '../../output/progress-line';
 
 /** The flags of `keelson migrate`. */
 export interface MigrateFlags extends Omit<EtcdServers, 'etcdServers'> {
@@ -78,20 +80,4 @@ function checkRunsAlone(dataDir: string): void {
     `Cannot copy as ${paths.root} ${server === undefined ? 'does not run' : `runs ${server.name}`}: ` +
       'start it with keelson up --apiservers 0.',
   );
-}
-
-/** One line that is written over, where somebody looks at it. */
-class ProgressLine {
-  #isShown = false;
-
-  show({ name, done, total }: MigrationStep): void {
-    if (!process.stderr.isTTY) return;
-    this.#isShown = true;
-    process.stderr.write(`\r\u001b[K${name}: ${done} of ${total}`);
-  }
-
-  clear(): void {
-    if (this.#isShown) process.stderr.write('\r\u001b[K');
-    this.#isShown = false;
-  }
 }

@@ -1,14 +1,15 @@
-/** `keelson snapshot` and `keelson verify` on the command line. */
-import { Option, type Command } from 'commander';
-import { replicaCount, storeOptions, wholeNumber } from '../../flags/flags';
+/** Flags and help of `keelson snapshot`. */
+import type { Command } from 'commander';
+import type { RestoreOptions } from '../../../runtime/admin/restore';
+import { outputOption, storeOptions } from '../../flags/flags';
+import { replicaCount, wholeNumber } from '../../flags/parsers';
 import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
-import type { SnapshotRestoreFlags } from './restore';
 
 /** More than any cluster writes between its last backup and its end. */
 const BUMP_REVISION = 1_000_000_000;
 
 /** Adds `keelson snapshot`. */
-export function addSnapshot(program: Command): void {
+export function registerSnapshot(program: Command): void {
   const snapshot = program
     .command('snapshot')
     .description('Back up the store while it runs, and begin a new cluster with a backup.');
@@ -50,28 +51,8 @@ export function addSnapshot(program: Command): void {
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
       BUMP_REVISION,
     )
-    .action(async (file: string, flags: SnapshotRestoreFlags) => {
+    .action(async (file: string, flags: RestoreOptions) => {
       const { runSnapshotRestore } = require('./restore') as typeof import('./restore');
       await runSnapshotRestore(file, flags);
     });
-}
-
-/** Adds `keelson verify`. */
-export function addVerify(program: Command): void {
-  program
-    .command('verify <dir>')
-    .description(
-      'Read all that a stopped member has stored, and say whether it is sound.\n\n' +
-        "DIR is a member's own directory, or that of a cluster, whose members are checked in turn.",
-    )
-    .addHelpText('after', '\nThe exit code is 1 if a member is damaged, or runs.')
-    .action(async (directory: string) => {
-      await (require('../verify/verify') as typeof import('../verify/verify')).runVerify(directory);
-    });
-}
-
-function outputOption(): Option {
-  return new Option('-o, --output <form>', 'form of the answer')
-    .choices(['text', 'json'])
-    .default('text');
 }

@@ -1,8 +1,9 @@
 /** What `keelson status` says of alarms; its table is a test of real processes. */
 import t from 'tap';
+import { isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { alarmLines, isServed } from './status';
+import { alarmLines } from './status';
 
 function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
   const figures = {

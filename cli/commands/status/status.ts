@@ -1,17 +1,13 @@
 /** `keelson status`: one row a member, asked of each member itself. */
-import { RealClock, systemRandom } from '../../../base/node';
-import type { Alarm, Alarms } from '../../../store';
-import { createKvClient, type EndpointStatus } from '../../../store/wire';
-import { dataPaths, type ClusterMember } from '../../../runtime/data-dir/data-directory';
-import type { EtcdServers } from '../../flags/etcd-flags';
 import { CommandError } from '../../../base/failure';
-import type { StoreFlags } from '../../flags/flags';
-import { openStoreAccess } from '../../../runtime/store-access';
-import { renderTable } from '../../../base/table';
-import { readUpFile } from '../../../runtime/cluster/up-file';
+import { clusterStatus, isServed } from '../../../runtime/admin/status';
+import type { StoreOptions } from '../../../runtime/options';
+import type { Alarm, Alarms } from '../../../store';
+import type { EndpointStatus } from '../../../store/wire';
+import { print, printJson, printTable } from '../../output/print';
 
 /** The flags of `keelson status`. */
-export interface StatusFlags extends StoreFlags {
+export interface StatusFlags extends StoreOptions {
   readonly output: 'json' | 'table';
 }
 
@@ -46,30 +42,25 @@ const COLUMNS = [
 
 /** Asks every member and prints what it says, or why it says nothing. */
 export async function runStatus(flags: StatusFlags): Promise<void> {
-  const etcd =
-    flags.endpoints === undefined ? readUpFile(dataPaths(flags.dataDir).up)?.storage : undefined;
-  const { answers, members } = etcd === undefined ? await askReplicas(flags) : await askEtcd(etcd);
+  const { storage, responses, members } = await clusterStatus(flags);
   const names = new Map(members.map((member) => [member.address, member.name]));
-  const rows = answers.map((answer) => statusRow(answer, names.get(answer.address) ?? '?'));
+  const rows = responses.map((response) => statusRow(response, names.get(response.address) ?? '?'));
   const lost = rows.filter((row) => row.reason !== undefined);
   if (flags.output === 'json') {
-    process.stdout.write(`${JSON.stringify(rows, undefined, 2)}\n`);
+    printJson(rows);
   } else {
-    if (etcd !== undefined) process.stdout.write('Objects are in an etcd. Its members:\n');
-    const cells = rows.map((row) => COLUMNS.map((column) => String(row[column] ?? '-')));
-    process.stdout.write(renderTable([[...COLUMNS], ...cells]));
+    if (storage === 'etcd') print('Objects are in an etcd. Its members:');
+    printTable(COLUMNS, rows);
     for (const { name, rebuilt } of rows) {
       if (rebuilt === null) continue;
-      process.stdout.write(
-        `${name} was damaged, and took a new state from another at ${rebuilt}\n`,
-      );
+      print(`${name} was damaged, and took a new state from another at ${rebuilt}`);
     }
     for (const { name, address, reason = '' } of lost) {
-      process.stdout.write(`${name} (${address}) cannot be reached: ${reason}\n`);
+      print(`${name} (${address}) cannot be reached: ${reason}`);
     }
-    for (const line of alarmLines(answers)) process.stdout.write(`${line}\n`);
+    for (const line of alarmLines(responses)) print(line);
   }
-  if (!isServed(answers)) {
+  if (!isServed(responses)) {
     throw new CommandError(
       `No member leads, and ${lost.length} of ${rows.length} cannot be reached: the store serves ` +
         'nothing. Is `keelson up` running?',
@@ -77,38 +68,9 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   }
 }
 
-/**
- * Whether a member knows a leader: one without a majority steps down, and the others forget it.
- * Counting who answers would need to know who of those that do not has a vote.
- */
-export function isServed(answers: readonly EndpointStatus[]): boolean {
-  return answers.some((each) => each.reachable && each.status.leaderId !== undefined);
-}
-
-/** What the members said, and their names as far as they are known here. */
-interface Asked {
-  readonly answers: readonly EndpointStatus[];
-  readonly members: readonly ClusterMember[];
-}
-
-async function askReplicas(flags: StatusFlags): Promise<Asked> {
-  const { network, endpoints, members } = openStoreAccess(flags);
-  const clock = new RealClock();
-  const client = createKvClient({ network, clock, random: systemRandom().random, endpoints });
-  const answers = await client.endpointStatus();
-  client.close();
-  return { answers, members };
-}
-
-async function askEtcd(servers: EtcdServers): Promise<Asked> {
-  const { etcdStatus } =
-    require('../../../runtime/etcd/status') as typeof import('../../../runtime/etcd/status');
-  return { answers: await etcdStatus(servers), members: [] };
-}
-
 /** A sentence for each alarm, whichever members know of it. */
-export function alarmLines(answers: readonly EndpointStatus[]): readonly string[] {
-  const statuses = answers.flatMap((each) => (each.reachable ? [each.status] : []));
+export function alarmLines(responses: readonly EndpointStatus[]): readonly string[] {
+  const statuses = responses.flatMap((each) => (each.reachable ? [each.status] : []));
   const lineOf = ({ kind, memberId }: Alarm): string => {
     if (kind === 'corrupt') {
       return 'ALARM: the replicas disagree about the state: writes are refused until a majority agrees';
@@ -119,8 +81,8 @@ export function alarmLines(answers: readonly EndpointStatus[]): readonly string[
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }
 
-function statusRow(answer: EndpointStatus, name: string): StatusRow {
-  if (!answer.reachable) {
+function statusRow(response: EndpointStatus, name: string): StatusRow {
+  if (!response.reachable) {
     return {
       name,
       role: 'unreachable',
@@ -129,24 +91,24 @@ function statusRow(answer: EndpointStatus, name: string): StatusRow {
       appliedIndex: null,
       revision: null,
       databaseBytes: null,
-      address: answer.address,
+      address: response.address,
       alarms: [],
       rebuilt: null,
-      reason: answer.reason,
+      reason: response.reason,
     };
   }
-  const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = answer.status;
-  const { rebuiltMs } = answer.status;
+  const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
+  const { rebuiltMs } = response.status;
   return {
-    name: answer.status.name,
+    name: response.status.name,
     role,
     term,
     commitIndex,
     appliedIndex,
     revision,
     databaseBytes,
-    address: answer.address,
-    alarms: answer.status.alarms,
+    address: response.address,
+    alarms: response.status.alarms,
     rebuilt: rebuiltMs === 0 ? null : new Date(rebuiltMs).toISOString(),
   };
 }

@@ -1,8 +1,9 @@
 /** What `keelson transfer-leadership` asks of whom, and what it says when nothing moves (R12). */
 import t from 'tap';
+import { chooseTransfer, describeRefusal } from '../../../runtime/admin/transfer';
 import type { MemberStatus, TransferReason } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { chooseTransfer, describeRefusal, runTransfer } from './transfer';
+import { runTransfer } from './transfer';
 
 function memberAnswer(name: string, role: MemberStatus['role'], term = 3): EndpointStatus {
   const status = {

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { WalRepairFlags } from './wal';
 
 /** Adds `keelson wal`. */
-export function addWal(program: Command): void {
+export function registerWal(program: Command): void {
   const wal = program
     .command('wal')
     .description("Look into a member's log, or go on without a damaged part of it.");

@@ -4,20 +4,11 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
-import { nullLogger } from '../../../base/ports/logger';
-import {
-  inspectLog,
-  repairLog,
-  type Index,
-  type LogReport,
-  type SegmentReport,
-} from '../../../raft';
-import type { SnapshotMeta, Term } from '../../../raft';
-import { LevelHome } from '../../../store/engine/level-home';
-import { StateStore } from '../../../store/state';
 import { CommandError } from '../../../base/failure';
-import { lockMemberDirectory, requireMemberFile } from '../../../runtime/data-dir/member-file';
+import { installNativeCrc32, RealDisk } from '../../../base/node';
+import { inspectLog, type LogReport, type SegmentReport } from '../../../raft';
+import { withStoppedMember } from '../../../runtime/admin/offline-member';
+import { repairWal } from '../../../store/backup/repair-wal';
 
 /** The flags of `keelson wal repair`. */
 export interface WalRepairFlags {
@@ -41,7 +32,6 @@ export async function runWalInspect(directory: string): Promise<void> {
 
 /** Replaces a damaged log by what is left of it. */
 export async function runWalRepair(directory: string, flags: WalRepairFlags): Promise<void> {
-  installNativeCrc32();
   const root = resolve(directory);
   if (flags.acceptLoss !== true) {
     throw new CommandError(
@@ -49,34 +39,15 @@ export async function runWalRepair(directory: string, flags: WalRepairFlags): Pr
         '`keelson wal inspect` shows what is damaged and changes nothing.',
     );
   }
-  const { clusterId, memberId } = requireMemberFile(root);
-  const disk = new RealDisk(root);
-  const lock = await lockMemberDirectory(disk, root, 'repair');
-  try {
-    const report = await inspectLog(disk, 'wal');
-    if (report.segments.length === 0) {
-      throw new CommandError(`Cannot repair ${join(root, 'wal')} as it holds no log at all.`);
-    }
-    if (report.damage === undefined) {
-      throw new CommandError(`Cannot find damage in ${join(root, 'wal')}: nothing was changed.`);
-    }
-    const applied = await readApplied(disk, root, clusterId);
-    const clock = new RealClock();
-    const { random } = systemRandom();
-    const options = { disk, directory: 'wal', clusterId, memberId, clock, random, applied };
-    const result = await repairLog({ ...options, logger: nullLogger });
-    process.stdout.write(
-      `The log goes on after index ${result.lastIndex}; the old files are in ` +
-        `${join(root, result.keptAt)}.\n` +
-        (result.lostEntries === 0
-          ? 'No lost entry is known: the store holds all that can still be read.\n'
-          : `At least ${result.lostEntries} entries are lost. Their revisions will be given again: ` +
-            'restart all clients, the API servers among them, so that none keeps what it saw.\n'),
-    );
-  } finally {
-    await lock.release();
-    await disk.close();
-  }
+  const result = await withStoppedMember(root, 'repair', repairWal);
+  process.stdout.write(
+    `The log goes on after index ${result.lastIndex}; the old files are in ` +
+      `${join(root, result.keptAt)}.\n` +
+      (result.lostEntries === 0
+        ? 'No lost entry is known: the store holds all that can still be read.\n'
+        : `At least ${result.lostEntries} entries are lost. Their revisions will be given again: ` +
+          'restart all clients, the API servers among them, so that none keeps what it saw.\n'),
+  );
 }
 
 /** The log of a member's directory, or the directory itself. */
@@ -84,26 +55,6 @@ function logDirectory(directory: string): { readonly root: string; readonly name
   const path = resolve(directory);
   if (existsSync(join(path, 'wal'))) return { root: path, name: 'wal' };
   return { root: dirname(path), name: basename(path) };
-}
-
-/** What the store surely holds, with the members as it knows them. */
-async function readApplied(disk: RealDisk, root: string, clusterId: string): Promise<SnapshotMeta> {
-  if (!existsSync(join(root, 'state'))) {
-    throw new CommandError(
-      `Cannot repair ${root} as its store (state/) is gone too: it does not know its members.`,
-    );
-  }
-  const home = new LevelHome({ disk, root });
-  try {
-    const state = await StateStore.open({ engine: await home.open(), clusterId });
-    const { index, term, confState } = state.applied();
-    if (confState.voters.length === 0) {
-      throw new CommandError(`Cannot repair ${root} as its store does not know its members.`);
-    }
-    return { index: index as Index, term: term as Term, confState } as SnapshotMeta;
-  } finally {
-    await home.close();
-  }
 }
 
 function describeLog({ segments, damage, log, hardState, highest }: LogReport): string {

@@ -1,0 +1,12 @@
+/** `keelson apiserver`: runs one in the foreground. */
+import {
+  startApiServer,
+  type StartApiServerOptions,
+} from '../../../runtime/apiserver/start-apiserver';
+import type { LogOptions } from '../../../runtime/options';
+import { runService } from '../../run-service';
+
+/** Runs an API server until it is told to stop. */
+export async function runApiServer(flags: StartApiServerOptions & LogOptions): Promise<void> {
+  await runService(flags.name, flags, (parts) => startApiServer(flags, parts));
+}

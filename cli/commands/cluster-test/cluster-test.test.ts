@@ -1,0 +1,45 @@
+/** How `keelson cluster-test` fails before any fault is injected. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { runClusterTestCommand } from './cluster-test';
+
+t.test('a run that cannot start says why, and ends; what was there before stays', async (t) => {
+  const directory = t.testdir();
+  mkdirSync(join(directory, 'photos'));
+  const { stderr } = process;
+  const exit = process.exit.bind(process);
+  const write = stderr.write.bind(stderr);
+  t.teardown(() => {
+    process.exit = exit;
+    stderr.write = write;
+    // It was the run's.
+    process.exitCode = undefined;
+  });
+  const exits: unknown[] = [];
+  process.exit = ((code) => exits.push(code)) as typeof exit;
+  let said = '';
+  stderr.write = (text: unknown) => {
+    said += String(text);
+    return true;
+  };
+  await runClusterTestCommand({
+    ...{ seed: 'photos', directory, minutes: 1, load: 100, scenario: 'kill-leader' },
+    ...{ replicas: 3, apiservers: 0, profile: 'none' as 'up' },
+  });
+  t.match(said, /^keelson: Cannot start replica-\d: exit code 1/);
+  t.same(exits, [1]);
+  t.ok(existsSync(join(directory, 'photos')));
+});
+
+t.test('a single replica is not tested: it has no majority to bear a fault', async (t) => {
+  const flags = {
+    replicas: 1,
+    apiservers: 1,
+    minutes: 1,
+    load: 100,
+    profile: 'up',
+    directory: '',
+  } as const;
+  await t.rejects(runClusterTestCommand(flags), { message: /^--replicas has to be 3, 5 or 7/ });
+});

@@ -1,0 +1,65 @@
+/** `keelson up`: runs a supervised cluster in the foreground until a signal stops it. */
+import { LineWriter } from '../../../base/node';
+import { packageVersion } from '../../../base/node/package-info';
+import type { ClusterInfo } from '../../../runtime/cluster/cluster';
+import type { ClusterOptions } from '../../../runtime/cluster/options';
+import { prepareCluster } from '../../../runtime/cluster/start-cluster';
+import { onParentGone, onTerminalGone } from '../../../runtime/supervisor/child-channel';
+
+const FLUSH_TIMEOUT_MS = 1_000;
+
+/** Runs the cluster. The first signal stops it gracefully; a second one kills its processes. */
+export async function runUp(flags: ClusterOptions): Promise<void> {
+  const startMs = performance.now();
+  const out = new LineWriter({ fd: 1, describeDropped: (n) => `(${n} lines were not read)` });
+  const nodeArgs = [...process.execArgv, process.argv[1] as string];
+  const cluster = await prepareCluster(flags, { log: (line) => out.write(line), nodeArgs });
+  let signals = 0;
+  const stopRequested = new Promise<undefined>((resolve) => {
+    onStopRequest(() => {
+      signals += 1;
+      if (signals === 1) out.write('stopping');
+      else cluster.kill();
+      resolve(undefined);
+    });
+  });
+  try {
+    const info = await Promise.race([cluster.start(), stopRequested]);
+    if (info === undefined) return;
+    for (const line of banner(info, flags, performance.now() - startMs)) out.write(line);
+    await stopRequested;
+  } finally {
+    await cluster.close();
+    if (signals > 0) out.write('stopped');
+    await out.flush(FLUSH_TIMEOUT_MS);
+  }
+}
+
+function onStopRequest(stop: () => void): void {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, stop);
+  onTerminalGone(stop);
+  onParentGone(stop);
+  // The IPC channel alone must not keep this process alive.
+  process.channel?.unref();
+}
+
+function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): Generator<string> {
+  const seconds = (elapsedMs / 1000).toFixed(1);
+  yield `keelson ${packageVersion()}: cluster ${info.clusterId} in ${info.dataDir}`;
+  for (const { name, addresses, pid } of info.processes) {
+    yield `  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`;
+  }
+  if (flags.etcdServers !== undefined) yield `  objects in ${flags.etcdServers.join(' ')}`;
+  if (info.api === undefined) {
+    yield `Ready in ${seconds} s, without an API server. Control-C stops it.`;
+    return;
+  }
+  const front = flags.apiservers > 1 ? ' (front port of all API servers)' : '';
+  yield `Ready in ${seconds} s. Kubernetes API: ${info.api.url}${front}`;
+  yield 'Control-C stops it; the data stays. For kubectl:';
+  yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
+}
+
+function quoteForShell(path: string): string {
+  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,128 @@
+/** Parsers for flag values. Commander adds the flag's name to their error messages. */
+import { InvalidArgumentError } from 'commander';
+import { isHexId } from '../../base/encoding/hex-id';
+import { parseAddress } from '../../base/node';
+import type { NamedMember } from '../../runtime/options';
+import type { SortTarget } from '../../store';
+
+/** A whole number in a range. */
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (!/^\d+$/.test(text) || value < min || value > max) {
+      throw new InvalidArgumentError(`It has to be a whole number from ${min} to ${max}.`);
+    }
+    return value;
+  };
+}
+
+/** One of the words of a table, in any case: etcdctl has them in capitals. */
+function wordOf<T>(words: Readonly<Record<string, T>>): (text: string) => T {
+  const names = Object.keys(words);
+  const sentence = `It has to be ${names.slice(0, -1).join(', ')} or ${String(names.at(-1))}.`;
+  return (text) => {
+    const name = text.toLowerCase();
+    if (!Object.hasOwn(words, name)) throw new InvalidArgumentError(sentence);
+    return words[name] as T;
+  };
+}
+
+/** What a list is sorted by, in the words of etcdctl. */
+export const sortTarget = wordOf({
+  key: 'key',
+  version: 'version',
+  create: 'createRevision',
+  modify: 'modRevision',
+  value: 'value',
+} as const satisfies Record<string, SortTarget>);
+
+/** How it is sorted. */
+export const sortOrder = wordOf({ ascend: 'ascending', descend: 'descending' } as const);
+
+/** A port; 0 asks for any that is free. */
+export const port = wholeNumber(0, 65_535);
+
+/** How many replicas: an odd number, since an even one tolerates no more failures. */
+export function replicaCount(text: string): number {
+  const value = Number(text);
+  if (![1, 3, 5, 7].includes(value)) {
+    throw new InvalidArgumentError('It has to be 1, 3, 5 or 7.');
+  }
+  return value;
+}
+
+/** `host:port`. */
+export function address(text: string): string {
+  if (parseAddress(text) === undefined) {
+    throw new InvalidArgumentError('It has to be host:port, with IPv6 hosts in brackets.');
+  }
+  return text;
+}
+
+/** `host:port,host:port`. */
+export function addressList(text: string): readonly string[] {
+  return text.split(',').map((part) => address(part.trim()));
+}
+
+/** A host name or IP address to listen on. */
+export function host(text: string): string {
+  if (!/^[A-Za-z0-9.:_-]+$/.test(text)) {
+    throw new InvalidArgumentError('It has to be an IP address or a host name.');
+  }
+  return text;
+}
+
+/** Adds the names of one `--tls-san` to those before. */
+export function nameList(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, ...text.split(',').map((name) => host(name.trim()))];
+}
+
+/** 16 hex digits. */
+export function hexId(text: string): string {
+  if (!isHexId(text)) throw new InvalidArgumentError('It has to be 16 lower-case hex digits.');
+  return text;
+}
+
+/** A member's name; it becomes part of paths and certificates. */
+export function memberName(text: string): string {
+  if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) {
+    throw new InvalidArgumentError('It has to be lower-case letters, digits and dashes.');
+  }
+  return text;
+}
+
+/** `name=host:port,name=host:port,…`, or `name/id=host:port`: all members of a cluster. */
+export function memberList(text: string): readonly NamedMember[] {
+  const members = text.split(',').map((part): NamedMember => {
+    const [who = '', at = ''] = part.trim().split('=', 2);
+    const [name = '', id] = who.split('/', 2);
+    const member = { name: memberName(name), address: address(at) };
+    return id === undefined ? member : { ...member, memberId: hexId(id) };
+  });
+  if (new Set(members.map((member) => member.name)).size < members.length) {
+    throw new InvalidArgumentError('A name stands for two members.');
+  }
+  return members;
+}
+
+/** `true` or `false`, as flags of Kubernetes have it. */
+export function trueOrFalse(text: string): boolean {
+  if (text !== 'true' && text !== 'false') {
+    throw new InvalidArgumentError('It has to be true or false.');
+  }
+  return text === 'true';
+}
+
+/** A URL with https and nothing after the path: what tokens name as their issuer. */
+export function issuerUrl(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== 'https:' || url.search !== '' || url.hash !== '') {
+    throw new InvalidArgumentError('It has to be an https URL without query and fragment.');
+  }
+  return text;
+}
+
+/** Adds the file of one flag to those before. */
+export function fileList(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text];
+}

@@ -1,0 +1,21 @@
+/** Writes command results to stdout. */
+import { renderTable } from '../../base/table';
+
+/** Prints one line. */
+export function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+/** Prints a value as indented JSON. */
+export function printJson(value: unknown): void {
+  print(JSON.stringify(value, undefined, 2));
+}
+
+/** Prints the given columns of each row under a header; a missing value is shown as `-`. */
+export function printTable<Column extends string>(
+  columns: readonly Column[],
+  rows: readonly Record<Column, string | number | null>[],
+): void {
+  const cells = rows.map((row) => columns.map((column) => String(row[column] ?? '-')));
+  process.stdout.write(renderTable([[...columns], ...cells]));
+}

@@ -1,0 +1,194 @@
+/**
+ * Membership changes (Raft §4). For a supervised cluster they also update `cluster.json` and the
+ * certificates; the supervisor follows that file to start and stop processes.
+ */
+import { randomHexId } from '../../base/encoding/hex-id';
+import { CommandError } from '../../base/failure';
+import { RealClock, systemRandom } from '../../base/node';
+import { delay } from '../../base/ports/clock';
+import { isStoreError, type MemberInfo, type MemberList } from '../../store';
+import { createKvClient, type KvClient } from '../../store/wire';
+import { LOOPBACK } from '../cluster/options';
+import {
+  checkMemberName,
+  dataPaths,
+  freeAddress,
+  readClusterFile,
+  requireClusterFile,
+  writeClusterFile,
+  type ClusterMember,
+} from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import { ensureMemberCertificate } from '../pki/pki';
+import { openStoreAccess } from '../store-access';
+
+const BUSY_RETRY_MS = 100;
+const BUSY_TIMEOUT_MS = 10_000;
+const CAUGHT_UP_POLL_MS = 200;
+
+/** Lists the members, with their replication progress if the leader responds. */
+export function listMembers(options: StoreOptions): Promise<MemberList> {
+  return withClient(options, askLeader);
+}
+
+/** Adds a learner: it gets a snapshot, and no vote until it is promoted. */
+export async function addMember(
+  name: string,
+  options: StoreOptions & { readonly address?: string },
+): Promise<MemberList> {
+  const isByDirectory = options.endpoints === undefined;
+  if (isByDirectory) checkMemberName(name);
+  return withClient(options, async (client) => {
+    const before = await client.memberList();
+    const wanted = await newMember(name, options, before);
+    // What can fail on this machine fails before the cluster knows the member.
+    if (isByDirectory) await makeCertificate(options.dataDir, wanted);
+    const after = await untilFree(() => client.memberAdd(wanted));
+    if (isByDirectory) noteAdded(options.dataDir, wanted);
+    return after;
+  });
+}
+
+/** Gives a learner its vote. */
+export async function promoteMember(
+  name: string,
+  options: StoreOptions & { readonly wait?: boolean },
+): Promise<MemberList> {
+  return withClient(options, async (client) => {
+    const { memberId } = memberOf(await client.memberList(), name);
+    for (;;) {
+      try {
+        return await untilFree(() => client.memberPromote(memberId));
+      } catch (error) {
+        if (options.wait !== true || !isNotCaughtUp(error)) throw error;
+      }
+      await delay(new RealClock(), CAUGHT_UP_POLL_MS);
+    }
+  });
+}
+
+/** Removes a member for good: its id is never used again. */
+export async function removeMember(name: string, options: StoreOptions): Promise<MemberList> {
+  const isByDirectory = options.endpoints === undefined;
+  const list = await withClient(options, async (client) => {
+    const before = await client.memberList();
+    const memberId = removedId(before, name, options);
+    return untilFree(() => client.memberRemove(memberId));
+  });
+  if (isByDirectory) noteRemoved(options.dataDir, name);
+  return list;
+}
+
+/** Says where a member is found from now on. */
+export async function moveMember(
+  name: string,
+  options: StoreOptions & { readonly address: string },
+): Promise<MemberList> {
+  return withClient(options, async (client) => {
+    const { memberId } = memberOf(await client.memberList(), name);
+    return untilFree(() => client.memberMove(memberId, options.address));
+  });
+}
+
+/** The list of the leader if it answers soon: how far each member is, it alone knows. */
+async function askLeader(client: KvClient): Promise<MemberList> {
+  const list = await client.memberList();
+  const leader = list.members.find(({ memberId }) => memberId === list.leaderId);
+  if (leader === undefined || list.memberId === list.leaderId) return list;
+  return (await client.memberListAt(leader.address)) ?? list;
+}
+
+async function newMember(
+  name: string,
+  options: StoreOptions & { readonly address?: string },
+  { members }: MemberList,
+): Promise<ClusterMember> {
+  const same = members.find((each) => each.name === name);
+  const isKnownHere =
+    options.endpoints === undefined &&
+    requireClusterFile(dataPaths(options.dataDir)).members.some((each) => each.name === name);
+  if (same?.role === 'learner' && !isKnownHere && options.endpoints === undefined) {
+    // An earlier call got as far as the cluster and no further.
+    return { name, memberId: same.memberId, address: same.address, hasStarted: false, joins: true };
+  }
+  const { random } = systemRandom();
+  if (options.address === undefined && options.endpoints !== undefined) {
+    throw new CommandError(`Cannot add ${name} without --address: where will it listen?`);
+  }
+  const taken = new Set(members.map((member) => member.address));
+  const address = options.address ?? (await freeAddress(LOOPBACK, random, taken));
+  return { name, memberId: randomHexId(random), address, hasStarted: false, joins: true };
+}
+
+async function makeCertificate(dataDir: string, member: ClusterMember): Promise<void> {
+  const paths = dataPaths(dataDir);
+  const { clusterId } = requireClusterFile(paths);
+  const nowMs = new RealClock().wallMs();
+  await ensureMemberCertificate({ directory: paths.pki, clusterId, member, nowMs });
+}
+
+function noteAdded(dataDir: string, member: ClusterMember): void {
+  const paths = dataPaths(dataDir);
+  const cluster = requireClusterFile(paths);
+  const others = cluster.members.filter(({ name }) => name !== member.name);
+  writeClusterFile(paths, { ...cluster, members: [...others, member] });
+}
+
+function noteRemoved(dataDir: string, name: string): void {
+  const paths = dataPaths(dataDir);
+  const cluster = requireClusterFile(paths);
+  const members = cluster.members.filter((member) => member.name !== name);
+  if (members.length < cluster.members.length) writeClusterFile(paths, { ...cluster, members });
+}
+
+/** Also of one whose removal got as far as the cluster and no further. */
+function removedId({ members }: MemberList, name: string, options: StoreOptions): string {
+  const member = members.find((each) => each.name === name);
+  if (member !== undefined) return member.memberId;
+  const known =
+    options.endpoints === undefined
+      ? readClusterFile(dataPaths(options.dataDir))?.members.find((each) => each.name === name)
+      : undefined;
+  return known?.memberId ?? memberOf({ members }, name).memberId;
+}
+
+/** Finds a member by name, or throws. */
+export function memberOf({ members }: Pick<MemberList, 'members'>, name: string): MemberInfo {
+  const member = members.find((each) => each.name === name);
+  if (member !== undefined) return member;
+  const names = members.map((each) => each.name).join(', ');
+  throw new CommandError(`There is no member ${name}: the members are ${names}.`);
+}
+
+/** Through refusals that pass by themselves: another change, or a leader that is new. */
+async function untilFree(change: () => Promise<MemberList>): Promise<MemberList> {
+  const clock = new RealClock();
+  const deadlineMs = clock.monotonicMs() + BUSY_TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await change();
+    } catch (error) {
+      const isBusy = isStoreError(error) && error.code === 'STORE_MEMBER_BUSY';
+      if (!isBusy || clock.monotonicMs() >= deadlineMs) throw error;
+    }
+    await delay(clock, BUSY_RETRY_MS);
+  }
+}
+
+function isNotCaughtUp(error: unknown): boolean {
+  return isStoreError(error) && error.details['reason'] === 'notCaughtUp';
+}
+
+async function withClient<T>(
+  options: StoreOptions,
+  run: (client: KvClient) => Promise<T>,
+): Promise<T> {
+  const { network, endpoints } = openStoreAccess(options);
+  const { random } = systemRandom();
+  const client = createKvClient({ network, clock: new RealClock(), random, endpoints });
+  try {
+    return await run(client);
+  } finally {
+    client.close();
+  }
+}

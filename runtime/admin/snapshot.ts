@@ -1,0 +1,46 @@
+/** Saves and inspects snapshot files. */
+import { installNativeCrc32, RealClock } from '../../base/node';
+import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
+import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
+import type { StoreOptions } from '../options';
+import { openStoreAccess } from '../store-access';
+
+/** What `-o json` prints of a snapshot. */
+export interface SnapshotSummary {
+  readonly file: string;
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly keys: number;
+  readonly bytes: number;
+  /** ISO 8601. */
+  readonly made: string;
+  readonly clusterId: string;
+}
+
+/** Saves a snapshot of a running store to `path`. */
+export async function saveSnapshot(
+  path: string,
+  options: StoreOptions & { readonly serializable?: boolean },
+): Promise<SnapshotSummary> {
+  installNativeCrc32();
+  const { network, endpoints } = openStoreAccess(options);
+  const { serializable = false } = options;
+  const clock = new RealClock();
+  return summaryOf(await downloadSnapshot(path, { network, clock, endpoints, serializable }));
+}
+
+/** Verifies a whole snapshot file; throws if it is corrupt. */
+export async function inspectSnapshot(path: string): Promise<SnapshotSummary> {
+  installNativeCrc32();
+  const file = await openSnapshotFile(path);
+  return summaryOf({ file, check: await checkSnapshotFile(file) });
+}
+
+function summaryOf({ file, check }: CheckedSnapshot): SnapshotSummary {
+  const { path, bytes, madeMs } = file;
+  const { header, keys } = check;
+  const { revision, compactRevision } = header.applied;
+  const made = new Date(madeMs).toISOString();
+  const { clusterId } = header;
+  return { file: path, revision, compactRevision, keys, bytes, made, clusterId };
+}

@@ -1,0 +1,39 @@
+/** Queries each member of a cluster's store for its status. */
+import { RealClock, systemRandom } from '../../base/node';
+import { createKvClient, type EndpointStatus } from '../../store/wire';
+import { readUpFile } from '../cluster/up-file';
+import { dataPaths, type ClusterMember } from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import { openStoreAccess } from '../store-access';
+
+/** The status of every endpoint; an unreachable one is reported, not thrown. */
+export interface ClusterStatus {
+  readonly storage: 'keelson' | 'etcd';
+  readonly responses: readonly EndpointStatus[];
+  /** From the data directory, if one was used: names the members that are unreachable. */
+  readonly members: readonly ClusterMember[];
+}
+
+/** Queries the replicas, or the external etcd if the cluster runs on one. */
+export async function clusterStatus(options: StoreOptions): Promise<ClusterStatus> {
+  const up =
+    options.endpoints === undefined ? readUpFile(dataPaths(options.dataDir).up) : undefined;
+  if (up?.storage !== undefined) {
+    const { etcdStatus } = require('../etcd/status') as typeof import('../etcd/status');
+    return { storage: 'etcd', responses: await etcdStatus(up.storage), members: [] };
+  }
+  const { network, endpoints, members } = openStoreAccess(options);
+  const clock = new RealClock();
+  const client = createKvClient({ network, clock, random: systemRandom().random, endpoints });
+  const responses = await client.endpointStatus();
+  client.close();
+  return { storage: 'keelson', responses, members };
+}
+
+/**
+ * Whether a member knows a leader: one without a majority steps down, and the others forget it.
+ * Counting who answers would need to know who of those that do not has a vote.
+ */
+export function isServed(responses: readonly EndpointStatus[]): boolean {
+  return responses.some((each) => each.reachable && each.status.leaderId !== undefined);
+}

@@ -1,0 +1,32 @@
+/** The interface between a supervised cluster and the program that hosts it. */
+import type { SupervisedProcess } from '../supervisor/supervisor';
+
+/** What the hosting program provides. */
+export interface ClusterHost {
+  /** Receives one line per event: a process exited, a member joined. Default: discard. */
+  readonly log?: (line: string) => void;
+  /** Arguments that make `node` run the keelson CLI. Default: this package's entry point. */
+  readonly nodeArgs?: readonly string[];
+}
+
+/** A cluster at the moment it became ready. */
+export interface ClusterInfo {
+  readonly clusterId: string;
+  readonly dataDir: string;
+  readonly processes: readonly SupervisedProcess[];
+  /** Undefined without API servers. With several, `url` is that of the front port. */
+  readonly api: { readonly url: string; readonly kubeconfig: string } | undefined;
+}
+
+/** A cluster whose data directory is prepared and locked. The owner must close it. */
+export interface Cluster {
+  /** Starts the processes. Resolves when ready, or with undefined if it was closed first. */
+  start(): Promise<ClusterInfo | undefined>;
+  /** Stops all processes gracefully and unlocks the data directory. Idempotent. */
+  close(): Promise<void>;
+  /** Sends SIGKILL to all processes, which cuts a pending `close` short. */
+  kill(): void;
+}
+
+/** A started cluster. */
+export type RunningCluster = ClusterInfo & Pick<Cluster, 'close'>;

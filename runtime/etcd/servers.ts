@@ -1,0 +1,55 @@
+/** Options that select an external etcd as storage, and their validation. */
+import { resolve } from 'node:path';
+import { CommandError } from '../../base/failure';
+
+/** How an etcd is reached. */
+export interface EtcdServers {
+  /** `http://host:port` or `https://host:port`. */
+  readonly etcdServers: readonly string[];
+  readonly etcdCafile?: string;
+  readonly etcdCertfile?: string;
+  readonly etcdKeyfile?: string;
+}
+
+/** Where objects are kept; `keelson up` hands it on. */
+export interface StorageOptions extends Partial<EtcdServers> {
+  readonly storage?: 'keelson' | 'etcd';
+}
+
+/** The etcd that the options name; undefined if objects are kept by replicas. */
+export function etcdServersOf(options: StorageOptions): EtcdServers | undefined {
+  const { storage, etcdServers, etcdCafile, etcdCertfile, etcdKeyfile } = options;
+  if (storage !== 'etcd') {
+    if (etcdServers === undefined) return undefined;
+    throw new CommandError('--etcd-servers needs --storage=etcd too.');
+  }
+  if (etcdServers === undefined) throw new CommandError('--storage=etcd needs --etcd-servers too.');
+  return checkedServers({
+    etcdServers,
+    ...(etcdCafile === undefined ? {} : { etcdCafile }),
+    ...(etcdCertfile === undefined ? {} : { etcdCertfile }),
+    ...(etcdKeyfile === undefined ? {} : { etcdKeyfile }),
+  });
+}
+
+/** Refuses certificates that would not be used as one expects. */
+export function checkedServers(servers: EtcdServers): EtcdServers {
+  const { etcdServers, etcdCafile, etcdCertfile, etcdKeyfile } = servers;
+  if ((etcdCertfile === undefined) !== (etcdKeyfile === undefined)) {
+    throw new CommandError('--etcd-certfile and --etcd-keyfile need each other.');
+  }
+  const isTls = etcdCafile !== undefined || etcdCertfile !== undefined;
+  const plain = etcdServers.find((url) => url.startsWith('http:'));
+  if (isTls && plain !== undefined) {
+    throw new CommandError(
+      `Cannot use --etcd-cafile or --etcd-certfile for ${plain}: say https in --etcd-servers.`,
+    );
+  }
+  return servers;
+}
+
+/** The same for processes that run elsewhere. */
+export function withWholePaths({ etcdServers, ...files }: EtcdServers): EtcdServers {
+  const whole = Object.entries(files).map(([name, file]) => [name, resolve(file)]);
+  return { etcdServers, ...(Object.fromEntries(whole) as typeof files) };
+}

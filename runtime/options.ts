@@ -1,0 +1,48 @@
+/** Options shared by replicas, API servers and clusters. Each field is named after its CLI flag. */
+import type { LogFormat, LogLevel } from '../base/node';
+
+/** Log level and format. */
+export interface LogOptions {
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+}
+
+/** A replica's storage quota and history retention. */
+export interface RetentionOptions {
+  readonly quotaBytes?: number;
+  readonly compactionKeepRevisions?: number;
+}
+
+/** Authentication and authorization settings of an API server. */
+export interface AccessOptions {
+  readonly authorizationMode: 'RBAC' | 'AlwaysAllow';
+  readonly anonymousAuth: boolean;
+}
+
+/** The store's endpoints and client credentials, given directly or by a data directory. */
+export interface StoreOptions {
+  readonly dataDir: string;
+  readonly endpoints?: readonly string[];
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly peerName?: string;
+  readonly insecurePlaintext?: boolean;
+}
+
+/** A member of a statically configured cluster. */
+export interface NamedMember {
+  readonly name: string;
+  readonly address: string;
+  /** Of one that was added later; the ids of the first members follow from their names. */
+  readonly memberId?: string;
+}
+
+/** Files of an API server, and how much is kept of its audit log. */
+export interface ApiFileOptions {
+  readonly encryptionProviderConfig?: string;
+  readonly auditLogPath?: string;
+  readonly auditPolicyFile?: string;
+  readonly auditLogMaxsize: number;
+  readonly auditLogMaxbackup: number;
+}

@@ -1,0 +1,34 @@
+/** Repairs the corrupt WAL of a single-member cluster, which has no peer to recover from. */
+import { CommandError } from '../../base/failure';
+import { inspectLog, repairLog, type Index, type SnapshotMeta, type Term } from '../../raft';
+import { StateStore } from '../state';
+import { walOptions, type OfflineMember } from './offline-member';
+
+/** Replaces a corrupt WAL with its readable part. Acknowledged entries may be lost. */
+export async function repairWal(member: OfflineMember): ReturnType<typeof repairLog> {
+  const { disk, location } = member;
+  const report = await inspectLog(disk, 'wal');
+  if (report.segments.length === 0) {
+    throw new CommandError(`Cannot repair ${location}/wal as it holds no log at all.`);
+  }
+  if (report.damage === undefined) {
+    throw new CommandError(`Cannot find damage in ${location}/wal: nothing was changed.`);
+  }
+  return repairLog({ ...walOptions(member), applied: await readApplied(member) });
+}
+
+/** What the store surely holds, with the members as it knows them. */
+async function readApplied(member: OfflineMember): Promise<SnapshotMeta> {
+  const { disk, engines, location, clusterId } = member;
+  if (!(await disk.list('')).includes('state')) {
+    throw new CommandError(
+      `Cannot repair ${location} as its store (state/) is gone too: it does not know its members.`,
+    );
+  }
+  const state = await StateStore.open({ engine: await engines.open(), clusterId });
+  const { index, term, confState } = state.applied();
+  if (confState.voters.length === 0) {
+    throw new CommandError(`Cannot repair ${location} as its store does not know its members.`);
+  }
+  return { index: index as Index, term: term as Term, confState } as SnapshotMeta;
+}

@@ -1,0 +1,45 @@
+/** Builds the state and WAL of a new cluster's members from a snapshot file. */
+import { CommandError } from '../../base/failure';
+import { createLog, type SnapshotMeta } from '../../raft';
+import type { Revision } from '..';
+import { StateRestore } from '../state';
+import { walOptions, type OfflineMember } from './offline-member';
+import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
+
+/** A verified snapshot, and the revision at which the new cluster starts. */
+export interface RestorePlan {
+  readonly file: SnapshotFile;
+  readonly keys: number;
+  readonly revision: Revision;
+}
+
+/** Verifies the whole file before anything is written. */
+export async function planRestore(path: string, bumpRevision: number): Promise<RestorePlan> {
+  const file = await openSnapshotFile(path);
+  const { header, keys } = await checkSnapshotFile(file);
+  const revision = header.applied.revision + bumpRevision;
+  if (!Number.isSafeInteger(revision)) {
+    throw new CommandError(
+      `Cannot move revision ${header.applied.revision} forward by ${bumpRevision} as no ` +
+        'revision is that high: choose a lower --bump-revision.',
+    );
+  }
+  return { file, keys, revision: revision as Revision };
+}
+
+/** Fills the empty storage of `member`, which is one of `members`. */
+export async function restoreMember(
+  member: OfflineMember,
+  { file, revision }: RestorePlan,
+  members: ConstructorParameters<typeof StateRestore>[0]['members'],
+): Promise<void> {
+  const restore = new StateRestore({
+    engine: await member.engines.open(),
+    header: file.header,
+    clusterId: member.clusterId,
+    members,
+    revision,
+  });
+  for await (const piece of readState(file)) await restore.write(piece);
+  await createLog(walOptions(member), (await restore.finish()) as SnapshotMeta);
+}

@@ -1,0 +1,94 @@
+/** Checks a stopped member's WAL and state for corruption. Repairs nothing. */
+import { hasCode } from '../../base/error';
+import { CommandError } from '../../base/failure';
+import { inspectLog, type LogReport } from '../../raft';
+import { isStoreError } from '..';
+import { META_KEYS } from '../mvcc';
+import { SnapshotCheck, StateStore } from '../state';
+import type { OfflineMember } from './offline-member';
+
+/** What an intact member holds. */
+export interface VerifiedMember {
+  readonly revision: number;
+  readonly keys: number;
+  readonly lastIndex: number;
+}
+
+const LOG_REMEDY =
+  'its votes cannot be trusted. Replace it: keelson member remove, then keelson member add; the ' +
+  'only member of a cluster goes on with what is left by keelson wal repair --accept-loss';
+const STATE_REMEDY =
+  'start it, and it takes a new state from the others; the only member of a cluster begins anew ' +
+  'with its last snapshot (keelson snapshot restore)';
+
+/** Reads every record; throws a `CommandError` that names the corruption and its remedy. */
+export async function verifyMember(member: OfflineMember): Promise<VerifiedMember> {
+  const log = await inspectLog(member.disk, 'wal');
+  if (log.damage !== undefined) {
+    const { name, at, what } = log.damage;
+    throw new CommandError(`DAMAGED LOG, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
+  }
+  const state = await verifyState(member);
+  checkBothFit(log, state);
+  return { revision: state.revision, keys: state.keys, lastIndex: log.log.lastIndex() };
+}
+
+interface SoundState {
+  readonly index: number;
+  /** Of the snapshot that it was installed from, if it was. */
+  readonly installedIndex: number;
+  readonly revision: number;
+  readonly keys: number;
+}
+
+async function verifyState({ disk, engines, clusterId }: OfflineMember): Promise<SoundState> {
+  // Opening would make a new one.
+  if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) {
+    throw damagedState('it is gone');
+  }
+  try {
+    const engine = await engines.open();
+    if (engine.getSync(META_KEYS.applied) === undefined) throw damagedState('it is empty');
+    const store = await StateStore.open({ engine, clusterId });
+    const { keys } = await readAll(store);
+    const installedIndex = store.installedSnapshot()?.index ?? 0;
+    return { index: store.applied().index, installedIndex, revision: store.revision(), keys };
+  } catch (error) {
+    if (!isStoreError(error) || !hasCode(error, 'STORE_CORRUPT')) throw error;
+    const { what } = error.details;
+    throw damagedState(typeof what === 'string' ? what : error.message);
+  }
+}
+
+/** As a snapshot would be taken and received: every record, and all of them together. */
+async function readAll(store: StateStore): Promise<SnapshotCheck> {
+  const source = store.export();
+  const check = new SnapshotCheck(source.header);
+  for (;;) {
+    const piece = await source.next(1024 * 1024);
+    if (piece === undefined) break;
+    check.look(piece);
+  }
+  check.finish();
+  source.close();
+  return check;
+}
+
+function checkBothFit(
+  { log }: LogReport,
+  { index: appliedIndex, installedIndex }: SoundState,
+): void {
+  // A snapshot may be ahead of the log: a crash came before its mark there, and a start adds that.
+  if (appliedIndex > log.lastIndex() && appliedIndex > installedIndex) {
+    throw new CommandError(
+      `DAMAGED LOG: it ends at entry ${log.lastIndex()}, and ${appliedIndex} are applied; ` +
+        `${LOG_REMEDY}.`,
+    );
+  }
+  if (appliedIndex >= log.firstIndex() - 1) return;
+  throw damagedState(`it ends at entry ${appliedIndex}, the log begins at ${log.firstIndex()}`);
+}
+
+function damagedState(what: string): CommandError {
+  return new CommandError(`DAMAGED STATE: ${what}; ${STATE_REMEDY}.`);
+}
