@@ -17,7 +17,7 @@ export interface EtcdProcess {
  * Runs a command until standard input ends, which it does with this process, however that ends;
  * then removes the directory `$0`.
  */
-const GUARD = `trap '' INT TERM HUP; "$@" & read -r _; kill -9 $!; wait $! 2>&-; rm -rf "$0"`;
+export const GUARD = `trap '' INT TERM HUP; "$@" & read -r _; kill -9 $!; wait $! 2>&-; rm -rf "$0"`;
 
 /** Starts an empty cluster of one member, and resolves when it serves. */
 export async function startEtcd(

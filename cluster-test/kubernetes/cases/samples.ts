@@ -1,0 +1,116 @@
+/**
+ * Loads `samples/*.yaml`. Each file maps sample names to valid manifests. Three keys are
+ * directives, not part of the manifest:
+ *
+ *   x-dry-run: true     the object is never stored, because the real server would act on it
+ *   x-crd: SAMPLE       the CRD to create first
+ *   x-selectors: [...]  field selectors to list with
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import {
+  isTrueAt,
+  objectAt,
+  objectsAt,
+  textAt,
+  textsAt,
+  withoutFields,
+} from '../../../apiserver/machinery/fields';
+import type { Json, JsonObject } from '../../../apiserver/machinery/object';
+import { packageRoot } from '../../../base/node/package-info';
+import type { Server } from '../servers/server';
+import type { Step } from './case';
+
+/** A valid object and where it is served. */
+export interface Sample {
+  readonly name: string;
+  /** Without the extension. */
+  readonly file: string;
+  readonly resource: string;
+  readonly collectionPath: string;
+  readonly objectPath: string;
+  /** Without its status. */
+  readonly object: JsonObject;
+  readonly status: Json | undefined;
+  readonly isDryRunOnly: boolean;
+  readonly fieldSelectors: readonly string[];
+  readonly prerequisites: readonly Step[];
+}
+
+interface Location {
+  readonly resource: string;
+  readonly isNamespaced: boolean;
+}
+
+const DIRECTORY = join(packageRoot(), 'cluster-test', 'kubernetes', 'samples');
+const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+
+/** The manifests of one file, such as `core`, by sample name. */
+export function readManifests(file: string): Readonly<Record<string, JsonObject>> {
+  const text = readFileSync(join(DIRECTORY, `${file}.yaml`), 'utf8');
+  return parse(text, { merge: true, maxAliasCount: -1 }) as Record<string, JsonObject>;
+}
+
+/** All samples; `server`'s discovery maps their kinds to resources. */
+export async function loadSamples(server: Server): Promise<readonly Sample[]> {
+  const samples: Sample[] = [];
+  for (const file of readdirSync(DIRECTORY).map((name) => name.replace(/\.yaml$/, ''))) {
+    const manifests = readManifests(file);
+    for (const [name, manifest] of Object.entries(manifests)) {
+      const crd = manifests[textAt(manifest, 'x-crd')];
+      const { resource, isNamespaced } = crd ? locationOf(crd) : await discover(server, manifest);
+      const scope = isNamespaced ? '/namespaces/$NS' : '';
+      const collectionPath = `${versionPath(manifest)}${scope}/${resource}`;
+      const object = objectOf(manifest);
+      samples.push({
+        name,
+        file,
+        resource,
+        collectionPath,
+        objectPath: `${collectionPath}/${textAt(object, 'metadata', 'name')}`,
+        object,
+        status: manifest['status'],
+        isDryRunOnly: isTrueAt(manifest, 'x-dry-run'),
+        fieldSelectors: textsAt(manifest, 'x-selectors'),
+        prerequisites: crd ? install(crd, collectionPath) : [],
+      });
+    }
+  }
+  return samples;
+}
+
+function objectOf(manifest: JsonObject): JsonObject {
+  const metadata = { name: 'x-$NS', ...objectAt(manifest, 'metadata') };
+  return { ...withoutFields(manifest, 'status', 'x-dry-run', 'x-crd', 'x-selectors'), metadata };
+}
+
+function versionPath(manifest: JsonObject): string {
+  const apiVersion = textAt(manifest, 'apiVersion');
+  return apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
+}
+
+function install(crd: JsonObject, collectionPath: string): readonly Step[] {
+  return [
+    { method: 'POST', path: CRDS, body: objectOf(crd) },
+    { method: 'GET', path: collectionPath, until: '^200' },
+  ];
+}
+
+function locationOf(crd: JsonObject): Location {
+  return {
+    resource: textAt(crd, 'spec', 'names', 'plural'),
+    isNamespaced: textAt(crd, 'spec', 'scope') === 'Namespaced',
+  };
+}
+
+async function discover(server: Server, manifest: JsonObject): Promise<Location> {
+  const path = versionPath(manifest);
+  const kind = textAt(manifest, 'kind');
+  const { text } = await server.send({ method: 'GET', path, headers: {}, body: '' });
+  const found = objectsAt(JSON.parse(text) as Json, 'resources').find(
+    (each) => each['kind'] === kind && !textAt(each, 'name').includes('/'),
+  );
+  if (found === undefined) throw new Error(`${path} does not serve the kind "${kind}"`);
+  return { resource: textAt(found, 'name'), isNamespaced: isTrueAt(found, 'namespaced') };
+}

@@ -1,0 +1,106 @@
+/** `npm run diff:kubernetes`: the same requests to keelson and a real kube-apiserver. */
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { packageRoot } from '../../base/node/package-info';
+import { isolated, type Case, type Suite } from './cases/case';
+import { loadSamples, type Sample } from './cases/samples';
+import { sweep } from './cases/sweep';
+import { RecordedReference } from './recorded-reference';
+import { describeGroups, describeTotals } from './report';
+import { isUnexplained, runSuites, type Finding } from './run';
+import { startKeelson } from './servers/keelson';
+import { referenceVersion } from './servers/reference';
+
+const USAGE = `Usage: npm run diff:kubernetes -- [options]
+
+  --cases N        number of cases (10000); every sample's lifecycle always runs
+  --seed S         selects the mutations and their verbs (random)
+  --resource A,B   only these resources, samples or sample files
+  --grep PATTERN   only the selected cases whose name matches
+  --replay FILE    run the cases of a JSON Lines file in place of a sweep
+  --wording        list the differences in error messages too
+  --cache DIR      where kube-apiserver's responses are kept (node_modules/.cache/kubernetes)
+  --no-cache       send every request to kube-apiserver`;
+
+const OPTIONS = {
+  cases: { type: 'string', default: '10000' },
+  seed: { type: 'string', default: String(randomInt(1e9)) },
+  resource: { type: 'string' },
+  grep: { type: 'string', default: '' },
+  replay: { type: 'string' },
+  wording: { type: 'boolean', default: false },
+  cache: { type: 'string', default: join(packageRoot(), 'node_modules', '.cache', 'kubernetes') },
+  'no-cache': { type: 'boolean', default: false },
+  help: { type: 'boolean', default: false },
+} as const;
+
+function readCases(file: string): readonly Suite[] {
+  const lines = readFileSync(file, 'utf8').split('\n');
+  return lines.flatMap((line, index) => {
+    if (line.trim() === '') return [];
+    try {
+      const { name, steps } = JSON.parse(line.trim()) as Partial<Case>;
+      if (name === undefined || steps === undefined) throw new Error('a case needs name and steps');
+      // The line number keeps the namespaces of equally named cases apart.
+      return [{ ...isolated({ name, steps }), name: `${index} ${name}` }];
+    } catch (error) {
+      throw new Error(`${file}:${index + 1}: ${String(error)}`, { cause: error });
+    }
+  });
+}
+
+function select(samples: readonly Sample[], filter: string | undefined): readonly Sample[] {
+  const selected = filter?.split(',').flatMap((wanted) => {
+    const found = samples.filter((each) => [each.name, each.file, each.resource].includes(wanted));
+    if (found.length === 0) throw new Error(`no resource, sample or file is named "${wanted}"`);
+    return found;
+  });
+  return [...new Set(selected ?? samples)];
+}
+
+async function main(): Promise<number> {
+  const { values: options } = parseArgs({ options: OPTIONS });
+  if (options.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
+  const pattern = new RegExp(options.grep);
+  const version = referenceVersion();
+  if (version === undefined) {
+    console.log('Skipped: no kube-apiserver on PATH (conda-forge has it in kubernetes-server).');
+    return 0;
+  }
+  console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
+  const reference = new RecordedReference(version, options['no-cache'] ? undefined : options.cache);
+  const keelson = await startKeelson();
+  try {
+    const samples = select(await loadSamples(keelson), options.resource);
+    const suites =
+      options.replay === undefined
+        ? sweep(samples, options.seed, Number(options.cases))
+        : readCases(options.replay);
+    const matching = suites.map((suite) => ({
+      ...suite,
+      cases: suite.cases.filter(({ name }) => pattern.test(name)),
+    }));
+    const results = await runSuites(matching, keelson, reference);
+    if (results.length === 0) throw new Error('no case matches');
+    const isListed = (finding: Finding): boolean =>
+      isUnexplained(finding) || (options.wording && finding.aspect === 'wording');
+    console.log([...describeGroups(results, isListed), ...describeTotals(results)].join('\n'));
+    return results.some(({ findings }) => findings.some(isUnexplained)) ? 1 : 0;
+  } finally {
+    await Promise.all([keelson.close(), reference.close()]);
+  }
+}
+
+main().then(
+  (exitCode) => (process.exitCode = exitCode),
+  (error: unknown) => {
+    console.error(error instanceof Error ? error.message : error);
+    process.exitCode = 2;
+  },
+);

@@ -1,0 +1,58 @@
+/** Plays suites on both servers and collects the differences of each case. */
+import { allowanceFor } from './allowed-differences';
+import type { Suite } from './cases/case';
+import { compare, type Difference } from './compare';
+import { normalise } from './normalise';
+import { namespaceOf, play } from './play';
+import type { RecordedReference } from './recorded-reference';
+import type { Server } from './servers/server';
+
+/** A difference in one step of a case. */
+export interface Finding extends Difference {
+  readonly step: number;
+  /** The reason for which it is allowed, if it is. */
+  readonly allowance: string | undefined;
+}
+
+/** The comparison of one case. */
+export interface CaseResult {
+  readonly name: string;
+  /** Whether the real server rejected the last step. */
+  readonly isRejected: boolean;
+  readonly findings: readonly Finding[];
+}
+
+/** Suites run one at a time, because cluster-scoped objects affect each other. */
+export async function runSuites(
+  suites: readonly Suite[],
+  keelson: Server,
+  reference: RecordedReference,
+): Promise<readonly CaseResult[]> {
+  const results: CaseResult[] = [];
+  for (const suite of suites.filter(({ cases }) => cases.length > 0)) {
+    const [ours, theirs] = await Promise.all([play(keelson, suite), reference.play(suite)]);
+    for (const [index, { name, steps }] of suite.cases.entries()) {
+      const sent = JSON.stringify([suite.setup, steps]).replaceAll('$NS', namespaceOf(suite));
+      const actual = normalise(ours[index] ?? [], sent);
+      const expected = normalise(theirs[index] ?? [], sent);
+      const findings = steps.flatMap(({ setup = false }, step) => {
+        const [our, their] = [actual[step], expected[step]];
+        if (!our || !their) throw new Error(`${name}: no response to step ${step}`);
+        return compare(our, their)
+          .filter(({ aspect }) => !setup || aspect === 'code')
+          .map((each) => ({
+            ...each,
+            step,
+            allowance: allowanceFor(name, each, reference.version),
+          }));
+      });
+      results.push({ name, isRejected: (expected.at(-1)?.code ?? 0) >= 400, findings });
+    }
+  }
+  return results;
+}
+
+/** Whether a finding fails the run. */
+export function isUnexplained({ aspect, allowance }: Finding): boolean {
+  return aspect !== 'wording' && allowance === undefined;
+}
