@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert';
 import type { GroupVersionKind } from '../machinery/object';
-import type { ProtobufMessage } from './protobuf-message';
+import { GoTypes, type StructType, type TypeFacts } from './go-types';
 import type { StructuralSchema } from './structural-schema';
 
 /** A verb as discovery names it. */
@@ -63,7 +63,15 @@ export interface BuiltinSchemasFile {
 /** `dist/api/proto.json`, parsed. */
 export interface BuiltinMessagesFile {
   readonly format: number;
-  readonly messages: Readonly<Record<string, ProtobufMessage>>;
+  /** The Go package of each API version: `core.v1` for `v1`. */
+  readonly packages: Readonly<Record<string, string>>;
+  readonly types: Readonly<Record<string, TypeFacts>>;
+}
+
+/** How an object states its kind. */
+export interface TypeMeta {
+  readonly apiVersion: string;
+  readonly kind: string;
 }
 
 /** The parsed files; all but `resources` are asked for once, when they are needed first. */
@@ -81,14 +89,16 @@ export interface BuiltinTypes {
   readonly openapi: readonly BuiltinOpenapiDocument[];
   /** The definition with this name, as `$ref` gives it. */
   definition(name: string): StructuralSchema | undefined;
-  /** The protobuf message with this name, which is that of the type's definition. */
-  message(name: string): ProtobufMessage;
+  /** The Go type of the definition with this name. */
+  typeOfDefinition(name: string): StructType;
+  /** The Go type of any built-in kind, lists and Status included. */
+  typeOfKind(typeMeta: TypeMeta): StructType | undefined;
   /** The definition of a kind that a resource or subresource serves. */
   schemaName(kind: GroupVersionKind): string | undefined;
 }
 
 /** Format number that generator and server must agree on. */
-export const builtinTypesFormat = 1;
+export const builtinTypesFormat = 2;
 
 /** Makes the tables usable; throws if the files are not of this version's generator. */
 export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
@@ -101,7 +111,12 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
     schemas ??= source.schemas() as BuiltinSchemasFile;
     return schemas;
   };
-  let messages: BuiltinMessagesFile['messages'] | undefined;
+  let messages: BuiltinMessagesFile | undefined;
+  const loadMessages = (): BuiltinMessagesFile =>
+    (messages ??= source.messages() as BuiltinMessagesFile);
+  let goTypes: GoTypes | undefined;
+  const struct = (name: string): StructType =>
+    (goTypes ??= new GoTypes(loadMessages().types)).struct(name);
   const byKind = new Map(Object.entries(file.subresourceSchemas));
   for (const each of file.resources) byKind.set(kindKey(each), each.schema);
   return {
@@ -109,15 +124,23 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
     resources: file.resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],
-    message: (name) => {
-      messages ??= (source.messages() as BuiltinMessagesFile).messages;
-      const message = messages[name];
-      assert(message !== undefined, 'each type has a protobuf message', { name });
-      return message;
+    typeOfDefinition: (name) => struct(name.split('.').slice(-3).join('.')),
+    typeOfKind: (typeMeta) => {
+      const name = typeNameOf(loadMessages(), typeMeta);
+      return name === undefined ? undefined : struct(name);
     },
     schemaName: (kind) =>
       kind.kind === 'DeleteOptions' ? deleteOptions : byKind.get(kindKey(kind)),
   };
+}
+
+/** The kinds of `meta.v1`, such as Status and DeleteOptions, exist in every API version. */
+function typeNameOf(file: BuiltinMessagesFile, { apiVersion, kind }: TypeMeta): string | undefined {
+  const { packages, types } = file;
+  const own = Object.hasOwn(packages, apiVersion) ? [`${packages[apiVersion] ?? ''}.${kind}`] : [];
+  return [...own, `meta.v1.${kind}`].find(
+    (name) => types[name]?.fields.some(({ type }) => type === 'meta.v1.TypeMeta') === true,
+  );
 }
 
 /** Clients send it under the group version of what they delete. */

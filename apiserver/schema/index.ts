@@ -1,9 +1,7 @@
 /** Schemas of built-in types: reading, decoding. */
 export * from './builtin-types';
 export * from './decode';
-export * from './decode-protobuf';
-export { hasOwnForm } from './protobuf-forms';
-export * from './protobuf-message';
+export * from './protobuf/envelope';
 export * from './openapi-document';
 export { openapiV2Document } from './openapi-v2';
 export { encodeOpenapiV2 } from './openapi-v2-protobuf';

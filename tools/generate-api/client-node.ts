@@ -1,28 +1,18 @@
 /**
- * Reads `@kubernetes/client-node`: its generated models say which fields a type has in the newest
- * Kubernetes, its generated operations say which resources exist (K92). The package is read as
+ * Reads `@kubernetes/client-node`: its generated models have the descriptions of types and
+ * fields, its generated operations say which resources exist (K92). The package is read as
  * text: its models carry no more at run time than what the text says, and loading a thousand
  * modules takes seconds.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expectShape } from './schema-json';
 
-/** One field of a model. */
-export interface ModelField {
-  readonly name: string;
-  /** `string`, `Array<V1Container>`, `{ [key: string]: string; }`, … */
-  readonly type: string;
-  readonly format: string;
-  readonly description: string;
-  readonly isRequired: boolean;
-}
-
-/** One model class. */
+/** The descriptions of one model class. */
 export interface Model {
-  readonly name: string;
-  readonly description: string;
-  readonly fields: readonly ModelField[];
+  readonly description: string | undefined;
+  /** By JSON name, for the fields that have one. */
+  readonly fieldDescriptions: ReadonlyMap<string, string>;
 }
 
 /** One operation: an HTTP method on a path. */
@@ -97,46 +87,21 @@ function operationsOf(text: string): readonly Operation[] {
 }
 
 function readModel(directory: string, name: string): Model | undefined {
-  let code: string;
-  let declarations: string;
-  try {
-    code = readFileSync(join(directory, `${name}.js`), 'utf8');
-    declarations = readFileSync(join(directory, `${name}.d.ts`), 'utf8');
-  } catch {
-    return undefined; // Primitive types of fields have no file; the caller decides what that means.
-  }
-  const table = /attributeTypeMap = (\[[\s\S]*?\n\]);/.exec(code)?.[1];
+  const path = join(directory, name);
+  if (!existsSync(`${path}.js`)) return undefined;
+  const table = /attributeTypeMap = (\[[\s\S]*?\n\]);/.exec(
+    readFileSync(`${path}.js`, 'utf8'),
+  )?.[1];
   expectShape(table !== undefined, `a table of attributes in model ${name}`);
-  const attributes = JSON.parse(table) as {
-    name: string;
-    baseName: string;
-    type: string;
-    format: string;
-  }[];
-  const docs = documentation(declarations);
-  const fields = attributes.map(({ name: declared, baseName, type, format }) => {
-    const doc = docs.get(declared);
-    expectShape(doc !== undefined, `a declaration of ${name}.${declared}`);
-    return { name: baseName, type, format, ...doc };
-  });
-  const description = /\/\*\*\n\* ([^\n]*)\n\*\/\nexport declare class/.exec(declarations)?.[1];
-  return { name, description: unescape(description ?? ''), fields };
-}
-
-function documentation(
-  declarations: string,
-): ReadonlyMap<string, { description: string; isRequired: boolean }> {
-  const docs = new Map<string, { description: string; isRequired: boolean }>();
-  let description = '';
-  for (const line of declarations.split('\n')) {
-    const comment = /^ {4}\* (.*)$/.exec(line)?.[1];
-    if (comment !== undefined) description = unescape(comment);
-    const declared = /^ {4}'([^']+)'(\??): /.exec(line);
-    if (declared === null) continue;
-    docs.set(declared[1] ?? '', { description, isRequired: declared[2] === '' });
-    description = '';
+  const attributes = JSON.parse(table) as { name: string; baseName: string }[];
+  const declarations = readFileSync(`${path}.d.ts`, 'utf8');
+  const fieldDescriptions = new Map<string, string>();
+  for (const [, text = '', declared] of declarations.matchAll(/^ +\* (.*)\n +\*\/\n +'(.+?)'/gm)) {
+    const attribute = attributes.find((each) => each.name === declared);
+    if (attribute !== undefined) fieldDescriptions.set(attribute.baseName, unescape(text));
   }
-  return docs;
+  const text = /\/\*\*\n\* ([^\n]*)\n\*\/\nexport declare class/.exec(declarations)?.[1];
+  return { description: text === undefined ? undefined : unescape(text), fieldDescriptions };
 }
 
 function unescape(text: string): string {

@@ -1,161 +1,134 @@
-/**
- * Joins the two sources: the swagger as base, since it has list types and patch keys, and the
- * models of client-node over it, since they are newer: new fields, new types, new texts (K92).
- */
-import type { ClientNode, Model, ModelField } from './client-node';
-import { overlayDefault, overlayField, overlayType } from './overlay';
-import { definitionsPrefix, expectShape, withoutKeys } from './schema-json';
-import type { Definitions, SchemaJson } from './schema-json';
+/** OpenAPI definitions of the types in the table, with descriptions from client-node (K92). */
+import type { ClientNode, Model } from './client-node';
+import { CUSTOM_SCHEMAS } from './custom-schemas';
+import { definitionsPrefix, expectShape, type Definitions, type SchemaJson } from './schema-json';
+import { splitName } from './type-table';
+import type { MergeAttributes, TableField, TableType, TypeTable } from './type-table';
 
-/** Where the types of each group live in Go, when a model's name says the group. */
-const packages: Readonly<Record<string, string>> = {
-  Apiextensions: 'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions',
-  Apiregistration: 'io.k8s.kube-aggregator.pkg.apis.apiregistration',
+const PRIMITIVE_SCHEMAS: Readonly<Record<string, SchemaJson>> = {
+  string: { type: 'string' },
+  bool: { type: 'boolean' },
+  int32: { type: 'integer', format: 'int32' },
+  int64: { type: 'integer', format: 'int64' },
+  float64: { type: 'number', format: 'double' },
+  '[]byte': { type: 'string', format: 'byte' },
 };
 
-/** Types that are no class in client-node. */
-const specialTypes: Readonly<Record<string, string>> = {
-  Date: 'io.k8s.apimachinery.pkg.apis.meta.v1.Time',
-  V1MicroTime: 'io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime',
-  IntOrString: 'io.k8s.apimachinery.pkg.util.intstr.IntOrString',
+const ZERO_VALUES: Readonly<Record<string, unknown>> = {
+  string: '',
+  bool: false,
+  int32: 0,
+  int64: 0,
+  float64: 0,
 };
 
-/** Says which definition a model stands for, and makes those that are not there yet. */
-export class DefinitionJoin {
-  readonly #clientNode: ClientNode;
-  readonly #swagger: Definitions;
-  readonly #byShortName = new Map<string, string[]>();
-  readonly #joined: Definitions = new Map();
-  /** Definitions that only the newer source has, for the log of the build. */
-  readonly added: string[] = [];
+/** `io.k8s.api.core.v1.Pod` of `core.v1.Pod`. */
+export function definitionName({ packages, types }: TypeTable, qualified: string): string {
+  const [packageName, name] = splitName(qualified);
+  const path = packages.get(packageName)?.path;
+  expectShape(path !== undefined && types.has(qualified), `${qualified} in the table of types`);
+  return `${path.replace('k8s.io', 'io.k8s').replaceAll('/', '.')}.${name}`;
+}
 
-  constructor(clientNode: ClientNode, swagger: Definitions) {
-    this.#clientNode = clientNode;
-    this.#swagger = swagger;
-    for (const name of swagger.keys()) {
-      const short = name.split('.').slice(-2).join('.');
-      const found = this.#byShortName.get(short);
-      if (found === undefined) this.#byShortName.set(short, [name]);
-      else found.push(name);
-    }
+/** A definition for each struct. Other named types are inlined where they are used. */
+export function buildDefinitions(table: TypeTable, clientNode: ClientNode): Definitions {
+  const definitions: Definitions = new Map();
+  for (const [name, { underlying }] of table.types) {
+    if (underlying !== 'struct' && underlying !== 'custom') continue;
+    const schema = CUSTOM_SCHEMAS[name] ?? structSchema(table, clientNode, name);
+    definitions.set(definitionName(table, name), schema);
   }
+  return definitions;
+}
 
-  /** All definitions joined so far, and all of the swagger that were not touched. */
-  definitions(): Definitions {
-    return new Map([...this.#swagger, ...this.#joined]);
-  }
-
-  /** Joins a model and all it refers to; returns its definition's name. */
-  join(modelName: string, packageName: string): string {
-    const model = this.#clientNode.model(modelName);
-    expectShape(model !== undefined, `a model ${modelName}`);
-    const name = this.#definitionName(modelName, packageName);
-    if (this.#joined.has(name)) return name;
-    const base = this.#swagger.get(name);
-    if (base === undefined) this.added.push(name);
-    this.#joined.set(name, {}); // Before the fields: types refer to themselves.
-    this.#joined.set(name, this.#joinModel(name, model, base ?? this.#olderVersion(name)));
-    return name;
-  }
-
-  #joinModel(name: string, model: Model, base: SchemaJson | undefined): SchemaJson {
-    if (base !== undefined && base.properties === undefined && model.fields.length === 0) {
-      return base;
-    }
-    const packageName = name.split('.').slice(0, -2).join('.');
-    const short = name.split('.').slice(-3).join('.');
-    const properties: Record<string, SchemaJson> = {};
-    for (const field of [...model.fields].sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      properties[field.name] = this.#joinField(short, packageName, field, base);
-    }
-    const required = model.fields.filter((field) => field.isRequired).map((field) => field.name);
-    return {
-      description: model.description === '' ? (base?.description ?? '') : model.description,
-      ...withoutKeys(base ?? {}, 'properties', 'required', 'description'),
-      ...overlayType(short),
-      type: 'object',
-      ...(model.fields.length === 0 ? {} : { properties }),
-      ...(required.length === 0 ? {} : { required: required.sort() }),
+function structSchema(table: TypeTable, clientNode: ClientNode, name: string): SchemaJson {
+  const model = modelOf(clientNode, name);
+  const fields = jsonFields(table, name).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const properties: Record<string, SchemaJson> = {};
+  for (const field of fields) {
+    // client-node drops the description of a field that is a struct, so its type's stands in.
+    const type = field.type.replace('*', '');
+    const description =
+      model?.fieldDescriptions.get(field.name) ??
+      (CUSTOM_SCHEMAS[type] ?? modelOf(clientNode, type))?.description;
+    properties[field.name] = {
+      ...(description !== undefined && { description }),
+      ...fieldSchema(table, field),
     };
   }
+  const required = jsonFields(table, name).filter((field) => field.required === true);
+  return {
+    ...(model?.description !== undefined && { description: model.description }),
+    type: 'object',
+    ...(required.length > 0 && { required: required.map((field) => field.name) }),
+    ...(fields.length > 0 && { properties }),
+    ...mergeExtensions(typeOf(table, name)),
+  };
+}
 
-  #joinField(
-    definition: string,
-    packageName: string,
-    field: ModelField,
-    base: SchemaJson | undefined,
-  ): SchemaJson {
-    const known = base?.properties?.[field.name];
-    const fresh = this.#fieldSchema(field, packageName);
-    const text = field.description === '' ? known?.description : field.description;
-    const description = text === undefined ? {} : { description: text };
-    if (known === undefined) {
-      return overlayField(definition, field.name, { ...description, ...fresh });
-    }
-    // A known field keeps its form: the swagger says quantity where client-node says string. Its
-    // references are renewed, since those of an older version name that version's types.
-    const form = fresh.$ref ?? fresh.items?.$ref ?? fresh.additionalProperties?.$ref;
-    return {
-      ...(form === undefined ? known : { ...known, ...fresh }),
-      ...overlayDefault(definition, field.name),
-      ...description,
-    };
-  }
+/** client-node calls `core.v1.Pod` `V1Pod`, and adds the group where two have the name. */
+function modelOf(clientNode: ClientNode, qualified: string): Model | undefined {
+  const parts = qualified.split('.').map((part) => part.charAt(0).toUpperCase() + part.slice(1));
+  return clientNode.model(parts.join('')) ?? clientNode.model(parts.slice(1).join(''));
+}
 
-  #fieldSchema(field: ModelField, packageName: string): SchemaJson {
-    return this.#typeSchema(field.type, field.format, packageName);
-  }
+function typeOf(table: TypeTable, name: string): TableType {
+  const type = table.types.get(name);
+  expectShape(type !== undefined, `${name} in the table of types`);
+  return type;
+}
 
-  #typeSchema(type: string, format: string, packageName: string): SchemaJson {
-    const list = /^Array<(.*)>$/.exec(type)?.[1];
-    if (list !== undefined) {
-      return { type: 'array', items: this.#typeSchema(list, format, packageName) };
-    }
-    const map = /^\{ \[key: string\]: (.*); \}$/.exec(type)?.[1];
-    if (map !== undefined) {
-      const additionalProperties = this.#typeSchema(map, format, packageName);
-      return { type: 'object', additionalProperties };
-    }
-    if (type === 'string') return format === '' ? { type } : { type, format };
-    if (type === 'boolean') return { type };
-    if (type === 'number') {
-      if (format === 'double') return { type: 'number', format };
-      return { type: 'integer', format: format === '' ? 'int32' : format };
-    }
-    if (type === 'any' || type === 'object') return { type: 'object' };
-    const special = specialTypes[type];
-    if (special !== undefined) return { $ref: definitionsPrefix + special };
-    return { $ref: definitionsPrefix + this.join(type, packageName) };
-  }
+function jsonFields(table: TypeTable, name: string): readonly TableField[] {
+  const { fields } = typeOf(table, name);
+  return fields.flatMap((field) => (field.name === '' ? jsonFields(table, field.type) : [field]));
+}
 
-  /** `CoreV1Event` is `io.k8s.api.core.v1.Event`; without a group the swagger or the user knows. */
-  #definitionName(modelName: string, packageName: string): string {
-    if (modelName === 'VersionInfo') return 'io.k8s.apimachinery.pkg.version.Info';
-    const parts = /^([A-Z][a-z]+)??V(\d+(?:(?:alpha|beta)\d+)?)(.+)$/.exec(modelName);
-    expectShape(parts !== null, `a version in the model name ${modelName}`);
-    const [, group, version, kind] = parts;
-    const short = `v${version ?? ''}.${kind ?? ''}`;
-    if (group !== undefined) {
-      return `${packages[group] ?? `io.k8s.api.${group.toLowerCase()}`}.${short}`;
-    }
-    const known = this.#byShortName.get(short) ?? [];
-    if (known.length === 1) return known[0] ?? '';
-    const own = `${packageName}.${short}`;
-    expectShape(known.length === 0 || known.includes(own), `one group for model ${modelName}`);
-    return own;
-  }
+function fieldSchema(table: TypeTable, field: TableField): SchemaJson {
+  return {
+    ...typeSchema(table, field.type.replace('*', '')),
+    ...implicitDefault(table, field),
+    ...(field.default !== undefined && { default: field.default }),
+    ...mergeExtensions(field),
+  };
+}
 
-  /** A type that the swagger has only as alpha or beta: its patch keys hold for v1 too. */
-  #olderVersion(name: string): SchemaJson | undefined {
-    const parts = name.split('.');
-    const kind = parts.at(-1) ?? '';
-    const prefix = parts.slice(0, -2).join('.');
-    for (const version of ['v1beta1', 'v1alpha1', 'v1alpha2']) {
-      const older = this.#swagger.get(`${prefix}.${version}.${kind}`);
-      if (older !== undefined) {
-        return withoutKeys(older, 'x-kubernetes-group-version-kind');
-      }
-    }
-    return undefined;
+/** A value that JSON never omits defaults to its zero value. */
+function implicitDefault(
+  table: TypeTable,
+  { type, omitempty }: Pick<TableField, 'type' | 'omitempty'>,
+): SchemaJson {
+  const underlying = table.types.get(type)?.underlying ?? type;
+  if (underlying === 'struct') return { default: {} };
+  const zero = ZERO_VALUES[underlying];
+  return zero === undefined || omitempty === true ? {} : { default: zero };
+}
+
+function typeSchema(table: TypeTable, expression: string): SchemaJson {
+  const primitive = PRIMITIVE_SCHEMAS[expression];
+  if (primitive !== undefined) return primitive;
+  const [, container, item = ''] = /^(\[\]|map\[string\])(.*)/.exec(expression) ?? [];
+  if (container !== undefined) {
+    const items = { ...typeSchema(table, item), ...implicitDefault(table, { type: item }) };
+    if (container === '[]') return { type: 'array', items };
+    return { type: 'object', additionalProperties: items };
   }
+  const type = typeOf(table, expression);
+  if (type.underlying === 'struct' || type.underlying === 'custom') {
+    return { $ref: definitionsPrefix + definitionName(table, expression) };
+  }
+  return {
+    ...typeSchema(table, type.underlying),
+    ...(type.enum !== undefined && { enum: [...type.enum] }),
+  };
+}
+
+function mergeExtensions(attributes: MergeAttributes): SchemaJson {
+  const extensions = {
+    'x-kubernetes-list-map-keys': attributes.listMapKeys,
+    'x-kubernetes-list-type': attributes.listType,
+    'x-kubernetes-map-type': attributes.mapType,
+    'x-kubernetes-patch-merge-key': attributes.patchMergeKey,
+    'x-kubernetes-patch-strategy': attributes.patchStrategy,
+  };
+  return Object.fromEntries(Object.entries(extensions).filter(([, value]) => value !== undefined));
 }

@@ -1,14 +1,13 @@
 /** Makes the table of resources out of client-node's operations: names, scope, verbs, kinds. */
+import type { GroupVersionKind } from '../../apiserver/machinery/object';
 import type { BuiltinResource, BuiltinSubresource, BuiltinVerb } from '../../apiserver/schema';
 import type { Operation } from './client-node';
 import { expectShape } from './schema-json';
 
-/** A resource with the model of its kind, before definitions are joined. */
+/** A resource as the operations describe it. */
 export interface FoundResource extends Omit<BuiltinResource, 'schema' | 'storageVersionHash'> {
-  readonly model: string;
-  readonly listModel: string;
-  /** Body models of subresources that have their own kind. */
-  readonly subresourceModels: ReadonlyMap<string, string>;
+  /** The kinds of the bodies that subresources take. */
+  readonly subresourceBodies: ReadonlyMap<string, GroupVersionKind>;
 }
 
 /** Kinds of requests that are connections: the operations say only `string`. */
@@ -52,7 +51,6 @@ interface Draft {
   readonly place: Place;
   isNamespaced: boolean;
   model: string;
-  listModel: string;
   readonly verbs: Set<BuiltinVerb>;
   readonly subresources: Map<string, { verbs: Set<BuiltinVerb>; model: string }>;
 }
@@ -73,7 +71,6 @@ export function findResources(operations: readonly Operation[]): readonly FoundR
         place,
         isNamespaced: false,
         model: '',
-        listModel: '',
         verbs: new Set(),
         subresources: new Map(),
       };
@@ -119,7 +116,6 @@ function addOperation(draft: Draft, place: Place, operation: Operation): void {
   if (verb === 'get') {
     draft.verbs.add('list');
     if (!unwatched.has(place.resource)) draft.verbs.add('watch');
-    draft.listModel = operation.resultModel;
   } else if (verb === 'delete') {
     draft.verbs.add('deletecollection');
   } else {
@@ -132,10 +128,11 @@ function finish(draft: Draft): FoundResource {
   const { group, version, resource } = draft.place;
   expectShape(draft.model !== '', `a kind of ${group}/${version}/${resource}`);
   const kind = kindOf(draft.model);
-  const subresourceModels = new Map<string, string>();
+  const subresourceBodies = new Map<string, GroupVersionKind>();
   const subresources = [...draft.subresources].sort(byKey).map(([name, found]) => {
-    if (found.model !== '') subresourceModels.set(name, found.model);
-    return finishSubresource(draft, name, found.verbs, kindOf(found.model) || kind);
+    const subresource = finishSubresource(draft, name, found.verbs, kindOf(found.model) || kind);
+    if (found.model !== '') subresourceBodies.set(name, subresource.kind);
+    return subresource;
   });
   return {
     group,
@@ -145,9 +142,7 @@ function finish(draft: Draft): FoundResource {
     isNamespaced: draft.isNamespaced,
     verbs: [...draft.verbs].sort(),
     subresources,
-    model: draft.model,
-    listModel: draft.listModel,
-    subresourceModels,
+    subresourceBodies,
   };
 }
 
@@ -164,7 +159,7 @@ function finishSubresource(
 }
 
 /** `Event` of `CoreV1Event`. */
-export function kindOf(model: string): string {
+function kindOf(model: string): string {
   return /^(?:[A-Z][a-z]+)??V\d+(?:(?:alpha|beta)\d+)?(.+)$/.exec(model)?.[1] ?? '';
 }
 

@@ -1,6 +1,6 @@
-/** Shapes shared by the files of the generator: OpenAPI v2 definitions as the swagger has them. */
+/** Shapes shared by the files of the generator: OpenAPI definitions. */
 
-/** A definition or a property of the swagger. */
+/** A definition or a property. */
 export interface SchemaJson {
   $ref?: string;
   type?: string;
@@ -9,6 +9,8 @@ export interface SchemaJson {
   properties?: Record<string, SchemaJson>;
   additionalProperties?: SchemaJson;
   items?: SchemaJson;
+  allOf?: SchemaJson[];
+  oneOf?: SchemaJson[];
   required?: string[];
   default?: unknown;
   enum?: unknown[];
@@ -18,7 +20,7 @@ export interface SchemaJson {
 /** Definitions by their full name. */
 export type Definitions = Map<string, SchemaJson>;
 
-/** Prefix of references in the swagger. */
+/** Prefix of references. */
 export const definitionsPrefix = '#/definitions/';
 
 /** Calls `visit` with the name of every definition that a schema refers to. */

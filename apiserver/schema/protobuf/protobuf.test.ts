@@ -1,26 +1,20 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
-import { Root } from 'protobufjs';
+import { Root, Writer } from 'protobufjs';
 import t from 'tap';
-import { EMPTY_BYTES } from '../../base/encoding/bytes';
-import { readApiFile } from '../../base/node';
-import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { canonicalJson } from '../../machinery/json';
 import {
   apiVersionOf,
   JsonNumber,
   type GroupVersionKind,
   type JsonObject,
-} from '../machinery/object';
-import { loadBuiltinTypes, type BuiltinMessagesFile } from './builtin-types';
-import { decodeTyped } from './decode';
-import { parseProtobuf } from './decode-protobuf';
-import { hasOwnForm } from './protobuf-forms';
-
-const { messages } = JSON.parse(readApiFile('proto.json')) as BuiltinMessagesFile;
-const types = loadBuiltinTypes({
-  resources: JSON.parse(readApiFile('resources.json')) as unknown,
-  schemas: () => JSON.parse(readApiFile('schemas.json')) as unknown,
-  messages: () => ({ messages }),
-});
+} from '../../machinery/object';
+import { decodeTyped } from '../decode';
+import type { GoType, StructType } from '../go-types';
+import { builtTypes as types } from '../testing/built-types';
+import { encodeProtobuf, parseProtobuf } from './envelope';
 
 const kinds = {
   Pod: { group: '', version: 'v1', kind: 'Pod' },
@@ -47,44 +41,47 @@ const forms: Readonly<Record<string, readonly [hex: string, json: unknown]>> = {
   JSONSchemaPropsOrStringArray: ['1201 61 1201 62', ['a', 'b']],
 };
 
-/** protobufjs with the generated messages: a writer that shares nothing with our reader. */
+/** protobufjs with the generated messages: its own reflection writes what our codec reads. */
 const root = Root.fromJSON({
   nested: {
     TypeMeta: {
       fields: { apiVersion: { id: 1, type: 'string' }, kind: { id: 2, type: 'string' } },
     },
     Unknown: { fields: { typeMeta: { id: 1, type: 'TypeMeta' }, raw: { id: 2, type: 'bytes' } } },
-    ...Object.fromEntries(
-      Object.entries(messages).map(([message, fields]) => {
-        const described = Object.entries(fields).map(([number, { name, type, shape }]) => [
-          wireName(name, number),
-          {
-            ...{ id: Number(number), type: wireType(type) },
-            ...(shape === 'list' ? { rule: 'repeated' } : {}),
-            ...(shape === 'map' ? { keyType: 'string' } : {}),
-          },
-        ]);
-        return [
-          plain(message),
-          { edition: 'proto2', fields: Object.fromEntries(described) as object },
-        ];
-      }),
-    ),
   },
 });
 
-function plain(message: string): string {
-  return message.replace(/\W/g, '_');
+const messageNames = new Map<StructType, string>();
+
+/** Describes a struct to protobufjs and returns the name of its message. */
+function messageOf(struct: StructType): string {
+  const known = messageNames.get(struct);
+  if (known !== undefined) return known;
+  const message = `Message${messageNames.size}`;
+  messageNames.set(struct, message);
+  const fields = [...struct.byNumber].map(([id, { name, type }]) => [
+    wireName(name, id),
+    { id, ...wireType(type) },
+  ]);
+  root.addJSON({ [message]: { edition: 'proto2', fields: Object.fromEntries(fields) as never } });
+  return message;
 }
 
 /** protobufjs keeps names with `$` for itself, and an embedded struct has none. */
-function wireName(name: string, number: string): string {
+function wireName(name: string, number: number): string {
   return name === '' ? `embedded${number}` : name.replace('$', '_');
 }
 
-function wireType(type: string): string {
-  if (type === 'integer') return 'int64';
-  return hasOwnForm(type) ? 'bytes' : messages[type] === undefined ? type : plain(type);
+function formOf({ name }: GoType) {
+  return forms[name.replace(/^\w+\./, '')];
+}
+
+function wireType(type: GoType): object {
+  if (formOf(type) !== undefined) return { type: 'bytes' };
+  if (type.kind === 'slice') return { ...wireType(type.item), rule: 'repeated' };
+  if (type.kind === 'map') return { ...wireType(type.item), keyType: 'string' };
+  if (type.kind === 'struct') return { type: messageOf(type) };
+  return { type: type.kind === 'float64' ? 'double' : type.kind };
 }
 
 interface Sample {
@@ -94,34 +91,38 @@ interface Sample {
 }
 
 /** A value of a type with every field set, but for types inside of themselves. */
-function sampleOf(type: string, outer: readonly string[]): Sample {
-  const [hex, json] = forms[type.slice(type.lastIndexOf('.') + 1)] ?? [];
+function sampleOf(type: GoType, outer: readonly GoType[] = []): Sample {
+  const [hex, json] = formOf(type) ?? [];
   if (hex !== undefined) return { wire: Buffer.from(hex.replaceAll(' ', ''), 'hex'), json };
-  if (type === 'string') return { wire: 'text', json: 'text' };
-  if (type === 'bool') return { wire: true, json: true };
-  if (type === 'integer') return { wire: -7, json: -7 };
-  if (type === 'double') return { wire: 1.5, json: 1.5 };
-  if (type === 'bytes') return { wire: Buffer.from([0, 255]), json: 'AP8=' };
+  if (type.kind === 'string') return { wire: 'text', json: 'text' };
+  if (type.kind === 'bool') return { wire: true, json: true };
+  if (type.kind === 'float64') return { wire: 1.5, json: 1.5 };
+  if (type.kind === 'bytes') return { wire: Buffer.from([0, 255]), json: 'AP8=' };
+  if (type.kind === 'slice' || type.kind === 'map') {
+    const shaped = (value: unknown) => (type.kind === 'slice' ? [value, value] : { a: value });
+    const item = sampleOf(type.item, outer);
+    return { wire: shaped(item.wire), json: shaped(item.json) };
+  }
+  if (type.kind !== 'struct') return { wire: -7, json: -7 };
   const wire: Record<string, unknown> = {};
   const object: Record<string, unknown> = {};
-  for (const [number, field] of Object.entries(types.message(type))) {
-    if (outer.includes(field.type)) continue;
+  for (const [number, field] of type.byNumber) {
+    if (outer.includes('item' in field.type ? field.type.item : field.type)) continue;
     const value = sampleOf(field.type, [...outer, type]);
-    wire[wireName(field.name, number)] = shaped(field.shape, value.wire);
+    wire[wireName(field.name, number)] = value.wire;
     if (field.name === '') Object.assign(object, value.json);
-    else object[field.name] = shaped(field.shape, value.json);
+    else object[field.name] = value.json;
   }
   return { wire, json: object };
 }
 
-function shaped(shape: 'list' | 'map' | undefined, value: unknown): unknown {
-  if (shape === undefined) return value;
-  return shape === 'list' ? [value, value] : { a: value };
+function typeOf(kind: GroupVersionKind): StructType {
+  return types.typeOfDefinition(types.schemaName(kind) ?? '');
 }
 
 /** A body as clients send it. */
 function bodyOf(kind: GroupVersionKind, wire: object): Uint8Array {
-  const message = root.lookupType(plain(types.schemaName(kind) ?? 'TypeMeta'));
+  const message = root.lookupType(messageOf(typeOf(kind)));
   return envelopeOf(kind, message.encode(wire).finish());
 }
 
@@ -142,25 +143,30 @@ function problem(body: Uint8Array): string {
   return result.kind === 'invalid' ? result.message : 'parsed';
 }
 
-t.test('every kind that is served is read from protobuf with all its fields (K31)', (t) => {
-  const eviction = { group: 'policy', version: 'v1', kind: 'Eviction' };
-  const token = { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' };
-  const scale = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
-  const options = { group: 'apps', version: 'v1', kind: 'DeleteOptions' };
-  const served = [...types.resources, eviction, token, scale, options];
-  for (const { group, version, kind } of served) {
-    const each = { group, version, kind };
-    const { wire, json } = sampleOf(types.schemaName(each) ?? '', []);
-    const object = parsed(bodyOf(each, wire as object));
-    t.strictSame(object, { kind, apiVersion: apiVersionOf(each), ...(json as object) }, kind);
-    const decoded = decodeTyped(types, each, object);
-    t.match(decoded, { kind: 'decoded', unknownFields: [] }, `${kind} is as its schema says`);
-  }
-  t.end();
-});
+t.test(
+  'every kind that is served is read and written as protobuf with all its fields (K31)',
+  (t) => {
+    const eviction = { group: 'policy', version: 'v1', kind: 'Eviction' };
+    const token = { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' };
+    const scale = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
+    const options = { group: 'apps', version: 'v1', kind: 'DeleteOptions' };
+    const served = [...types.resources, eviction, token, scale, options];
+    for (const { group, version, kind } of served) {
+      const each = { group, version, kind };
+      const { wire, json } = sampleOf(typeOf(each));
+      const object = parsed(bodyOf(each, wire as object));
+      t.strictSame(object, { kind, apiVersion: apiVersionOf(each), ...(json as object) }, kind);
+      const again = parsed(encodeProtobuf(types, object));
+      t.equal(canonicalJson(again), canonicalJson(object), `${kind} survives a round trip`);
+      const decoded = decodeTyped(types, each, object);
+      t.match(decoded, { kind: 'decoded', unknownFields: [] }, `${kind} is as its schema says`);
+    }
+    t.end();
+  },
+);
 
 t.test('the bytes of kubectl 1.36 say what its JSON says (K31, T2)', (t) => {
-  const bodies: readonly (readonly [string, object])[] = [
+  const bodies: readonly (readonly [string, JsonObject])[] = [
     [
       // kubectl create deployment web --image=nginx --replicas=2 --port=80
       'azhzAAoVCgdhcHBzL3YxEgpEZXBsb3ltZW50ErgBCh8KA3dlYhIAGgAiACoAMgA4AEIAWgoKA2FwcBIDd2ViEoYBCAISDAoKCgNhcHASA3dlYhpsChwKABIAGgAiACoAMgA4AEIAWgoKA2FwcBIDd2ViEkwSLgoFbmdpbngSBW5naW54KgAyCgoAEAAYUCIAKgBCAGoAcgCAAQCIAQCQAQCiAQAaADIAQgBKAFIAWABgAGgAggEAigEAmgEAwgEAIgIKACgAOAAaDAgAEAAYACAAKAA4ABoAIgA=',
@@ -197,11 +203,38 @@ t.test('the bytes of kubectl 1.36 say what its JSON says (K31, T2)', (t) => {
         apiVersion: 'policy/v1',
         metadata: { name: 'p' },
         spec: { minAvailable: '50%', selector: { matchLabels: { a: 'b' } } },
-        status: {},
+        status: { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
       },
     ],
   ];
-  for (const [base64, json] of bodies) t.same(parsed(Buffer.from(base64, 'base64')), json);
+  for (const [base64, json] of bodies) {
+    t.strictSame(parsed(Buffer.from(base64, 'base64')), json);
+    t.equal(Buffer.from(encodeProtobuf(types, json)).toString('base64'), base64);
+  }
+  t.end();
+});
+
+// The folder `testdata/HEAD` of the Go module k8s.io/api: every kind, with every field set.
+const fixtures = process.env['KEELSON_API_FIXTURES'] ?? '';
+const skip = !existsSync(fixtures) && 'KEELSON_API_FIXTURES does not name k8s.io/api/testdata/HEAD';
+
+t.test("Kubernetes' fixtures decode to their JSON and encode to their bytes", { skip }, (t) => {
+  const names = readdirSync(fixtures).filter((name) => /\.v\d+\.\w+\.pb$/.test(name));
+  const objects = names.filter((name) => !name.includes('WatchEvent'));
+  t.ok(objects.length > 60, `${objects.length} kinds`);
+  for (const name of objects) {
+    const bytes = readFileSync(join(fixtures, name));
+    const text = readFileSync(join(fixtures, name.replace(/pb$/, 'json')), 'utf8');
+    const json = JSON.parse(text) as JsonObject;
+    t.strictSame(parsed(bytes), json, `${name} decodes`);
+    t.ok(bytes.equals(encodeProtobuf(types, json)), `${name} encodes`);
+  }
+  t.end();
+});
+
+t.test('a list of integers may be packed', (t) => {
+  const pod = parsed(envelopeOf(kinds.Pod, Buffer.from('1206720422020102', 'hex')));
+  t.strictSame(pod['spec'], { securityContext: { supplementalGroups: [1, 2] } });
   t.end();
 });
 
@@ -211,7 +244,8 @@ t.test('zero is kept where Go has a pointer or JSON no omitempty (K31)', (t) => 
     kind: 'Deployment',
     apiVersion: 'apps/v1',
     metadata: {},
-    spec: { replicas: 0, template: {} },
+    spec: { replicas: 0, template: { metadata: {}, spec: {} }, strategy: {} },
+    status: {},
   });
   const container = { name: '', image: '', ports: [{ containerPort: 0, hostPort: 0 }] };
   t.match(parsed(bodyOf(kinds.Pod, { spec: { containers: [container] } })), {
@@ -226,7 +260,8 @@ t.test('zero is kept where Go has a pointer or JSON no omitempty (K31)', (t) => 
 
 t.test('numbers and texts arrive whole (K32, T18)', (t) => {
   const metadata = { generation: '-9007199254740993', name: '\ufeffa' };
-  t.same(parsed(bodyOf(kinds.Pod, { metadata }))['metadata'], {
+  const written = encodeProtobuf(types, parsed(bodyOf(kinds.Pod, { metadata })));
+  t.same(parsed(written)['metadata'], {
     generation: new JsonNumber('-9007199254740993'),
     name: '\ufeffa',
   });
@@ -238,14 +273,14 @@ t.test('a body that is none is named, never a crash (K30)', (t) => {
   const raw = { fieldsV1: Buffer.from('0a017b', 'hex') };
   const cases: readonly (readonly [Uint8Array, string | RegExp])[] = [
     [Buffer.from('{"kind":"Pod"}'), /does not appear to be a protobuf message, expected prefix/],
-    [Buffer.from('k8s\0\x0a'), /input too short/],
-    [bodyOf(foo, {}), 'no kind "Foo" is registered for version "example.com/v1"'],
+    [Buffer.from('k8s\0\x0a'), /index out of range/],
+    [envelopeOf(foo, EMPTY_BYTES), 'no kind "Foo" is registered for version "example.com/v1"'],
     [bodyOf(kinds.Pod, { metadata: { managedFields: [raw] } }), /unexpected end of JSON input/],
     [envelopeOf(kinds.CustomResourceDefinition, schemaInSchemas(2000)), 'exceeded max depth'],
   ];
   for (const [body, expected] of cases) t.match(problem(body), expected);
   const bodies = [kinds.Pod, kinds.Deployment, kinds.CustomResourceDefinition].map((kind) =>
-    bodyOf(kind, sampleOf(types.schemaName(kind) ?? '', []).wire as object),
+    bodyOf(kind, sampleOf(typeOf(kind)).wire as object),
   );
   const change = fc.record({ at: fc.nat(), byte: fc.nat(255) });
   const read = { changed: 0, random: 0 };
@@ -275,15 +310,18 @@ t.test('a body that is none is named, never a crash (K30)', (t) => {
 function schemaInSchemas(depth: number): Uint8Array {
   const path = ['spec', 'versions', 'schema', 'openAPIV3Schema'];
   for (let index = 0; index < depth; index++) path.push('not');
-  let type = types.schemaName(kinds.CustomResourceDefinition) ?? '';
+  let struct = typeOf(kinds.CustomResourceDefinition);
   const numbers = path.map((name) => {
-    const found = Object.entries(types.message(type)).find(([, field]) => field.name === name);
-    type = found?.[1].type ?? '';
-    return Number(found?.[0]);
+    const [number = 0, field] = [...struct.byNumber].find(([, each]) => each.name === name) ?? [];
+    struct = (field?.type.kind === 'slice' ? field.type.item : field?.type) as StructType;
+    return number;
   });
-  const writer = new ProtoWriter();
   return numbers.reduceRight(
-    (inner, number) => writer.bytesAlways(number, inner).take(),
+    (inner, number) =>
+      Writer.create()
+        .uint32((number << 3) | 2)
+        .bytes(inner)
+        .finish(),
     EMPTY_BYTES,
   );
 }

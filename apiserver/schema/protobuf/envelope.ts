@@ -1,0 +1,111 @@
+/**
+ * Whole objects in Kubernetes' protobuf encoding (K31), as bodies and stored values hold them:
+ *
+ *   6b 38 73 00 | { 1: { 1: apiVersion, 2: kind }, 2: message, 3: encoding, 4: content type }
+ *
+ * A frame of a watch stream holds one such object:
+ *
+ *   length (4 bytes, big-endian) | { 1: event type, 2: { 1: object } }
+ */
+import { assert, InvariantError } from '../../../base/assert';
+import { EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
+import { textAt } from '../../machinery/fields';
+import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
+import type { BuiltinTypes, TypeMeta } from '../builtin-types';
+import { readMessage } from './read-message';
+import { FieldReader, FieldWriter } from './codec';
+import { writeMessage } from './write-message';
+
+/** The result of parsing an object. */
+export type ProtobufParseResult =
+  | {
+      readonly kind: 'parsed';
+      readonly value: JsonObject;
+      /** None: protobuf allows a field to repeat. */
+      readonly duplicateFields: readonly [];
+    }
+  | { readonly kind: 'invalid'; readonly message: string };
+
+/** The media type of the encoding. */
+export const PROTOBUF_TYPE = 'application/vnd.kubernetes.protobuf';
+
+const PREFIX = Uint8Array.from([0x6b, 0x38, 0x73, 0x00]);
+
+/** Whether bytes begin as this encoding does. */
+export function isProtobuf(bytes: Uint8Array): boolean {
+  return equalBytes(bytes.subarray(0, PREFIX.length), PREFIX);
+}
+
+/** Parses an object. One that does not state its kind is of `defaultKind`. */
+export function parseProtobuf(
+  types: BuiltinTypes,
+  defaultKind: GroupVersionKind,
+  bytes: Uint8Array,
+): ProtobufParseResult {
+  if (!isProtobuf(bytes)) {
+    const expected = `expected prefix [${PREFIX.join(' ')}]`;
+    const message = `provided data does not appear to be a protobuf message, ${expected}`;
+    return { kind: 'invalid', message };
+  }
+  try {
+    const { kind, apiVersion, raw } = readEnvelope(bytes.subarray(PREFIX.length), defaultKind);
+    const type = types.typeOfKind({ kind, apiVersion });
+    if (type === undefined) {
+      const version = JSON.stringify(apiVersion);
+      const message = `no kind ${JSON.stringify(kind)} is registered for version ${version}`;
+      return { kind: 'invalid', message };
+    }
+    const value = { kind, apiVersion, ...readMessage(type, raw) };
+    return { kind: 'parsed', value, duplicateFields: [] };
+  } catch (error) {
+    // protobufjs reports malformed input with plain errors.
+    if (error instanceof InvariantError || !(error instanceof Error)) throw error;
+    return { kind: 'invalid', message: error.message };
+  }
+}
+
+function readEnvelope(
+  bytes: Uint8Array,
+  defaultKind: GroupVersionKind,
+): TypeMeta & { readonly raw: Uint8Array } {
+  const found = { kind: defaultKind.kind, apiVersion: apiVersionOf(defaultKind), raw: EMPTY_BYTES };
+  const envelope = new FieldReader(bytes);
+  while (envelope.next()) {
+    if (envelope.number === 2) found.raw = envelope.bytes();
+    if (envelope.number !== 1) continue;
+    const typeMeta = envelope.message();
+    while (typeMeta.next()) {
+      if (typeMeta.number === 1) found.apiVersion = typeMeta.string() || found.apiVersion;
+      else if (typeMeta.number === 2) found.kind = typeMeta.string() || found.kind;
+    }
+  }
+  return found;
+}
+
+/** Encodes a well-typed object of a built-in kind, which it must state. */
+export function encodeProtobuf(types: BuiltinTypes, object: JsonObject): Uint8Array {
+  const kind = textAt(object, 'kind');
+  const apiVersion = textAt(object, 'apiVersion');
+  const type = types.typeOfKind({ kind, apiVersion });
+  assert(type !== undefined, 'only built-in kinds are encoded as protobuf', { kind, apiVersion });
+  const out = new FieldWriter();
+  out.message(1, () => {
+    out.string(1, apiVersion);
+    out.string(2, kind);
+  });
+  out.bytes(2, writeMessage(type, object));
+  out.string(3, '');
+  out.string(4, '');
+  return Buffer.concat([PREFIX, out.finish()]);
+}
+
+/** A frame of a watch stream, around the result of {@link encodeProtobuf}. */
+export function protobufWatchFrame(eventType: string, object: Uint8Array): Uint8Array {
+  const out = new FieldWriter();
+  out.string(1, eventType);
+  out.message(2, () => out.bytes(1, object));
+  const event = out.finish();
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(event.length);
+  return Buffer.concat([length, event]);
+}

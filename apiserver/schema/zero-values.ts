@@ -1,0 +1,59 @@
+/** Go's zero values, and which of them the normal form of an object omits. */
+import { isJsonArray } from '../machinery/json';
+import type { Json, JsonObject } from '../machinery/object';
+import type { GoField, GoType, StructType } from './go-types';
+
+/** The zero value of a type, in normal form. It is null where Go's JSON says so. */
+export function zeroValue(type: GoType): Json {
+  switch (type.kind) {
+    case 'string':
+    case 'bytes':
+      return '';
+    case 'bool':
+      return false;
+    case 'int32':
+    case 'int64':
+    case 'float64':
+    case 'intOrString':
+      return 0;
+    case 'quantity':
+      return '0';
+    case 'struct':
+      return addZeroFields(type, {});
+    case 'slice':
+    case 'map':
+    case 'time':
+    case 'microTime':
+    case 'raw':
+    case 'union':
+      return null;
+  }
+}
+
+/** The value of a field that is not set; undefined if the normal form omits it. */
+export function unsetValue(field: GoField): Json | undefined {
+  if (field.isPointer || field.omitsZero) return undefined;
+  const zero = zeroValue(field.type);
+  return isOmitted(field, zero) ? undefined : zero;
+}
+
+/** Completes a struct under construction with the fields that are always present. */
+export function addZeroFields(type: StructType, object: Record<string, Json>): JsonObject {
+  for (const field of type.alwaysWritten) {
+    const value = object[field.name] ?? unsetValue(field);
+    if (value !== undefined) object[field.name] = value;
+  }
+  return object;
+}
+
+/**
+ * Whether the normal form omits a field with this value. An empty slice or map counts as nil:
+ * Kubernetes compares them as equal, and its storage does not keep them apart.
+ */
+export function isOmitted({ type, isPointer, omitsZero }: GoField, value: Json): boolean {
+  if (value === null) return true;
+  if (type.kind === 'slice') return isJsonArray(value) && value.length === 0;
+  if (type.kind === 'map') return Object.keys(value).length === 0;
+  if (type.kind === 'bytes') return value === '';
+  return omitsZero && !isPointer && (value === '' || value === 0 || value === false);
+}

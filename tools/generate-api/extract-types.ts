@@ -1,0 +1,164 @@
+/** Extracts the table of facts from Kubernetes' Go source: every stable kind and what it uses. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCustomEncoding } from '../../apiserver/schema/go-types';
+import { readGoPackage } from './go-source';
+import type { Markers, SourceField, SourcePackage, SourceType } from './go-source';
+import { expectShape } from './schema-json';
+import type { MergeAttributes, TableField, TablePackage, TableType, TypeTable } from './type-table';
+
+const META = 'k8s.io/apimachinery/pkg/apis/meta';
+
+/** Packages with kinds outside `k8s.io/api`. */
+const OTHER_PACKAGES: readonly string[] = [
+  `${META}/v1`,
+  `${META}/v1beta1`,
+  'k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1',
+  'k8s.io/kube-aggregator/pkg/apis/apiregistration/v1',
+];
+
+const PRIMITIVES: readonly string[] = ['string', 'bool', 'byte', 'int32', 'int64', 'float64'];
+
+/** `root` holds the folder `k8s.io`, as `staging/src` of the Kubernetes repository does. */
+export function extractTypes(root: string): TypeTable {
+  const stable = readdirSync(join(root, 'k8s.io/api'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => /^\w+\/v\d+$/.test(path))
+    .map((path) => `k8s.io/api/${path}`);
+  const extractor = new TypeExtractor(root);
+  for (const path of [...stable, ...OTHER_PACKAGES]) extractor.addKinds(path);
+  extractor.add(`${META}/v1`, 'WatchEvent');
+  extractor.add(`${META}/v1`, 'Patch');
+  return extractor;
+}
+
+/** Where a type expression is written. */
+interface Scope {
+  readonly path: string;
+  readonly imports: SourceType['imports'];
+}
+
+/** Collects types together with all that they refer to. */
+class TypeExtractor implements TypeTable {
+  readonly packages = new Map<string, TablePackage>();
+  readonly types = new Map<string, TableType>();
+  readonly #sources = new Map<string, SourcePackage>();
+  readonly #root: string;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** Adds the kinds of a package that have a protobuf form. */
+  addKinds(path: string): void {
+    for (const [name, { fields, markers }] of this.#source(path).types) {
+      const hasProtobuf = markers.get('protobuf')?.[0] !== 'false';
+      if (hasProtobuf && fields.some(isTypeMeta)) this.add(path, name);
+    }
+  }
+
+  /** Adds one type and returns its qualified name. */
+  add(path: string, name: string): string {
+    const packageName = path.split('/').slice(-2).join('.');
+    const qualified = `${packageName}.${name}`;
+    if (this.types.has(qualified)) return qualified;
+    this.packages.set(packageName, { path, group: this.#source(path).group });
+    // Set before the fields are read, because types are recursive.
+    this.types.set(qualified, { underlying: 'custom', fields: [] });
+    if (!hasCustomEncoding(qualified)) this.types.set(qualified, this.#type(path, name));
+    return qualified;
+  }
+
+  #source(path: string): SourcePackage {
+    const source = this.#sources.get(path) ?? readGoPackage(join(this.#root, path));
+    this.#sources.set(path, source);
+    return source;
+  }
+
+  #type(path: string, name: string): TableType {
+    const { types, constants } = this.#source(path);
+    const type = types.get(name);
+    expectShape(type !== undefined, `a type ${name} in ${path}`);
+    const { underlying, markers, imports, unparsed } = type;
+    expectShape(unparsed.length === 0, `a field of ${name}, found ${unparsed.join('; ')}`);
+    const scope = { path, imports };
+    const fields = type.fields
+      .filter(({ tags }) => tagValue(tags, 'json') !== '-')
+      .map((field) => this.#field(field, scope));
+    const numbers = new Set(fields.map(({ number }) => number));
+    expectShape(numbers.size === fields.length, `distinct protobuf numbers in ${name}`);
+    const values = constants.filter((each) => each.type === name).map(({ value }) => value);
+    return {
+      underlying: underlying === 'struct' ? underlying : this.#resolve(underlying, scope),
+      fields,
+      ...(markers.has('enum') && { enum: [...new Set(values)].sort() }),
+      ...(markers.has('protobuf.nullable') && { wrapped: true }),
+      ...mergeAttributes(markers),
+    };
+  }
+
+  #field(field: SourceField, scope: Scope): TableField {
+    const { markers, tags } = field;
+    const [name = '', ...options] = tagValue(tags, 'json')?.split(',') ?? [];
+    const place = `${field.type} \`${tags}\` in ${scope.path}`;
+    expectShape(name !== '' || field.isEmbedded, `a JSON name for ${place}`);
+    const number = isTypeMeta(field) ? 0 : Number(tagValue(tags, 'protobuf')?.split(',')[1]);
+    expectShape(Number.isInteger(number), `a protobuf number for ${place}`);
+    const isOptional = name === '' || markers.has('optional') || options.includes('omitempty');
+    const patchStrategy = tagValue(tags, 'patchStrategy');
+    const patchMergeKey = tagValue(tags, 'patchMergeKey');
+    const defaultText = markers.get('default')?.[0];
+    return {
+      number,
+      name,
+      type: this.#resolve(field.type, scope),
+      ...(options.includes('omitempty') && { omitempty: true }),
+      ...(options.includes('omitzero') && { omitzero: true }),
+      ...((markers.has('required') || !isOptional) && { required: true }),
+      ...(defaultText !== undefined && { default: this.#defaultValue(defaultText, scope) }),
+      ...mergeAttributes(markers),
+      ...(patchStrategy !== undefined && { patchStrategy }),
+      ...(patchMergeKey !== undefined && { patchMergeKey }),
+    };
+  }
+
+  /** A default is JSON, or `ref(Constant)`. */
+  #defaultValue(text: string, { path }: Scope): unknown {
+    const reference = /^ref\((\w+)\)$/.exec(text)?.[1];
+    if (reference === undefined) return JSON.parse(text);
+    const constant = this.#source(path).constants.find(({ name }) => name === reference);
+    expectShape(constant !== undefined, `a constant ${reference} in ${path}`);
+    return constant.value;
+  }
+
+  /** Qualifies the name at the end of a type expression. All map keys are strings. */
+  #resolve(expression: string, scope: Scope): string {
+    return expression.replace(/map\[[\w.]+\]/g, 'map[string]').replace(/[\w.]+$/, (written) => {
+      if (PRIMITIVES.includes(written)) return written;
+      const [alias = '', name] = written.split('.');
+      if (name === undefined) return this.add(scope.path, written);
+      const path = scope.imports.get(alias);
+      expectShape(path !== undefined, `an import ${alias} in ${scope.path}`);
+      return this.add(path, name);
+    });
+  }
+}
+
+/** Protobuf has kind and apiVersion in the envelope, so this field has no number. */
+function isTypeMeta({ isEmbedded, type }: SourceField): boolean {
+  return isEmbedded && /\bTypeMeta$/.test(type);
+}
+
+function tagValue(tags: string, name: string): string | undefined {
+  return new RegExp(`\\b${name}:"(.*?)"`).exec(tags)?.[1];
+}
+
+function mergeAttributes(markers: Markers): MergeAttributes {
+  const listType = markers.get('listType')?.[0];
+  const listMapKeys = markers.get('listMapKey');
+  const mapType = (markers.get('mapType') ?? markers.get('structType'))?.[0];
+  return {
+    ...(listType !== undefined && { listType }),
+    ...(listMapKeys !== undefined && { listMapKeys }),
+    ...(mapType !== undefined && { mapType }),
+  };
+}
