@@ -1,7 +1,7 @@
 /**
  * One API server, assembled from injected parts: the only file that knows all of them. There is
  * no socket here: `handle` is the whole API as a function, which `http/server.ts` puts on a
- * socket and which tests, controllers and the embedded mode call directly.
+ * socket and which tests and controllers call directly.
  *
  * Everything an API server keeps is rebuilt from the store (K25), so several run side by side and
  * any may die. `start` fills the caches and creates the bootstrap objects (K73).

@@ -29,7 +29,7 @@ export interface ApiServerLimits {
   readonly watchTimeoutMsMin: number;
   /** Operations of one JSON patch (K52). */
   readonly jsonPatchOperationsMax: number;
-  /** How often a patch without resourceVersion is computed anew after a lost race (K52). */
+  /** @deprecated Has no effect: as in Kubernetes, a patch is retried until it times out. */
   readonly patchAttemptsMax: number;
   /** How often `generateName` draws another suffix (K42). */
   readonly generateNameAttemptsMax: number;

@@ -1,75 +1,102 @@
-/**
- * Each rule of docs/raft-rules.md and docs/store-rules.md is named by the title of a test, and titles
- * name no others. So is each trap of the Kubernetes API that clients know of real servers, T1 to T30.
- */
-import { readFileSync } from 'node:fs';
+/** Every rule id that the project cites is defined in docs/, and the core rules each have a test. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../base/node/package-info';
-import { readSources } from './tidy/source-tree';
+import { listSources } from '../tools/build/sources';
 
-const root = packageRoot();
-const tests = readSources(root).filter(
-  ({ isTest, path }) => isTest && path !== 'cluster-test/rules.test.ts',
-);
-
-interface Page {
-  readonly name: string;
+interface Series {
   readonly letter: string;
-  /** Tests below these folders use such words for something else. */
-  readonly except: RegExp;
+  readonly page: string;
+  /** The heading above the definitions, if the page has several series. */
+  readonly section?: string;
+  /** Whether the letter means this series in a file. */
+  readonly appliesTo: (path: string) => boolean;
+  readonly needsTests: boolean;
 }
 
-const PAGES: readonly Page[] = [
-  { name: 'raft-rules.md', letter: 'R', except: /^$/ },
-  // The servers of the papers' figures are S1 to S5.
-  { name: 'store-rules.md', letter: 'S', except: /^raft\// },
+const isAboutApi = (path: string) => /^(apiserver|docs|cluster-test(?!\/sim\/))\//.test(path);
+
+const SERIES: readonly Series[] = [
+  { letter: 'R', page: 'raft-rules.md', appliesTo: () => true, needsTests: true },
+  {
+    letter: 'S',
+    page: 'store-rules.md',
+    // The figures of the Raft papers call their servers S1 to S5.
+    appliesTo: (path) => !path.startsWith('raft/'),
+    needsTests: true,
+  },
+  { letter: 'K', page: 'api-rules.md', appliesTo: () => true, needsTests: false },
+  {
+    letter: 'T',
+    page: 'api-rules.md',
+    section: 'Client pitfalls',
+    appliesTo: isAboutApi,
+    needsTests: true,
+  },
+  {
+    letter: 'T',
+    page: 'api-rules.md',
+    section: 'Raft transport',
+    appliesTo: (path) => !isAboutApi(path),
+    needsTests: false,
+  },
 ];
 
-/** Rules named in string literals of tests, with the files: titles, also those from tables. */
-function namedInTests({ letter, except }: Omit<Page, 'name'>): Map<string, Set<string>> {
-  const named = new Map<string, Set<string>>();
-  const pattern = new RegExp(`\\b${letter}\\d{1,2}\\b`, 'g');
-  for (const { path, ast } of tests.filter((test) => !except.test(test.path))) {
+const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
+
+const files = [...listSources(), ...readdirSync('docs').map((name) => `docs/${name}`)]
+  .filter((path) => /\.(ts|mjs|proto|md)$/.test(path))
+  .map((path) => ({ path, text: read(path) }));
+
+/** The string literals of each test file: its titles, including those that come from tables. */
+const testStrings = files
+  .filter(({ path }) => /\.test\.ts$|(testing|conformance).*\.ts$/.test(path))
+  .map(({ path, text }) => {
+    const strings: string[] = [];
     const visit = (node: ts.Node): void => {
-      if (ts.isStringLiteralLike(node) || ts.isTemplateHead(node) || ts.isTemplateTail(node)) {
-        for (const [rule] of node.text.matchAll(pattern)) {
-          const files = named.get(rule) ?? new Set();
-          named.set(rule, files.add(path));
-        }
-      }
+      if (ts.isStringLiteralLike(node) || ts.isTemplateLiteralToken(node)) strings.push(node.text);
       ts.forEachChild(node, visit);
     };
-    visit(ast);
-  }
-  return named;
+    visit(ts.createSourceFile(path, text, ts.ScriptTarget.ES2022));
+    return { path, text: strings.join('\n') };
+  });
+
+function definedIds({ letter, page, section }: Series): readonly string[] {
+  const text = read(`docs/${page}`)
+    .split('\n## ')
+    .filter((part) => section === undefined || part.startsWith(`${section}\n`))
+    .join('\n');
+  return text.match(new RegExp(`(?<=^\\| )${letter}\\d+(?= \\|)`, 'gm')) ?? [];
 }
 
-for (const page of PAGES) {
-  t.test(`every rule of ${page.name} is named by a test`, (t) => {
-    const text = readFileSync(join(root, 'docs', page.name), 'utf8');
-    const rows = text.matchAll(new RegExp(`^\\| (${page.letter}\\d+) \\|`, 'gm'));
-    const rules = new Set([...rows].map(([, rule]) => rule as string));
-    t.ok(rules.size > 30, `${rules.size} rules are on the page`);
-    const named = namedInTests(page);
-    const missing = [...rules].filter((rule) => !named.has(rule));
-    t.same(missing, [], 'rules without a test');
-    const unknown = [...named].filter(([rule]) => !rules.has(rule));
-    t.same(
-      unknown.map(([rule, files]) => `${rule} in ${[...files].join(', ')}`),
-      [],
-      'tests that name a rule which is not on the page',
-    );
+function citations({ letter, appliesTo }: Series, sources: typeof files) {
+  // The lookahead skips the hour of a timestamp.
+  const pattern = new RegExp(`\\b${letter}\\d{1,3}\\b(?!:\\d)`, 'g');
+  return sources
+    .filter(({ path }) => appliesTo(path))
+    .flatMap(({ path, text }) => (text.match(pattern) ?? []).map((id) => ({ id, path })));
+}
+
+for (const series of SERIES) {
+  const name = `${series.letter} rule (${series.section ?? series.page})`;
+  const defined = definedIds(series);
+
+  t.test(`every cited ${name} is defined once`, (t) => {
+    const cited = citations(series, files);
+    t.ok(cited.length > 0, 'citations are found');
+    const unknown = cited.filter(({ id }) => !defined.includes(id));
+    t.same(unknown, [], `ids without a row in docs/${series.page}`);
+    t.same(defined, [...new Set(defined)], 'no id has two rows');
+    t.end();
+  });
+
+  if (!series.needsTests) continue;
+  t.test(`every ${name} is named by a test`, (t) => {
+    const tested = new Set(citations(series, testStrings).map(({ id }) => id));
+    const untested = defined.filter((id) => !tested.has(id));
+    t.same(untested, [], 'rules without a test');
     t.end();
   });
 }
-
-t.test('every trap of the Kubernetes API is named by a test', (t) => {
-  // The transport of Raft has rules T of its own.
-  const named = namedInTests({ letter: 'T', except: /^(?!apiserver\/|cluster-test\/)/ });
-  const traps = Array.from({ length: 30 }, (_, index) => `T${String(index + 1)}`);
-  const missing = traps.filter((trap) => !named.has(trap));
-  t.same(missing, [], 'traps without a test');
-  t.end();
-});

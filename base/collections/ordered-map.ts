@@ -2,7 +2,7 @@
  * A sorted map in memory: chunks of sorted arrays, at most {@link CHUNK_MAX} pairs each. Inserting
  * moves at most one chunk's items, ranging is a walk over arrays, and a snapshot is O(1): map and
  * snapshot share all chunks, and whoever changes one afterwards copies that chunk (and the list of
- * chunks, once) first. Users: the memory engine, the watch cache's store, forks of the test kit.
+ * chunks, once) first. Users: the memory engine and the watch cache.
  *
  * Not for changing while iterating: iterate a snapshot then.
  */

@@ -7,7 +7,7 @@ export type Cancel = () => void;
 export interface Clock {
   /** Milliseconds since an arbitrary start. Never falls; durations are measured with it (R11). */
   monotonicMs(): number;
-  /** Milliseconds since 1970, as people read them; may jump. Never decides anything. */
+  /** Milliseconds since 1970; may jump. For timestamps and expiry dates, never for consensus. */
   wallMs(): number;
   /**
    * Runs `run` once, at least `ms` milliseconds from now; with 0, not before what has arrived from

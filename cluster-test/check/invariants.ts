@@ -1,6 +1,6 @@
 /**
  * What the observers of a simulated run and the judge of a real one demand, as sentences, each
- * with the number of the point of the list it belongs to (docs/testing.md, "What is watched"). 0 is
+ * with the number of the point of the list it belongs to (docs/testing.md, "Invariants"). 0 is
  * about the run itself.
  */
 export const INVARIANTS = {

@@ -1,7 +1,7 @@
 /**
  * Watches against the timeline: each delivers every change of its selection from its start on, in
  * order, once, with the value before, and owes what it did not deliver before it broke (S31, S32).
- * With a label, an object that gets it is added, and one that loses it is deleted (T9).
+ * With a label, an object that gets it is added, and one that loses it is deleted (T5).
  */
 import {
   coversKey,

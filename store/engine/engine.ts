@@ -1,6 +1,6 @@
 /**
  * The ordered byte map under the store, as an injected thing: LevelDB in production
- * (`level-engine.ts`), a map in memory for the simulator and the embedded mode
+ * (`level-engine.ts`), a map in memory for the simulator and tests
  * (`memory-engine.ts`). `conformance.ts` is what every engine must pass.
  *
  * Promises an engine must keep: a batch is atomic; batches written one after the other survive a

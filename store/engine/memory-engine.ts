@@ -1,5 +1,5 @@
 /**
- * An engine in memory, for the simulator, tests and the embedded mode. It behaves towards a crash
+ * An engine in memory, for the simulator and tests. It behaves towards a crash
  * as `level-engine.ts` is made to: batches that were not synced may be lost, but only as a suffix
  * (S3, S4). `crash` gives what a process would find after one, `fork` a copy in O(1).
  */

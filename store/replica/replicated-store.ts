@@ -1,6 +1,6 @@
 /**
  * `TxnKv` on replicated state: checks a request, replicates it or confirms the read, and waits for
- * the outcome. The same code serves a replica's clients and the embedded mode; the difference is
+ * the outcome. The same code serves a replica's clients and in-process tests; the difference is
  * the `Proposer`.
  */
 import { assert } from '../../base/assert';

@@ -1,6 +1,6 @@
 /**
- * A store without a log, in one process: the embedded mode, and what tests of other layers stand
- * on. The same code as a replica's, with `LocalProposer` in place of Raft.
+ * A store without a log, in one process, for the tests of other layers.
+ * The same code as a replica's, with `LocalProposer` in place of Raft.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';

@@ -1,6 +1,6 @@
 /**
- * What the store asks of consensus. Two implementations: `raft-proposer.ts`, and later one without
- * a log for the embedded mode.
+ * What the store asks of consensus. Two implementations: `raft-proposer.ts`, and `LocalProposer`,
+ * which has no log, for tests.
  */
 
 /** Who leads, as far as this member knows. */
