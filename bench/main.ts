@@ -15,16 +15,16 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    the same over etcd's API on both sides, by one client;
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
-  raft    what Raft costs when things go wrong; parts: ${Object.keys(RAFT_PARTS).join(', ')}
+  raft    failover and recovery times; parts: ${Object.keys(RAFT_PARTS).join(', ')}
   api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
 
   --only PART   these parts (default: all)
-  --json        print the figures for machines
+  --json        print JSON (store and etcd only)
   --seconds N   how long each load is measured (default 5)
   --keys N      how many keys the large state has (default 500000)
   --versions N  how many old versions are compacted (default 1000000)
-  --tries N     how often a fail-over, a partition or a transfer is tried (default 20)
-  --profile NAME  of fail-overs and partitions only those of one profile: up, default or fast
+  --tries N     how often a failover, a partition or a transfer is tried (default 20)
+  --profile NAME  measure failover and partitions for one profile: up, default or fast
   --minutes N   how long elections are counted under full load (default 10)`;
 
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes'] as const;
@@ -51,7 +51,7 @@ async function main(): Promise<number> {
   }
   for (const flag of NUMBERS) {
     if (Number(values[flag]) > 0) continue;
-    console.error(`Cannot measure with --${flag} ${values[flag]}: a number above 0 is needed`);
+    console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
     return 2;
   }
   const { only, json } = values;
@@ -72,7 +72,7 @@ async function main(): Promise<number> {
     const { profile } = values;
     if (profile !== undefined && !isProfile(profile)) {
       const known = Object.keys(PROFILES).join(', ');
-      console.error(`Cannot measure with --profile ${profile}: the profiles are ${known}`);
+      console.error(`Invalid --profile ${profile}: the profiles are ${known}`);
       return 2;
     }
     await benchRaft(parts, { tries: number('tries'), minutes: number('minutes'), profile });
@@ -92,7 +92,7 @@ function partsOf<Name extends string>(
   const parts = only?.split(',') ?? Object.keys(known);
   const unknown = parts.find((part) => !Object.hasOwn(known, part));
   if (unknown === undefined) return parts as Name[];
-  console.error(`Cannot measure --only ${unknown}: the parts are ${Object.keys(known).join(', ')}`);
+  console.error(`Invalid --only ${unknown}: the parts are ${Object.keys(known).join(', ')}`);
   return undefined;
 }
 

@@ -65,7 +65,7 @@ export async function startApiCluster(users: readonly string[]): Promise<ApiClus
     subjects: users.map((name) => ({ apiGroup, kind: 'User', name })),
   });
   root.close();
-  if (status !== 201) throw new Error(`Cannot let the users in: received ${String(status)}`);
+  if (status !== 201) throw new Error(`Cannot create the RBAC binding: status ${String(status)}`);
   const processes = [...output.matchAll(/^ {2}(\S+) .* process (\d+)$/gm)];
   const pids = processes.map(([, , pid]) => Number(pid));
   const apiServer = Number(processes.find(([, name]) => name?.startsWith('apiserver'))?.[2]);

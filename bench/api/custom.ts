@@ -52,7 +52,7 @@ export async function benchCustom({ seconds }: ApiBenchOptions): Promise<void> {
   try {
     const client = new ApiClient(cluster.target('bench'));
     await client.send('POST', DEFINITIONS, definitionOf('things'));
-    await waitFor('the definition is served', async () => {
+    await waitFor('the CRD is served', async () => {
       if ((await client.send('GET', pathOf('things'))) !== 200) throw new Error('not yet');
     });
     client.close();
@@ -66,8 +66,8 @@ export async function benchCustom({ seconds }: ApiBenchOptions): Promise<void> {
       pathOf('things'),
       JSON.stringify(thing(`custom-${String(i)}`)),
     ]);
-    printRequests('create a ConfigMap', '', plain);
-    printRequests('create a custom object', `${times(custom, plain)}, aim 2`, custom);
+    printRequests('create a ConfigMap', plain);
+    printRequests('create a custom resource', custom, times(custom, plain));
 
     const large = (i: number): string =>
       JSON.stringify({ ...configMap(`large-${String(i)}`), data: largeData });
@@ -77,8 +77,8 @@ export async function benchCustom({ seconds }: ApiBenchOptions): Promise<void> {
       `${CONFIG_MAPS}/large-${String(i)}?fieldManager=bench`,
       large(i),
     ]);
-    printRequests('create 3 KB', '', written);
-    printRequests('apply 3 KB', `${times(applied, written)}, aim 3`, applied);
+    printRequests('create 3 KB', written);
+    printRequests('apply 3 KB', applied, times(applied, written));
   } finally {
     await cluster.close();
   }

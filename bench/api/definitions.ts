@@ -22,7 +22,6 @@ export async function benchDefinitions(): Promise<void> {
       await cluster.close();
     }
   }
-  console.log('  aim: served 1 s after each creation, all in 10 s, discovery 50 ms, 400 MB');
 }
 
 async function createAll(cluster: ApiCluster, bytes: number): Promise<void> {

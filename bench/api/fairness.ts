@@ -23,11 +23,11 @@ export async function benchFairness({ seconds }: ApiBenchOptions): Promise<void>
     const workerData: Flood = { target, path: PATH, inFlight: IN_FLIGHT };
     const flood = new Worker(join(__dirname, 'flood.js'), { workerData });
     await latencies(quiet, 1);
-    print(`beside ${String(IN_FLIGHT)} in flight`, await latencies(quiet, seconds));
+    print(`with ${String(IN_FLIGHT)} in flight`, await latencies(quiet, seconds));
     const ended = new Promise<FloodResult>((resolve) => flood.once('message', resolve));
     flood.postMessage('stop');
     const { served, refused } = await ended;
-    console.log(`  the flood: ${String(served)} served, ${String(refused)} refused`);
+    console.log(`  the flood: ${String(served)} served, ${String(refused)} rejected`);
     quiet.close();
   } finally {
     await cluster.close();

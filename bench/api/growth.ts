@@ -37,7 +37,6 @@ export async function benchGrowth(): Promise<void> {
           `API server ${megabytes.toFixed(0)} MB`,
       );
     }
-    console.log('  aim 5 ms, the same for each; 450 MB with 100,000 objects');
     for (const connection of [reader, writer]) connection.close();
   } finally {
     await cluster.close();

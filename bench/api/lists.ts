@@ -27,7 +27,6 @@ export async function benchList(): Promise<void> {
     const small = '/api/v1/namespaces/default/pods/pod-1?resourceVersion=0';
     const target = cluster.target('bench');
     const bytes = await measureLists({ what: 'list', target, pid: cluster.apiServer, path, small });
-    console.log('             aim 120 CPU ms; the loop never blocked for 20 ms, a GET p99 40 ms');
     const same = { path: `/bytes/${String(bytes)}`, small: '/bytes/3000' };
     await measureLists({ what: 'bare Node', target: bare.target, pid: bare.pids[0] ?? 0, ...same });
   });
@@ -46,8 +45,8 @@ async function measureLists({ what, target, pid, path, small }: Subject): Promis
   connection.close();
   console.log(
     `  ${what.padEnd(10)} ${(bytes / 1e6).toFixed(1)} MB in ${ms.toFixed(0)} ms, ` +
-      `${cpuMs.toFixed(0)} CPU ms; a GET beside it p99 ${p99Ms.toFixed(1)} ms, ` +
-      `at most ${maxMs.toFixed(1)} ms`,
+      `${cpuMs.toFixed(0)} CPU ms; concurrent GET p99 ${p99Ms.toFixed(1)} ms, ` +
+      `max ${maxMs.toFixed(1)} ms`,
   );
   return bytes;
 }

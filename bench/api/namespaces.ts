@@ -39,7 +39,7 @@ export async function benchNamespace(): Promise<void> {
     const [median, worst] = [percentile(times, 0.5), percentile(times, 1)];
     console.log(
       `  namespaces with ${String(OBJECTS)} objects, from DELETE to gone: the first ` +
-        `${first.toFixed(0)} ms, median ${median.toFixed(0)} ms, worst ${worst.toFixed(0)} ms  aim 1 s`,
+        `${first.toFixed(0)} ms, median ${median.toFixed(0)} ms, max ${worst.toFixed(0)} ms`,
     );
     for (const connection of connections) connection.close();
   } finally {

@@ -28,13 +28,13 @@ export async function benchCreate({ seconds }: ApiBenchOptions): Promise<void> {
         { ...load, seconds: phaseSeconds, open },
         (i) => ['POST', PATH, JSON.stringify(configMap(`${phase}-${String(i)}`))],
       );
-    printRequests('create, just started', '', await create('first'));
+    printRequests('create, cold', await create('first'));
     await create('warm-up', WARM_UP_SECONDS);
-    printRequests('create', 'aim 2,500/s, p99 50 ms', await create('then'));
+    printRequests('create', await create('then'));
     const create1 = await create('over-http1', seconds, openConnections);
-    printRequests('create, HTTP/1.1', '', create1);
+    printRequests('create, HTTP/1.1', create1);
     const echo: Ask = (i) => ['POST', '/', JSON.stringify(configMap(`made-${String(i)}`))];
-    printRequests('bare Node', '', await measureRequests(bare, bare.target, load, echo));
+    printRequests('bare Node', await measureRequests(bare, bare.target, load, echo));
   });
 }
 
@@ -48,16 +48,16 @@ export async function benchGet({ seconds }: ApiBenchOptions): Promise<void> {
     const load = { seconds, inFlight: 100 };
     const get = (query: string, open = openCallers): Promise<Figures> =>
       measureRequests(cluster, target, { ...load, open }, () => ['GET', `${PATH}/read${query}`]);
-    printRequests('get, just started', '', await get(''));
+    printRequests('get, cold', await get(''));
     for (let warm = 0; warm < WARM_UP_SECONDS; warm += seconds) await get('?resourceVersion=0');
-    printRequests('get', 'aim 6,000/s', await get(''));
-    printRequests('get, resourceVersion=0', 'aim 12,000/s', await get('?resourceVersion=0'));
+    printRequests('get', await get(''));
+    printRequests('get, resourceVersion=0', await get('?resourceVersion=0'));
     await get('?resourceVersion=0', openConnections);
-    printRequests('get, HTTP/1.1', '', await get('', openConnections));
+    printRequests('get, HTTP/1.1', await get('', openConnections));
     const cached = await get('?resourceVersion=0', openConnections);
-    printRequests('the same, version 0', '', cached);
+    printRequests('get, HTTP/1.1, RV=0', cached);
     const bytes: Ask = () => ['GET', `/bytes/${String(ANSWER_BYTES)}`];
-    printRequests('bare Node', '', await measureRequests(bare, bare.target, load, bytes));
+    printRequests('bare Node', await measureRequests(bare, bare.target, load, bytes));
   });
 }
 
@@ -101,11 +101,11 @@ export async function measureRequests(
 }
 
 /** Prints one row. */
-export function printRequests(what: string, aim: string, measured: Figures): void {
+export function printRequests(what: string, measured: Figures, note = ''): void {
   const figure = (name: string, digits: number): string => (measured[name] ?? 0).toFixed(digits);
   console.log(
     `  ${what.padEnd(24)} ${figure('operations/s', 0).padStart(6)}/s  ` +
       `p50 ${figure('ms p50', 1)} ms  p99 ${figure('ms p99', 1)} ms  ` +
-      `servers ${figure('server CPU s/10k', 2)} CPU s/10k  ${aim}`,
+      `servers ${figure('server CPU s/10k', 2)} CPU s/10k  ${note}`,
   );
 }

@@ -14,9 +14,8 @@ export async function benchStart(): Promise<void> {
     const { cpuSeconds } = sumUsage(cluster.pids);
     await cluster.close();
     console.log(
-      `  ${seconds.toFixed(1)} s to the first write that is answered, ` +
+      `  ${seconds.toFixed(1)} s to the first acknowledged write, ` +
         `${cpuSeconds.toFixed(1)} CPU s of its servers`,
     );
   }
-  console.log('  aim 3 s');
 }

@@ -30,7 +30,6 @@ export async function benchWatch(options: ApiBenchOptions): Promise<void> {
       return { target, watch: `${path}?watch=1&resourceVersion=0`, write, open };
     };
     await measureWatch('watch', watching('default', openCallers), options);
-    console.log('             aim: the last within 50 ms, 100,000 events/s');
     await measureWatch('HTTP/1.1', watching('kube-public', openConnections), options);
     const event = `${JSON.stringify({ type: 'ADDED', object: configMap('seen') })}\n`;
     const push: Write = (connection) => connection.send('POST', '/event', event);
@@ -66,10 +65,9 @@ export async function benchWatchSelectors({ seconds }: ApiBenchOptions): Promise
     const beside = await writesPerCpuSecond(nobody);
     const matched = await writesPerCpuSecond((i) => i % SELECTING_WATCHERS);
     console.log(
-      `  creates a CPU second of the API server: ${alone} without watchers, ${beside} with ` +
-        `${String(SELECTING_WATCHERS)} of other labels, ${matched} where one wants each`,
+      `  creates per CPU second of the API server: ${alone} without watchers, ${beside} with ` +
+        `${String(SELECTING_WATCHERS)} that do not match, ${matched} with one match each`,
     );
-    console.log('  aim: the cost follows the matches');
     for (const connection of [...writers, ...watchers]) connection.close();
   });
 }
@@ -121,7 +119,7 @@ async function measureWatch(
   const perSecond = (events - before) / ((performance.now() - start) / 1000);
   lags.sort((a, b) => a - b);
   console.log(
-    `  ${what.padEnd(10)} ${String(WATCHERS)} watchers: the last has it ` +
+    `  ${what.padEnd(10)} ${String(WATCHERS)} watchers: last delivery ` +
       `${percentile(lags, 0.5).toFixed(1)} ms after the write, p99 ` +
       `${percentile(lags, 0.99).toFixed(1)} ms; ${perSecond.toFixed(0)} events/s`,
   );

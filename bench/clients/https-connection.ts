@@ -50,7 +50,7 @@ export class HttpsConnection implements ApiConnection {
       this.#onData = (data) => {
         if (!answer.add(data)) return;
         if (answer.status < 300) resolve(answer.bytes);
-        else reject(new Error(`${method} ${path} was answered with ${String(answer.status)}`));
+        else reject(new Error(`${method} ${path} returned ${String(answer.status)}`));
       };
       this.#write(method, path, body);
     });

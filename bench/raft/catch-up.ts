@@ -27,7 +27,7 @@ export async function benchCatchUp(): Promise<void> {
     await follower.process.kill();
     load.forget();
     await pause(MEASURED_MS);
-    print('follower away', load);
+    print('follower down', load);
     await writeEntries(cluster, leader);
     follower.process.start();
     load.forget();

@@ -95,8 +95,8 @@ export function printTimes(what: string, times: readonly number[]): number {
   const at = (share: number): number =>
     sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
   console.log(
-    `  ${what}: median ${at(0.5).toFixed(0)} ms, least ${at(0).toFixed(0)} ms, ` +
-      `worst ${at(1).toFixed(0)} ms (${String(sorted.length)} tries)`,
+    `  ${what}: median ${at(0.5).toFixed(0)} ms, min ${at(0).toFixed(0)} ms, ` +
+      `max ${at(1).toFixed(0)} ms (${String(sorted.length)} tries)`,
   );
   return at(0.5);
 }

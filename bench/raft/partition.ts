@@ -49,8 +49,8 @@ export async function benchPartition({ tries, profile = 'up' }: RaftBenchOptions
     for (const client of clients) client.close();
     await cluster.destroy();
   }
-  printTimes(`keelson, profile ${profile}: nobody hears the leader, to the next write`, from);
-  printTimes(`keelson, profile ${profile}: the leader hears nobody, to the next write`, to);
+  printTimes(`keelson, profile ${profile}: leader cannot send, to the next write`, from);
+  printTimes(`keelson, profile ${profile}: leader cannot receive, to the next write`, to);
 }
 
 /** Cuts the leader's links in one direction, until a put is acknowledged. */
@@ -63,8 +63,8 @@ async function tryCut(
   way: (leader: string, other: string) => readonly [from: string, to: string],
 ): Promise<number> {
   const { cluster, observer, load } = scene;
-  await waitFor('all members are well', () => {
-    if (!observer.isWhole) throw new Error('a member is not');
+  await waitFor('all members are healthy', () => {
+    if (!observer.isWhole) throw new Error('a member is unhealthy');
     return Promise.resolve();
   });
   await load.flows(1_000);

@@ -25,5 +25,5 @@ export async function benchRestart({ tries }: RaftBenchOptions): Promise<void> {
     await load.stop();
     await cluster.close();
   }
-  printTimes(`${cluster.name}: all killed, from their start to the next write`, times);
+  printTimes(`${cluster.name}: all killed, from restart to the next write`, times);
 }

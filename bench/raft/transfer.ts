@@ -41,8 +41,8 @@ async function tryTransfers(cluster: FaultCluster, tries: number): Promise<void>
       await pause(50);
       gaps.push(load.longestGapMs());
     }
-    printTimes(`${cluster.name}: transfer asked for to done`, times);
-    printTimes(`${cluster.name}: longest time without an acknowledged put`, gaps);
+    printTimes(`${cluster.name}: leadership transfer`, times);
+    printTimes(`${cluster.name}: longest write pause`, gaps);
     console.log(`  ${cluster.name}: ${String(load.failures - failuresBefore)} requests failed`);
   } finally {
     await load.stop();

@@ -62,11 +62,11 @@ async function benchOneProcess(): Promise<void> {
     await pause(SETTLE_MS);
     const save = logWriter(wal);
     const pooled = await poolWriter(disk);
-    report('log, quiet', await measure(save));
-    report('through the pool, quiet', await measure(pooled));
+    report('WAL thread, idle', await measure(save));
+    report('thread pool, idle', await measure(pooled));
     const flood = new Flood(engine);
-    report('log, LevelDB flooded', await measure(save));
-    report('through the pool, LevelDB flooded', await measure(pooled));
+    report('WAL thread, LevelDB flooded', await measure(save));
+    report('thread pool, LevelDB flooded', await measure(pooled));
     const reads = await flood.stop();
     console.log(`  LevelDB: ${String(READERS)} readers, ${reads.toFixed(0)} entries of 256 KiB/s`);
   } finally {
@@ -132,7 +132,7 @@ function report(what: string, sorted: readonly number[]): void {
   const at = (share: number): string =>
     (sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN).toFixed(2);
   console.log(
-    `  ${what}: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, most ${at(1)} ms ` +
+    `  ${what}: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, max ${at(1)} ms ` +
       `(${String(sorted.length)} syncs of one entry of 300 B)`,
   );
 }
