@@ -7,8 +7,8 @@ export function checkAnswered(record: HistoryRecord, breaches: Breaches): void {
   if (!('error' in record) || !('startMs' in record) || record.error !== SILENCE) return;
   const seconds = ((record.endMs - record.startMs) / 1_000).toFixed(1);
   breaches.add(
-    'an API server answers or closes each request in time',
-    `${record.client} gave up a request (${record.kind}) after ${seconds} s without an answer`,
+    'API requests never hang',
+    `${record.client} got no response to a ${record.kind} request within ${seconds} s`,
     [record],
   );
 }

@@ -24,10 +24,10 @@ const COUNTED: Readonly<Record<HistoryRecord['kind'], string>> = {
   read: 'reads',
   event: 'watch events',
   watch: 'watches',
-  progress: 'notices of progress',
+  progress: 'progress notifications',
   watchEnd: 'ended watches',
   lease: 'lease requests',
-  lead: 'renewals of leaders',
+  lead: 'leadership renewals',
   lock: 'lock requests',
 };
 
@@ -57,7 +57,7 @@ export function judge(history: History): Verdict {
   };
   for (const record of history) see(record);
   leases.finish();
-  counts.set('of these found to be done', writes.finish());
+  counts.set('of these applied', writes.finish());
   watches.finish();
   checkTransactions(timeline, breaches);
   checkLocks(locks, breaches);
@@ -78,8 +78,8 @@ function readTimeline(history: History, breaches: Breaches): Timeline {
     if (record.kind === 'watchEnd') {
       timeline.isComplete = record.error === '';
       if (timeline.isComplete) continue;
-      const what = `The watch of everything did not come to the end: ${record.error}`;
-      breaches.add('every watch gets everything', what, [eventOf(timeline.steps.at(-1)), record]);
+      const what = `The reference watch did not catch up: ${record.error}`;
+      breaches.add('every watch catches up', what, [eventOf(timeline.steps.at(-1)), record]);
     }
     if (record.kind !== 'event') continue;
     const { key, revision } = record;
@@ -89,7 +89,7 @@ function readTimeline(history: History, breaches: Breaches): Timeline {
     if (!isSame && revision !== timeline.revision + 1) {
       breaches.add(
         'a revision rises by one',
-        `The watch of everything delivered revision ${revision} after ${timeline.revision}`,
+        `The reference watch delivered revision ${revision} after ${timeline.revision}`,
         [eventOf(last), record],
       );
       if (revision <= timeline.revision) continue;

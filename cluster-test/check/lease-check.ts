@@ -44,7 +44,7 @@ export class LeaseCheck {
     const last = promises.at(-1);
     if (complaints.isEmpty || last === undefined) return;
     this.#breaches.add(
-      'a lease never ends early',
+      'a lease never expires early',
       `${last.client} had lease ${leaseId} for ${last.ttlMs} ms more, and its key was deleted ` +
         `after ${(end.atMs - last.startMs).toFixed(0)} ms`,
       [last, eventOf(end.before), eventOf(end)],

@@ -75,7 +75,7 @@ export class LeaseTimes {
     for (const calledMs of renewedMs) {
       // A call after the end must not have been answered with success at all.
       if (calledMs + ttlMs / (1 + this.#driftMax) > endedMs) {
-        this.#complaints.add('a lease never ends early', { leaseId, calledMs, ttlMs, endedMs });
+        this.#complaints.add('a lease never expires early', { leaseId, calledMs, ttlMs, endedMs });
         return;
       }
     }

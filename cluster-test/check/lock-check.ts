@@ -31,7 +31,7 @@ export function checkLocks(records: readonly LockRecord[], breaches: Breaches): 
     const what = wrong.action === 'look' ? `held by "${wrong.holder}"` : wrong.outcome;
     breaches.add(
       'linearizable without revisions',
-      `No order of the calls on ${wrong.lock} explains the answer of ${wrong.client}, which ` +
+      `No order of the calls on ${wrong.lock} explains the response to ${wrong.client}, which ` +
         `wanted to ${wrong.action} it: ${what}`,
       calls.filter((call) => bearsOn(call, wrong, calls)),
     );

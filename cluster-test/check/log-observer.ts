@@ -120,7 +120,7 @@ export class LogObserver {
     })();
     if (isDurable) return;
     const { lastIndex, vote } = disk;
-    this.#complaints.add('a promise is durable before it leaves', {
+    this.#complaints.add('votes and acknowledgements follow the sync', {
       message,
       disk: { term: disk.term, vote, lastIndex },
     });
@@ -143,7 +143,7 @@ export class LogObserver {
       this.#lastCommitted = Math.max(this.#lastCommitted, index);
       this.#checkSurvives(index, hash, mayCommit);
     } else if (known.hash !== hash || known.term !== term) {
-      this.#complaints.add('a committed entry is the same everywhere, for ever', {
+      this.#complaints.add('committed entries never differ', {
         ...{ id, index, term, knownTerm: known.term },
       });
     }
@@ -195,7 +195,7 @@ export class LogObserver {
       // A part of the log that was released: what is said of it again is not looked at.
       if (index > disk.base) {
         const { lastIndex } = disk;
-        this.#complaints.add('what is durable never falls', { id, index, lastIndex });
+        this.#complaints.add('durable state never regresses', { id, index, lastIndex });
       }
       return;
     }
@@ -207,7 +207,7 @@ export class LogObserver {
       disk.hashAt(index) === committed.hash &&
       hash !== committed.hash
     ) {
-      this.#complaints.add('a committed entry is the same everywhere, for ever', {
+      this.#complaints.add('committed entries never differ', {
         ...{ id, index, term, knownTerm: committed.term, what: 'a log has another' },
       });
     }
@@ -223,7 +223,7 @@ export class LogObserver {
   #installed(id: string, disk: DiskLog, { index, term }: SeenRecord): void {
     const committed = this.#committed.get(index);
     if (committed?.term !== term) {
-      this.#complaints.add('a snapshot is the history', { id, index, term, committed });
+      this.#complaints.add('a snapshot matches the committed log', { id, index, term, committed });
       return;
     }
     // It stands for all before; what follows the same entry stays (Raft §5.1).
@@ -235,11 +235,11 @@ export class LogObserver {
     const seal = readSeal(record);
     const { lastIndex, term, vote } = disk;
     if (seal.lastIndex < lastIndex) {
-      this.#complaints.add('what is durable never falls', { id, seal, lastIndex });
+      this.#complaints.add('durable state never regresses', { id, seal, lastIndex });
     }
     if (seal.term < term) this.#complaints.add('term never falls', { id, seal, term });
     if (seal.term === term && vote !== undefined && seal.vote !== vote) {
-      this.#complaints.add('one vote a member and term', { id, seal, vote });
+      this.#complaints.add('one vote per member and term', { id, seal, vote });
     }
     Object.assign(disk, { term: seal.term, vote: seal.vote, commitIndex: seal.commitIndex });
   }
@@ -252,7 +252,7 @@ export class LogObserver {
     };
     if (mayCommit(index, holds)) return;
     const holders = [...this.#disks.keys()].filter(holds);
-    this.#complaints.add('what a majority was promised survives', { index, holders });
+    this.#complaints.add('applied entries are durable on a quorum', { index, holders });
   }
 }
 

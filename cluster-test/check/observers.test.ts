@@ -91,7 +91,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     [
       'two votes in a term, on one disk',
       1,
-      /one vote a member and term/,
+      /one vote per member and term/,
       (logs) => {
         logs.synced(A, batch(1, [], { term: 2, vote: B }));
         logs.synced(A, batch(1, [], { term: 2, vote: C }));
@@ -109,7 +109,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     [
       'a durable end of the log that is gone',
       5,
-      /what is durable never falls/,
+      /durable state never regresses/,
       (logs) => {
         logs.synced(A, batch(1, [1, 1], { term: 1 }));
         logs.synced(A, batch(1, [1], { term: 1 }, 1));
@@ -230,8 +230,8 @@ t.test('the observer of elections, applies and requests', (t) => {
   t.strictSame(
     complaints.violations.map(({ invariant }) => invariant),
     [
-      'one leader a term',
-      'one vote a member and term',
+      'one leader per term',
+      'one vote per member and term',
       'entries are applied once and in order',
       'equal state at an equal applied index',
       'a request is applied at most once',
@@ -255,7 +255,7 @@ t.test('the observer of leases (S40 to S46)', (t) => {
   leases.renewed('nobody', 0);
   t.strictSame(
     complaints.violations.map(({ invariant }) => invariant),
-    ['a lease never ends early', 'a renewed lease exists'],
+    ['a lease never expires early', 'a renewed lease exists'],
   );
   t.end();
 });

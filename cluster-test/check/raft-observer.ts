@@ -74,7 +74,7 @@ export class RaftObserver {
     const before = this.#sent.get(from);
     if (before !== undefined && term < before.term) {
       const { kind: beforeKind, term: beforeTerm } = before;
-      this.#complaints.add('a promised term never falls', { beforeKind, beforeTerm, message });
+      this.#complaints.add('a persisted term never falls', { beforeKind, beforeTerm, message });
     }
     this.#sent.set(from, message);
   }
@@ -84,7 +84,7 @@ export class RaftObserver {
     this.#statuses.delete(id);
     this.#applied.set(id, appliedIndex);
     if (appliedIndex > this.lastApplied) {
-      this.#complaints.add('nobody has applied what nobody applied', { id, appliedIndex });
+      this.#complaints.add('no applied index is ahead of the history', { id, appliedIndex });
     }
   }
 
@@ -122,7 +122,7 @@ export class RaftObserver {
       const known = this.#entries.get(entry.index);
       if (known === undefined) this.#entries.set(entry.index, { term: entry.term, digest });
       else if (known.digest !== digest) {
-        this.#complaints.add('a committed entry is the same everywhere, for ever', {
+        this.#complaints.add('committed entries never differ', {
           ...{ id, index: entry.index, term: entry.term, knownTerm: known.term },
         });
       }
@@ -148,7 +148,7 @@ export class RaftObserver {
   #leads(id: string, term: number): void {
     const known = this.#leaders.get(term);
     if (known === undefined) this.#leaders.set(term, id);
-    else if (known !== id) this.#complaints.add('one leader a term', { term, known, id });
+    else if (known !== id) this.#complaints.add('one leader per term', { term, known, id });
   }
 
   #voted(id: string, candidate: string, term: number): void {
@@ -156,7 +156,7 @@ export class RaftObserver {
     const known = this.#votes.get(key);
     if (known === undefined) this.#votes.set(key, candidate);
     else if (known !== candidate) {
-      this.#complaints.add('one vote a member and term', { id, term, known, candidate });
+      this.#complaints.add('one vote per member and term', { id, term, known, candidate });
     }
   }
 }

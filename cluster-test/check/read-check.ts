@@ -94,7 +94,7 @@ export class ReadCheck {
     const ought = describe(step?.value, step?.revision);
     const label = record.label === '' ? '' : ` with the label ${record.label}`;
     this.#breaches.add(
-      record.freshness === 'final' ? 'final states' : 'a read finds a state that was',
+      record.freshness === 'final' ? 'final states' : 'a read matches its revision',
       `${record.client} read ${record.range === '' ? 'everything' : record.range}${label} at ` +
         `revision ${revision} and found ${key} to be ${is}. It was ${ought}`,
       [{ ...record, found }, eventOf(step), eventOf(this.#timeline.after(key, revision))],
@@ -105,9 +105,9 @@ export class ReadCheck {
     const { client, range, freshness } = record;
     const next = this.#timeline.after(range, revision);
     const missed = next !== undefined && next.revision <= known.revision ? next : undefined;
-    const who = freshness === 'session' ? 'it had itself seen' : 'somebody had seen';
+    const who = freshness === 'session' ? 'it had itself seen' : 'a client had seen';
     this.#breaches.add(
-      freshness === 'session' ? 'reads of one client never go back' : 'linearizable by revision',
+      freshness === 'session' ? 'reads are monotonic per client' : 'linearizable by revision',
       `${client} read ${range} after ${who} revision ${known.revision}, and got the state of ` +
         `revision ${revision}`,
       [known.record, eventOf(missed), { ...record, found: record.found.slice(0, 3) }],
@@ -116,8 +116,8 @@ export class ReadCheck {
 
   #unanswered(record: ReadRecord): void {
     this.#breaches.add(
-      'a healed majority answers',
-      `All faults were over, and ${record.client} still could not be read: ${record.error}`,
+      'a healed majority responds',
+      `All faults were healed, and ${record.client} still could not be read: ${record.error}`,
       [record],
     );
   }

@@ -6,7 +6,7 @@ import { BANK, LISTS } from '../history/places';
 import { eventOf, shown, type Breaches } from './breaches';
 import type { Step, Timeline } from './timeline';
 
-const RULE = 'all changes of a transaction happen or none does';
+const RULE = 'transactions are atomic';
 
 /** Goes once through all changes. */
 export function checkTransactions({ steps }: Timeline, breaches: Breaches): void {
@@ -37,7 +37,7 @@ function checkGrowth(step: Step, breaches: Breaches): void {
   if (isLonger) return;
   breaches.add(
     RULE,
-    `${step.key} was ${shown(before)}, and became ${shown(step.value)}: words are only added`,
+    `${step.key} was ${shown(before)}, and became ${shown(step.value)}: the list is append-only`,
     [eventOf(step.before), eventOf(step)],
   );
 }

@@ -71,7 +71,7 @@ export class TrueHistory {
     const wanted = this.stateAt(key, revision);
     const isSame = wanted?.value === found?.value && wanted?.modRevision === found?.modRevision;
     if (isSame && wanted?.version === found?.version && revision <= this.revision) return;
-    this.#complaints.add('a read finds a state that was', { what, key, revision, found, wanted });
+    this.#complaints.add('a read matches its revision', { what, key, revision, found, wanted });
   }
 
   /** The checker of one watch that begins at `start`. */

@@ -71,7 +71,7 @@ export class WatchCheck {
     const due = this.#due(watch);
     if (due === undefined || event.revision < due.step.revision) {
       const wanted = due === undefined ? 'nothing' : `revision ${due.step.revision}`;
-      this.#wrong(watch, event, due, `It was to deliver ${wanted} next`);
+      this.#wrong(watch, event, due, `Expected ${wanted} next`);
     } else if (event.revision > due.step.revision) {
       this.#missing(watch, due, `revision ${event.revision}`, event);
     } else if (!isSame(event, due)) {

@@ -109,9 +109,9 @@ export class WriteCheck {
     if (revision !== undefined) this.#order.saw(record.endMs, revision, record);
     else if (timeline.isComplete) {
       this.#breaches.add(
-        'a conflict has a reason',
-        `${record.client} was told that ${nameOf(record)} is in conflict with what is there, but ` +
-          `its condition held all the time`,
+        'no spurious conflicts',
+        `${record.client} got a conflict for ${nameOf(record)}, but ` +
+          `its precondition held throughout`,
         [record, ...record.changes.map(([key]) => eventOf(timeline.at(key, known.revision)))],
       );
     }
@@ -130,9 +130,9 @@ export class WriteCheck {
     const { revision } = record;
     const there = this.#timeline.at(key, revision === 0 ? Infinity : revision);
     this.#breaches.add(
-      'what was answered is there',
-      `${record.client} was told that ${nameOf(record)} is done` +
-        (revision === 0 ? '. It is not: ' : ` at revision ${revision}. It is not: there `) +
+      'acknowledged writes are never lost',
+      `${record.client} got an acknowledgement for ${nameOf(record)}` +
+        (revision === 0 ? '. But ' : ` at revision ${revision}. But at that revision `) +
         `${key} is ${shown(there?.value)}`,
       [record, eventOf(there), eventOf(this.#timeline.after(key, revision))],
     );
@@ -142,9 +142,9 @@ export class WriteCheck {
     const found = modRevisionOf(step.before);
     if (expected === ANY || found === expected) return;
     this.#breaches.add(
-      'a write happens under its condition alone',
+      'preconditions are enforced',
       `${record.client} wanted ${nameOf(record)} only if ${key} was last changed at revision ` +
-        `${expected}. It was done at ${step.revision}, when that was ${found}`,
+        `${expected}. It was applied at ${step.revision}, when that was ${found}`,
       [record, eventOf(step.before), eventOf(step)],
     );
   }
@@ -164,9 +164,9 @@ export class WriteCheck {
 
   #deniedAndDone(record: WriteRecord, step: Step): void {
     this.#breaches.add(
-      'what was refused never happens',
-      `${record.client} was told that ${nameOf(record)} did not happen ` +
-        `(${record.error || 'conflict'}). It was done at revision ${step.revision}`,
+      'rejected writes are never applied',
+      `${record.client} got a rejection for ${nameOf(record)} ` +
+        `(${record.error || 'conflict'}). It was applied at revision ${step.revision}`,
       [record, eventOf(step)],
     );
   }
@@ -178,9 +178,9 @@ export class WriteCheck {
     this.#breaches.add(
       'a request is applied at most once',
       earlier === undefined
-        ? `${key} became ${shown(value)} at revision ${revision}, and no request did that alone`
+        ? `${key} became ${shown(value)} at revision ${revision}, which matches no single request`
         : `${shown(value)} was written to ${key} twice, at revisions ${same} and ${revision}, ` +
-            `and asked for once`,
+            `but requested once`,
       [eventOf(earlier), record, eventOf(step)],
     );
   }

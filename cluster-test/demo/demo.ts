@@ -77,14 +77,14 @@ class Demo {
   /** Without one: a line a second, and the leader is killed now and then. */
   async tell(stopped: Promise<void>): Promise<void> {
     process.stdout.write(
-      'This is no terminal, so there are no keys: the leader is killed now and then.\n',
+      'Not a terminal: keys are disabled, and the leader is killed periodically.\n',
     );
     let lines = 0;
     this.#timer = setInterval(() => {
       const { members, acknowledged, longestGapMs, perSecond } = this.#view();
       for (const line of this.#news.splice(0)) process.stdout.write(`${line}\n`);
       const states = members.map(({ name, role, plight }) => `${name} ${plight ?? role}`);
-      const writes = `${perSecond} writes/s, ${acknowledged} in all, longest gap ${seconds(longestGapMs)}`;
+      const writes = `${perSecond} writes/s, ${acknowledged} total, longest gap ${seconds(longestGapMs)}`;
       process.stdout.write(`${states.join(', ')}; ${writes}\n`);
       lines += 1;
       if (lines % KILL_EVERY === KILL_EVERY / 2 && this.#leader !== '') this.#kill(this.#leader);

@@ -2,7 +2,7 @@
 import type { TestCluster } from '../harness/test-cluster';
 
 /** What was done to a member, and not undone yet. */
-export type Plight = 'killed' | 'paused' | 'cut off';
+export type Plight = 'killed' | 'paused' | 'isolated';
 
 /** Hurts and heals members, one thing at a time for each. */
 export class MemberControls {
@@ -35,7 +35,7 @@ export class MemberControls {
       { from: name, to: other },
       { from: other, to: name },
     ]);
-    this.#hurt(name, 'cut off', this.#cluster.links.impose(ways, { isHeld: true }));
+    this.#hurt(name, 'isolated', this.#cluster.links.impose(ways, { isHeld: true }));
   }
 
   heal(name: string): void {

@@ -42,7 +42,7 @@ export function drawDemo(view: DemoView, paint: Paint): readonly string[] {
   const bars = history.map((count) => BARS[Math.ceil((count / most) * (BARS.length - 1))]).join('');
   const rate = silentMs > SILENCE_MS ? paint('red', 'none') : `${Math.round(view.perSecond)}/s`;
   return [
-    `${paint('bold', 'keelson demo')}  one store, ${members.length} copies, a process each`,
+    `${paint('bold', 'keelson demo')}  one store, ${members.length} replica processes`,
     '',
     ...members.map((member, index) => memberLine(member, index, index === chosen, paint)),
     '',
@@ -76,7 +76,7 @@ function keys(members: number, paint: Paint): string {
     key(`1-${members}`, 'choose'),
     key('k', 'kill'),
     key('p', 'pause'),
-    key('c', 'cut off'),
+    key('c', 'cut links'),
     key('h', 'heal'),
     key('q', 'quit'),
   ].join('   ');

@@ -31,7 +31,7 @@ async function main(): Promise<boolean> {
   const face = given.get('face') === 'wire' ? 'wire' : 'grpc';
   const operations = Number(given.get('operations') ?? 100_000);
   const reason = whyUnusable(etcd);
-  if (reason !== undefined) throw new Error(`Cannot compare with etcd as ${reason}`);
+  if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);
   const replay = given.get('replay');
   if (replay !== undefined) {
     const steps = JSON.parse(readFileSync(replay, 'utf8')) as readonly Step[];
@@ -55,7 +55,7 @@ async function main(): Promise<boolean> {
     mkdirSync(FAILURES, { recursive: true });
     const path = join(FAILURES, `etcd-${seed}.json`);
     writeFileSync(path, `[\n${failing.map((step) => JSON.stringify(step)).join(',\n')}\n]\n`);
-    say(`${failing.length} steps that lead to a difference; --replay=${path} takes them again:`);
+    say(`${failing.length} steps that lead to a difference; --replay=${path} replays them:`);
     for (const step of failing) say(`  ${JSON.stringify(step)}`);
   }
   say(complaints.length === 0 ? 'no unexplained difference' : 'FAILED');

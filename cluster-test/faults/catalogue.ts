@@ -20,7 +20,7 @@ export const CATALOGUE: readonly Fault[] = [
 /** The fault of a name; the name is from the catalogue. */
 export function faultNamed(name: string): Fault {
   const fault = CATALOGUE.find((each) => each.name === name);
-  if (fault === undefined) throw new Error(`There is no fault ${name}`);
+  if (fault === undefined) throw new Error(`Unknown fault ${name}`);
   return fault;
 }
 

@@ -73,7 +73,7 @@ function truncateLog(directory: string, random: Random): string {
   const bytes = readFileSync(path);
   const kept = random.below(bytes.length);
   writeFileSync(path, bytes.subarray(0, kept));
-  return `its log cut to ${kept} bytes`;
+  return `WAL truncated to ${kept} bytes`;
 }
 
 /** Why LevelDB's syncs can be neither hurt nor noted here. */
@@ -120,7 +120,7 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
 const LOG_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'slow-disk', group, lastsMs: [1_000, 20_000] },
-    summary: "each sync of the leader's log takes 10 to 500 ms longer",
+    summary: "each sync of the leader's WAL takes 10 to 500 ms longer",
     begin: (scene) => {
       const name = leaderOf(scene);
       const syncDelayMs = 10 + scene.random.below(490);
@@ -132,7 +132,7 @@ const LOG_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'broken-disk', group, lastsMs: [500, 5_000] },
-    summary: "syncs of a replica's log fail: it must end, and trust nothing that was not synced",
+    summary: "a replica's WAL syncs fail: it must exit and not rely on unsynced data",
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
       scene.cluster.afflict(name, { isSyncFailing: true });
@@ -147,21 +147,20 @@ const LOG_FAULTS: readonly Fault[] = [
 const STATE_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'slow-state', group, lastsMs: [2_000, 20_000], obstacle: stateSyncsObstacle },
-    summary: 'each sync of the LevelDB of some replicas takes 10 to 1,000 ms longer',
+    summary: 'LevelDB syncs of some replicas take 10 to 1,000 ms longer',
     begin: (scene) => {
       const names = someOf(scene, 1 + scene.random.below(scene.cluster.replicas.length));
       const delayMs = 10 + scene.random.below(990);
-      const what = `LevelDB's syncs of ${names.join(', ')} take ${delayMs} ms longer`;
+      const what = `LevelDB syncs of ${names.join(', ')} take ${delayMs} ms longer`;
       return troubleState(scene, names, { delayMs, isFailing: false }, what);
     },
   },
   {
     ...{ name: 'broken-state', group, lastsMs: [2_000, 15_000], obstacle: stateSyncsObstacle },
-    summary:
-      "syncs of a replica's LevelDB fail: it must end, and trust nothing that was not synced",
+    summary: "a replica's LevelDB syncs fail: it must exit and not rely on unsynced data",
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
-      const what = `LevelDB's syncs of ${described(scene, name)} fail`;
+      const what = `LevelDB syncs of ${described(scene, name)} fail`;
       return troubleState(scene, [name], { delayMs: 0, isFailing: true }, what);
     },
   },
@@ -185,13 +184,13 @@ const LOSSES: readonly Fault[] = [
   },
   {
     ...{ name: 'rot-log', group, lastsMs: [1, 1_000], isAlone: true },
-    summary: "a bit flips in a stopped replica's log",
+    summary: "a bit flips in a stopped replica's WAL",
     begin: (scene) =>
       damage(scene, (directory, random) => flipBit(directory, /^wal\/.*\.wal$/, random)),
   },
   {
     ...{ name: 'truncate-log', group, lastsMs: [1, 1_000], isAlone: true },
-    summary: "a stopped replica's log loses its end",
+    summary: "a stopped replica's WAL is truncated",
     begin: (scene) => damage(scene, truncateLog),
   },
   {
@@ -200,7 +199,7 @@ const LOSSES: readonly Fault[] = [
     begin: (scene) =>
       damage(scene, (directory) => {
         if (existsSync(directory)) rmSync(directory, { recursive: true });
-        return 'its directory deleted';
+        return 'data directory deleted';
       }),
   },
 ];

@@ -47,7 +47,7 @@ function flap(scene: Scene): Ongoing {
     clearInterval(timer);
     join?.();
   };
-  return { what: `${one} and ${other} cut and joined again`, targets: [one, other], heal };
+  return { what: `link between ${one} and ${other} flapping`, targets: [one, other], heal };
 }
 
 /**
@@ -57,7 +57,7 @@ function flap(scene: Scene): Ongoing {
 async function wakeDeposed(scene: Scene): Promise<Ongoing> {
   const { cluster } = scene;
   const name = leaderOf(scene);
-  const what = `${described(scene, name)} cut off, paused, and awake again`;
+  const what = `${described(scene, name)} isolated, paused and resumed`;
   const ongoing = cut(scene, bothWays([name], othersThan(scene, [name])), {
     what,
     targets: [name],
@@ -72,19 +72,19 @@ async function wakeDeposed(scene: Scene): Promise<Ongoing> {
 const PARTITIONS: readonly Fault[] = [
   {
     ...{ name: 'isolate-leader', group, lastsMs: [300, 20_000] },
-    summary: 'the leader is cut off from all other replicas',
+    summary: 'the leader is partitioned from all other replicas',
     begin: (scene) => {
       const name = leaderOf(scene);
-      const what = `${described(scene, name)} cut off`;
+      const what = `${described(scene, name)} isolated`;
       return cut(scene, bothWays([name], othersThan(scene, [name])), { what, targets: [name] });
     },
   },
   {
     ...{ name: 'split', group, lastsMs: [300, 20_000] },
-    summary: 'any minority of the replicas is cut off',
+    summary: 'a random minority of the replicas is partitioned',
     begin: (scene) => {
       const few = someOf(scene, 1 + scene.random.below(majorityOf(scene) - 1));
-      const what = `${few.join(', ')} cut off`;
+      const what = `${few.join(', ')} isolated`;
       return cut(scene, bothWays(few, othersThan(scene, few)), { what, targets: few });
     },
   },
@@ -93,51 +93,51 @@ const PARTITIONS: readonly Fault[] = [
     summary: 'no replica reaches any other',
     begin: (scene) => {
       const { replicas } = scene.cluster;
-      const told = { what: 'all replicas cut off from each other', targets: replicas };
+      const told = { what: 'all replicas partitioned from each other', targets: replicas };
       return cut(scene, directions(replicas, replicas), told);
     },
   },
   {
     ...{ name: 'deafen-leader', group, lastsMs: [300, 20_000] },
-    summary: 'one way: the leader is heard, and hears nobody',
+    summary: 'one-way partition: the leader can send but not receive',
     begin: (scene) => {
       const name = leaderOf(scene);
-      const what = `${described(scene, name)} hears nobody`;
+      const what = `${described(scene, name)} cannot receive`;
       return cut(scene, directions(othersThan(scene, [name]), [name]), { what, targets: [name] });
     },
   },
   {
     ...{ name: 'mute-leader', group, lastsMs: [300, 20_000] },
-    summary: 'one way: the leader hears all, and is not heard',
+    summary: 'one-way partition: the leader can receive but not send',
     begin: (scene) => {
       const name = leaderOf(scene);
-      const what = `nobody hears ${described(scene, name)}`;
+      const what = `${described(scene, name)} cannot send`;
       return cut(scene, directions([name], othersThan(scene, [name])), { what, targets: [name] });
     },
   },
   {
     ...{ name: 'wake-deposed', group, lastsMs: [300, 3_000] },
-    summary: 'the leader is cut off and paused, and goes on when others have elected',
+    summary: 'the leader is isolated and paused, and resumes after a new election',
     begin: wakeDeposed,
   },
   {
     ...{ name: 'bridge', group, lastsMs: [300, 20_000] },
-    summary: 'two halves that only one replica reaches both of',
+    summary: 'a partition in which only one replica reaches both sides',
     begin: (scene) => {
       const [middle = '', ...rest] = shuffled(scene.cluster.replicas, scene.random);
       const half = Math.floor(rest.length / 2);
       const [left, right] = [rest.slice(0, half), rest.slice(half)];
-      const what = `${left.join(', ')} and ${right.join(', ')} meet only through ${middle}`;
+      const what = `${left.join(', ')} and ${right.join(', ')} connected only through ${middle}`;
       return cut(scene, bothWays(left, right), { what, targets: rest });
     },
   },
   {
     ...{ name: 'isolate-apiserver', group, lastsMs: [300, 20_000] },
-    summary: 'an API server is cut off from all replicas',
+    summary: 'an API server is partitioned from all replicas',
     begin: (scene) => {
       const { name } = scene.random.pick(scene.cluster.apiServers);
       const held = bothWays([name], scene.cluster.replicas);
-      return cut(scene, held, { what: `${name} cut off from the store`, targets: [name] });
+      return cut(scene, held, { what: `${name} partitioned from the store`, targets: [name] });
     },
   },
 ];
@@ -146,23 +146,23 @@ const PARTITIONS: readonly Fault[] = [
 const BAD_LINKS: readonly Fault[] = [
   {
     ...{ name: 'flap', group, lastsMs: [2_000, 20_000] },
-    summary: 'the link between two replicas comes and goes',
+    summary: 'the link between two replicas flaps',
     begin: flap,
   },
   {
     ...{ name: 'delay', group, lastsMs: [2_000, 20_000] },
-    summary: 'all links between replicas are 5 to 100 ms long',
+    summary: 'all links between replicas have 5 to 100 ms of latency',
     begin: ({ cluster, random }) => {
       const targets = cluster.replicas;
       const delayMs = 5 + random.below(95);
       const heal = cluster.links.impose(directions(targets, targets), { delayMs });
-      const what = `${delayMs} ms between all replicas`;
+      const what = `${delayMs} ms latency between all replicas`;
       return { what, targets, heal };
     },
   },
   {
     ...{ name: 'throttle', group, lastsMs: [2_000, 20_000] },
-    summary: 'what the leader sends goes over a line of 50 to 500 kB/s',
+    summary: 'outbound bandwidth of the leader is limited to between 50 and 500 kB/s',
     begin: (scene) => {
       const name = leaderOf(scene);
       const bytesPerSecond = (50 + scene.random.below(450)) * 1_000;
@@ -186,7 +186,7 @@ const BAD_LINKS: readonly Fault[] = [
   },
   {
     ...{ name: 'half-open', group, lastsMs: [1, 1] },
-    summary: "the leader's connections end at one side, and the other does not hear of it",
+    summary: "the leader's connections become half-open: only one side sees them close",
     begin: (scene) => {
       const name = leaderOf(scene);
       for (const other of othersThan(scene, [name])) scene.cluster.links.halfOpen(name, other);

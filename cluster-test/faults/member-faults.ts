@@ -59,18 +59,18 @@ async function backUp({ dataDir }: TestCluster): Promise<void> {
 export const MEMBER_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'transfer', group, lastsMs: [1, 1] },
-    summary: 'leadership is handed to another replica',
+    summary: 'leadership is transferred to another replica',
     begin: (scene) => {
       const name = followerOf(scene);
       const args = ['transfer-leadership', '--to', name, '--data-dir', scene.cluster.dataDir];
       // It may be refused, for one when another fault is in force.
       const done = runKeelson(args).catch(() => undefined);
-      return underway(done, `leadership handed to ${name}`, [name]);
+      return underway(done, `leadership transferred to ${name}`, [name]);
     },
   },
   {
     ...{ name: 'replace-member', group, lastsMs: [1, 1] },
-    summary: 'any replica is removed, the leader too, and a new one takes its place',
+    summary: 'a random replica, possibly the leader, is replaced by a new member',
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
       const what = `${described(scene, name)} replaced by a new member`;
@@ -82,7 +82,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     summary: 'two replicas are added, then any two removed',
     begin: (scene) => {
       const { replicas } = scene.cluster;
-      const what = `${replicas.length} replicas become ${replicas.length + 2}, and again fewer`;
+      const what = `scaled from ${replicas.length} to ${replicas.length + 2} replicas and back`;
       return underway(growAndShrink(scene), what, replicas);
     },
   },

@@ -104,7 +104,7 @@ export class Player {
     while (!observer.isWhole) {
       if (performance.now() > deadlineMs) {
         const members = observer.now.members.map(({ name, role }) => `${name} ${role}`).join(', ');
-        this.problems.push(`not well ${RECOVERY_MS / 1_000} s after all was healed: ${members}`);
+        this.problems.push(`still unhealthy ${RECOVERY_MS / 1_000} s after healing: ${members}`);
         return;
       }
       await new Promise((resolve) => setTimeout(resolve, LOOK_MS));

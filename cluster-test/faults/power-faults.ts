@@ -61,7 +61,7 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
 export const POWER_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'power-cut', group, lastsMs: [1, 1_000] },
-    summary: 'SIGKILL of all replicas at once, and what they had not synced is lost',
+    summary: 'SIGKILL of all replicas at once, with loss of unsynced writes',
     obstacle: stateSyncsObstacle,
     begin: async (scene) => {
       const { cluster } = scene;
@@ -72,7 +72,7 @@ export const POWER_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'cut-at-election', group, lastsMs: [1, 1_000], isAlone: true },
-    summary: 'the leader dies, disks hang while others vote, then the power of all is cut',
+    summary: 'the leader dies, disks hang while others vote, then all lose power',
     begin: cutAtElection,
   },
 ];

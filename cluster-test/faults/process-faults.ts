@@ -44,7 +44,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'kill-follower', group, lastsMs: [1, 10_000] },
-    summary: 'SIGKILL of a replica that does not lead',
+    summary: 'SIGKILL of a follower',
     begin: (scene) => kill(scene, [followerOf(scene)]),
   },
   {
@@ -59,7 +59,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'stop-leader', group, lastsMs: [1, 3_000] },
-    summary: 'SIGTERM to the leader, which hands over first',
+    summary: 'SIGTERM to the leader, which transfers leadership first',
     begin: async (scene) => {
       const name = leaderOf(scene);
       const victim = scene.cluster.process(name);
@@ -69,17 +69,17 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'pause-leader', group, lastsMs: [100, 30_000] },
-    summary: 'SIGSTOP of the leader, which does not know that time passes',
+    summary: 'SIGSTOP of the leader',
     begin: (scene) => pause(scene, leaderOf(scene)),
   },
   {
     ...{ name: 'pause-follower', group, lastsMs: [100, 30_000] },
-    summary: 'SIGSTOP of a replica that does not lead',
+    summary: 'SIGSTOP of a follower',
     begin: (scene) => pause(scene, followerOf(scene)),
   },
   {
     ...{ name: 'restart-each', group, lastsMs: [1, 1] },
-    summary: 'a rolling restart: each replica is stopped in order and started again',
+    summary: 'a rolling restart: each replica shuts down gracefully and restarts',
     begin: (scene) => {
       const done = restartEach(scene);
       // It is awaited when it is healed, and must not count as unheard before.
@@ -95,7 +95,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     ...{ name: 'lose-supervisor', group, lastsMs: [1, 1_000] },
-    summary: 'all processes lose their supervisor, as by its SIGKILL: they end, and start again',
+    summary: 'the supervisor dies: all processes exit and are restarted',
     begin: async ({ cluster }) => {
       const targets = [...cluster.replicas, ...cluster.apiServers.map(({ name }) => name)];
       const victims = targets.map((name) => cluster.process(name));

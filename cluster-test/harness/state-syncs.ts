@@ -166,7 +166,7 @@ export class StateSyncs {
       execFileSync('cc', args, { stdio: 'pipe' });
       return undefined;
     } catch (error) {
-      return `no C compiler makes the library: ${(error as Error).message.split('\n')[0] ?? ''}`;
+      return `compiling the C helper library failed: ${(error as Error).message.split('\n')[0] ?? ''}`;
     }
   }
 }

@@ -102,7 +102,7 @@ function drawing(records: readonly HistoryRecord[]): Html {
   const columns = `grid-template-columns:auto repeat(${moments.length},minmax(2rem,1fr))`;
   return html`<div class="scroll">
     <div class="drawing" style="${columns}">${names}${bars}</div>
-    <p class="faint">Time runs to the right: the order is true, the distances are not.</p>
+    <p class="faint">Events are in time order, left to right, not to scale.</p>
   </div>`;
 }
 

@@ -3,42 +3,40 @@ import type { Invariant } from '../check/invariants';
 
 const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
   'a revision rises by one':
-    'Every change of the store has a number of its own. A gap means that a change is missing or ' +
-    'that a number was used twice.',
-  'what was answered is there':
-    'Once a client is told that its write is done, no crash and no cut may undo it.',
-  'what was refused never happens':
-    'A client that is told so writes again, and then its write would be there twice.',
+    'Every change of the store has its own revision. A gap means that a change is missing or ' +
+    'that a revision was used twice.',
+  'acknowledged writes are never lost':
+    'No crash or partition may undo a write after it was acknowledged.',
+  'rejected writes are never applied':
+    'Clients retry rejected writes, so applying one would duplicate it.',
   'a request is applied at most once':
-    'A request that is repeated on its way, or after a change of leader, must not count again.',
-  'an API server answers or closes each request in time':
-    'Clients of Kubernetes wait long. A request that hangs holds up a whole controller, though ' +
-    'another server would have answered it.',
-  'a write happens under its condition alone':
-    'Clients say on which state their write is based. Without that they overwrite each other.',
-  'a conflict has a reason':
-    'A client is only told of a conflict if somebody else was faster; else it could never write.',
+    'A request that is resent, for example after a leader change, must not be applied twice.',
+  'API requests never hang':
+    'Kubernetes clients have long timeouts. A hung request blocks a controller, although ' +
+    'another server could have served it.',
+  'preconditions are enforced': 'Without compare-and-swap, concurrent clients lose updates.',
+  'no spurious conflicts':
+    'A write may conflict only if another write came first. Otherwise retries never succeed.',
   'linearizable by revision':
-    'Whoever asks after something was seen, by anybody, gets at least that: the cluster behaves ' +
+    'A request sees everything that any client saw before it began: the cluster behaves ' +
     'like one server.',
   'linearizable without revisions':
-    'Each request takes effect at one moment between its begin and its answer. No order of such ' +
-    'moments explains what these clients were told.',
-  'a read finds a state that was':
-    'Every answer, however old it may be, is what was stored at the revision that it names.',
-  'reads of one client never go back':
-    'A client may read from a server that lags behind, but never less than it has read before.',
+    'Each request takes effect at one moment between its start and its response. No order of such ' +
+    'moments explains these responses.',
+  'a read matches its revision':
+    'Even a stale response must equal the stored state at the revision that it reports.',
+  'reads are monotonic per client':
+    'A client may read from a lagging server, but never a state older than its last read.',
   'a watch is complete, in order, each event once':
     'Controllers and caches learn of changes by watches alone. One that misses a change stays ' +
-    'wrong for ever.',
-  'all changes of a transaction happen or none does':
-    'A transfer takes from one account and gives to another in one step.',
-  'a lease never ends early':
-    'Locks and elections rest on this: until then, whoever holds the lease is alone.',
+    'wrong indefinitely.',
+  'transactions are atomic': 'A transfer takes from one account and gives to another in one step.',
+  'a lease never expires early':
+    'Locks and leader election rely on a lease being exclusive for its whole TTL.',
   'one client leads at a time':
     'Two leaders would do the same work, or undo the work of each other.',
-  'final states': 'When all is calm, every server and every copy holds the same.',
-  'a healed majority answers': 'A cluster works again by itself once its faults are over.',
+  'final states': 'After recovery, all servers and caches hold the same state.',
+  'a healed majority responds': 'The cluster recovers by itself once its faults are healed.',
 };
 
 /** By rule; some rules say it all. */

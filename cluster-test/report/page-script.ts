@@ -18,8 +18,8 @@ for (const plot of document.querySelectorAll('.plot')) {
     const leader = run.leaders.find(isAt(ms));
     readout.textContent = [
       clock(ms),
-      answered + ' requests/s answered, ' + failed + ' failed',
-      answered > 0 ? 'half within ' + median + ' ms, 99 % within ' + slowest + ' ms' : 'no answer',
+      answered + ' requests/s served, ' + failed + ' failed',
+      answered > 0 ? 'p50 ' + median + ' ms, p99 ' + slowest + ' ms' : 'no responses',
       leader && leader[2] ? leader[2] + ' leads in term ' + leader[3] : 'no leader',
       ...run.faults.filter(isAt(ms)).map((fault) => fault[2]),
     ].join(' · ');

@@ -28,13 +28,13 @@ export function reportPage(run: ReportedRun, timed: TimedRun): string {
       <body>
         <main>
           ${verdictHeader(run, timed)} ${breachSections(verdict.breaches, context)}
-          <h2>The run</h2>
+          <h2>Timeline</h2>
           ${timeStrips(timed)}
-          <p id="readout" class="faint">Point at a moment to see what was true then.</p>
+          <p id="readout" class="faint">Hover over the timeline for details.</p>
           ${faultTable(timed, startMs)} ${errorTable(timed.figures)} ${judgedTable(run)}
           <p class="faint">
-            Seed <code>${timeLine.seed}</code> draws the same faults and operations again; what the
-            operating system does in between is never the same.
+            Seed <code>${timeLine.seed}</code> repeats the same faults and operations. Their timing
+            varies from run to run.
           </p>
         </main>
         <script type="application/json" id="run">
@@ -49,8 +49,9 @@ export function reportPage(run: ReportedRun, timed: TimedRun): string {
 
 function headline({ verdict: { breaches, isComplete } }: ReportedRun): string {
   const rules = new Set(breaches.map(({ rule }) => rule)).size;
-  if (rules > 0) return rules === 1 ? 'a promise was broken' : `${rules} promises were broken`;
-  return isComplete ? 'every promise was kept' : 'the run broke off';
+  if (rules > 0)
+    return rules === 1 ? 'a guarantee was violated' : `${rules} guarantees were violated`;
+  return isComplete ? 'no violations found' : 'the run was interrupted';
 }
 
 function verdictHeader(run: ReportedRun, { figures, faults }: TimedRun): Html {
@@ -66,7 +67,7 @@ function verdictHeader(run: ReportedRun, { figures, faults }: TimedRun): Html {
       ${faults.length} faults. The longest time without a successful write was
       ${(longest / 1_000).toFixed(2)} s.
     </p>
-    ${isComplete ? '' : 'The history has no end: what is there was judged as far as it goes.'}
+    ${isComplete ? '' : 'The history is incomplete. Only the recorded part was checked.'}
   </header>`;
 }
 
@@ -96,9 +97,9 @@ function faultTable({ faults, figures }: TimedRun, startMs: number): Html {
         <tr>
           <th class="number">No.</th>
           <th class="number">At</th>
-          <th>What was done</th>
-          <th class="number">For</th>
-          <th class="number">No write for</th>
+          <th>Fault</th>
+          <th class="number">Duration</th>
+          <th class="number">Write outage</th>
         </tr>
         ${faults.map(row)}
       </table>
@@ -108,8 +109,8 @@ function faultTable({ faults, figures }: TimedRun, startMs: number): Html {
 function errorTable({ errors, requests }: LoadFigures): Html {
   if (errors.length === 0)
     return html`<h2>Errors</h2>
-      <p>No client saw one.</p>`;
-  return html`<h2>Errors that clients saw</h2>
+      <p>No client saw an error.</p>`;
+  return html`<h2>Client errors</h2>
     <table>
       ${errors.map(
         ([error, count]) =>
@@ -123,14 +124,14 @@ function errorTable({ errors, requests }: LoadFigures): Html {
 }
 
 function judgedTable({ verdict, timeLine }: ReportedRun): Html {
-  return html`<h2>What was judged</h2>
+  return html`<h2>Checked operations</h2>
     <p>
       ${Object.entries(verdict.counts)
         .map(([what, count]) => `${count.toLocaleString('en')} ${what}`)
         .join(', ')}
     </p>
     ${timeLine.skipped.map(
-      ({ name, reason }) => html`<p class="faint">Not tried: ${name}, as ${reason}</p>`,
+      ({ name, reason }) => html`<p class="faint">Skipped ${name}: ${reason}</p>`,
     )}`;
 }
 

@@ -17,13 +17,13 @@ export function wordsFor(record: HistoryRecord): string {
       const { type, key, value, revision, previous } = record;
       const before = previous === null || previous === '' ? '' : `, before that "${previous}"`;
       const now = type === 'deleted' ? `${key} was deleted` : `${key} became "${value}"`;
-      const told = record.client === TIMELINE ? '' : 'was told: ';
+      const told = record.client === TIMELINE ? '' : 'received: ';
       return `${told}${now} at revision ${revision}${before}`;
     }
     case 'watch':
-      return `began to watch ${record.range || 'everything'} behind revision ${record.after}`;
+      return `began to watch ${record.range || 'everything'} after revision ${record.after}`;
     case 'progress':
-      return `was told that all changes up to revision ${record.revision} were delivered`;
+      return `received a progress notification for revision ${record.revision}`;
     case 'watchEnd':
       return `its watch ended${record.error === '' ? '' : `: ${record.error}`}`;
     case 'lease':
@@ -55,7 +55,7 @@ export function shortWordsFor(record: HistoryRecord): string {
   }
 }
 
-const LEASE_WORDS = { grant: 'got', renew: 'renewed', revoke: 'gave up' } as const;
+const LEASE_WORDS = { grant: 'got', renew: 'renewed', revoke: 'revoked' } as const;
 
 function changeWords([key, value, expected]: Change): string {
   const what = value === '' ? `delete ${key}` : `write "${value}" to ${key}`;
@@ -73,7 +73,7 @@ function answerWords({
   error,
 }: Extract<HistoryRecord, { kind: 'write' }>): string {
   const at = revision === 0 ? '' : ` at revision ${revision}`;
-  if (outcome === 'done') return `done${at}`;
-  if (outcome === 'conflict') return `not done, something else is there${at}`;
-  return outcome === 'refused' ? `refused (${error})` : `no answer that tells (${error})`;
+  if (outcome === 'done') return `acknowledged${at}`;
+  if (outcome === 'conflict') return `conflict${at}`;
+  return outcome === 'refused' ? `rejected (${error})` : `unknown outcome (${error})`;
 }

@@ -45,7 +45,7 @@ t.test('a report explains a run to somebody who was not there', (t) => {
   t.ok(before === during || (before ?? 0) > 990, 'a fault without an end has what follows');
   t.equal(after, 0);
   const page = readFileSync(path, 'utf8');
-  t.match(page, /A promise was broken/);
+  t.match(page, /A guarantee was violated/);
   t.match(page, /got the state of revision/, 'what happened');
   t.match(page, /replica-1 killed &lt;b&gt;/);
   t.notMatch(page, /replica-1 killed <b>/);

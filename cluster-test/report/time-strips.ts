@@ -47,23 +47,23 @@ export function timeStrips({ figures, faults, leaders, breaches }: TimedRun): Ht
   const longest = gaps.reduce((max, gap) => Math.max(max, gap.endMs - gap.startMs), 0);
   return html`<div class="strips">
     ${faultStrip(faults, place, strip)}
-    ${breaches.length === 0 ? '' : strip('Broken', 'when it showed', 1.4, html`${shades}${breaches.map(breachMark(place))}`)}
+    ${breaches.length === 0 ? '' : strip('Violations', 'when observed', 1.4, html`${shades}${breaches.map(breachMark(place))}`)}
     ${strip(
       'Requests',
-      'a second',
+      'per second',
       6,
       html`${shades}${level(0, `${Math.round(perSecond)}/s`)} ${loadShapes(intervals, most)}`,
     )}
     ${strip(
       'Latency',
-      'half, and 99 %, within',
+      'p50 and p99',
       7,
       html`${shades}
       ${[1, 2, 3, 4].map((decade) => level(1 - decade / DECADES, LEVELS[decade] ?? ''))}
       ${latencyShapes(intervals)}`,
     )}
     ${strip(
-      'No write',
+      'Write outage',
       `longest ${(longest / 1_000).toFixed(2)} s`,
       1.4,
       html`${shades}

@@ -28,5 +28,5 @@ t.test('clients of a cluster that is hurt in every way see all promises kept', a
   const args = [KEELSON, 'cluster-test', '--minutes', `${MINUTES}`, '--directory', directory];
   const result = await run(process.execPath, args, { ms: DEADLINE_MS });
   t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);
-  t.match(result.stdout, 'All promises were kept');
+  t.match(result.stdout, 'No violations found');
 });

@@ -96,12 +96,12 @@ async function hurt(
     const totalMs = minutes * 60_000;
     const player = new Player({ cluster, observer, seed, totalMs, signal, onChange });
     await player.play(schedule);
-    progress.phase('all faults are healed: the watches catch up, and everybody reads everything');
+    progress.phase('all faults healed: waiting for watches, then reading the final state');
     await workloads.finish();
     const damage = await checkDisks(cluster, player.spans);
     const { spans: faults, skipped, problems } = player;
     const unhealed = problems.map((what) => ({
-      rule: 'a cluster recovers from what it should bear',
+      rule: 'the cluster recovers from tolerated faults',
       what,
       records: [],
     }));

@@ -22,7 +22,7 @@ export async function checkDisks(
       return [];
     } catch (error) {
       const what = (error as Error).message;
-      return [{ rule: 'what the members have stored is whole', what, records: [] }];
+      return [{ rule: 'stored data is intact', what, records: [] }];
     }
   });
   return (await Promise.all(checks)).flat();

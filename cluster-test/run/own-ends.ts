@@ -22,8 +22,8 @@ export function unexplainedEnds(
   return ends
     .filter((end) => !isExplained(end))
     .map(({ name, how }) => ({
-      rule: 'no process ends by itself',
-      what: `${name} did: ${how}`,
+      rule: 'no process exits unexpectedly',
+      what: `${name} exited: ${how}`,
       records: [],
     }));
 }

@@ -27,13 +27,14 @@ export function describeVerdict(summary: RunSummary): string {
     '',
     availabilityTable(summary.availability),
     ...timeLine.skipped.map(({ name, reason }) => `skipped ${name}: ${reason}`),
-    `judged: ${counted.join(', ')}; ${timeLine.faults.length} faults`,
+    `checked: ${counted.join(', ')}; ${timeLine.faults.length} faults`,
     ...breaches.slice(0, BREACHES_SHOWN).map(({ rule, what }) => `BROKEN: ${rule}. ${what}`),
     `report: ${report}`,
   ];
-  if (breaches.length === 0) lines.push('All promises were kept.');
+  if (breaches.length === 0) lines.push('No violations found.');
   else {
-    const count = breaches.length === 1 ? 'A promise was broken' : `${breaches.length} breaches`;
+    const count =
+      breaches.length === 1 ? 'A guarantee was violated' : `${breaches.length} violations`;
     lines.push(`${count}. History, data and logs are kept in ${place}.`);
   }
   return `${lines.join('\n')}\n`;

@@ -26,7 +26,9 @@ function checkPlanted(): number {
   const startMs = performance.now();
   let missed = judge(long).breaches.length;
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-  say(`${missed} false breaches in a legal history of ${LONG} operations, judged in ${seconds} s`);
+  say(
+    `${missed} false positives in a valid history of ${LONG} operations, checked in ${seconds} s`,
+  );
   const sound = soundHistory(SHORT, new SeededRandom('short'));
   for (const { name, rule, plant } of PLANTED) {
     const isSeen = judge(plant(sound)).breaches.some((breach) => breach.rule === rule);

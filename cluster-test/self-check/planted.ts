@@ -123,7 +123,7 @@ function changeRead(
 const REQUESTS: readonly Planted[] = [
   {
     name: 'an answered write is lost',
-    rule: 'what was answered is there',
+    rule: 'acknowledged writes are never lost',
     plant: changePut((record) => [
       record,
       { ...record, changes: [['/load/registers/1', 'lost', ANY]] },
@@ -136,26 +136,26 @@ const REQUESTS: readonly Planted[] = [
   },
   {
     name: 'a refused write takes effect',
-    rule: 'what was refused never happens',
+    rule: 'rejected writes are never applied',
     plant: changePut((record) => [
       { ...record, outcome: 'refused', revision: 0, error: 'STORE_OVERLOADED' },
     ]),
   },
   {
     name: 'a write takes effect, and its client is told of a conflict',
-    rule: 'what was refused never happens',
+    rule: 'rejected writes are never applied',
     plant: changePut((record) => [{ ...record, outcome: 'conflict' }]),
   },
   {
     name: 'a conditional write takes effect without its condition',
-    rule: 'a write happens under its condition alone',
+    rule: 'preconditions are enforced',
     plant: changePut((record, [key, value, expected]) => [
       { ...record, changes: [[key, value, expected + 2]] },
     ]),
   },
   {
     name: 'a conflict with nothing',
-    rule: 'a conflict has a reason',
+    rule: 'no spurious conflicts',
     plant: (history) =>
       swap(
         history,
@@ -192,14 +192,14 @@ const REQUESTS: readonly Planted[] = [
   },
   {
     name: 'a read of a value that was not there',
-    rule: 'a read finds a state that was',
+    rule: 'a read matches its revision',
     plant: changeRead(isTold, ({ found }) => ({
       found: found.map(([key, , ...rest]) => [key, 'other', ...rest]),
     })),
   },
   {
     name: 'a list without one of its keys',
-    rule: 'a read finds a state that was',
+    rule: 'a read matches its revision',
     plant: changeRead(
       ({ range, found }) => range.endsWith('/') && found.length > 1,
       ({ found }) => ({ found: found.slice(1) }),
@@ -207,7 +207,7 @@ const REQUESTS: readonly Planted[] = [
   },
   {
     name: 'a client reads an older state than before',
-    rule: 'reads of one client never go back',
+    rule: 'reads are monotonic per client',
     plant: (history) => repeatLater(history, ({ freshness }) => freshness === 'session'),
   },
   {
@@ -228,14 +228,14 @@ const REQUESTS: readonly Planted[] = [
   },
   {
     name: 'an API server leaves a request without an answer',
-    rule: 'an API server answers or closes each request in time',
+    rule: 'API requests never hang',
     plant: changeRead(isTold, ({ startMs }) => ({
       ...{ endMs: startMs + 10_000, error: SILENCE, revision: 0, found: [] },
     })),
   },
   {
     name: 'a healed member does not answer',
-    rule: 'a healed majority answers',
+    rule: 'a healed majority responds',
     plant: changeRead(
       ({ client }) => client === 'replica-1',
       () => ({ found: [], error: 'STORE_TIMEOUT' }),
@@ -303,7 +303,7 @@ const WATCHES: readonly Planted[] = [
 const PURPOSES: readonly Planted[] = [
   {
     name: 'a lease ends early',
-    rule: 'a lease never ends early',
+    rule: 'a lease never expires early',
     plant: (history) =>
       swap(
         history,
@@ -342,13 +342,13 @@ const PURPOSES: readonly Planted[] = [
   },
   {
     name: 'a transfer makes money',
-    rule: 'all changes of a transaction happen or none does',
+    rule: 'transactions are atomic',
     plant: (history) =>
       rewrite(history, BANK, (value) => `${Number.parseInt(value, 10) + 1}${value.slice(-6)} more`),
   },
   {
     name: 'a list forgets a word',
-    rule: 'all changes of a transaction happen or none does',
+    rule: 'transactions are atomic',
     plant: (history) => rewrite(history, LISTS, (value) => value.replace(/^\S+ /, '')),
   },
 ];

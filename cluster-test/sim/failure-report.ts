@@ -40,8 +40,8 @@ export function showFailure(report: SeedReport): string {
     `FAILED seed ${seed} at event ${event} (commit ${commitOf(process.cwd())}, Node ${process.version})`,
     ...violations.slice(0, 5).map((each) => `  ${each.slice(0, 2_000)}`),
     `  options: ${JSON.stringify(swarm)}`,
-    `  again:   npm run sim -- --seed=${seed} --trace=200`,
-    `  smaller: npm run sim -- --seed=${seed} --shrink`,
+    `  replay:  npm run sim -- --seed=${seed} --trace=200`,
+    `  shrink:  npm run sim -- --seed=${seed} --shrink`,
     `  saved:   ${saveFailure(report)}`,
     '',
   ].join('\n');

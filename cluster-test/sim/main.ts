@@ -71,7 +71,7 @@ async function runOnce(seed: string, isTwice: boolean): Promise<SeedReport> {
   if (!isTwice) return report;
   const again = await runSeed(seed);
   if (again.digest === report.digest) return report;
-  const violation = `a seed replays itself (0): ${report.digest}, then ${again.digest}`;
+  const violation = `a seed is deterministic (0): ${report.digest}, then ${again.digest}`;
   return { ...report, violations: [...report.violations, violation] };
 }
 

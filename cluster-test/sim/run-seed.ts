@@ -88,7 +88,7 @@ export async function runSeed(seed: string, options: RunOptions = {}): Promise<S
   process.on('unhandledRejection', onRejection);
   try {
     await withoutAmbient(
-      (what) => run.cluster.complaints.add('no ambient time or chance', { what }),
+      (what) => run.cluster.complaints.add('no real clock or unseeded randomness', { what }),
       () => run.run(),
     );
   } finally {
@@ -138,7 +138,7 @@ class SeedRun {
 
   stray(error: unknown): void {
     const stack = error instanceof Error ? error.stack?.split('\n').slice(1, 5) : undefined;
-    this.cluster.complaints.add('no rejection is lost', { error: String(error), stack });
+    this.cluster.complaints.add('no unhandled rejection', { error: String(error), stack });
   }
 
   async run(): Promise<void> {
@@ -220,7 +220,7 @@ class SeedRun {
     const ids = core.map(({ address }) => address);
     const answered = { isDone: false };
     this.#probe(ids, answered).catch((error: unknown) => this.stray(error));
-    await this.#until('a healed majority answers', boundMs, () => answered.isDone);
+    await this.#until('a healed majority responds', boundMs, () => answered.isDone);
     for (const client of this.#clients) client.isStopped = true;
     const settleMs = boundMs + 2 * swarm.requestTimeoutMs + 10_000;
     await this.#until('a healed majority agrees', settleMs, () => this.#isAgreed(core));
@@ -229,7 +229,7 @@ class SeedRun {
     // leaders may have changed once more; expiries are proposed once a second (S41, S46).
     const leasesMs = LEASE_TTL_MS_MAX + 2 * 2 * electionMs + 2_000 + boundMs;
     await this.#until(
-      'a lease ends in time',
+      'a lease expires in time',
       leasesMs,
       () => cluster.leases.running().length === 0,
     );
@@ -237,7 +237,7 @@ class SeedRun {
     for (const watcher of this.#watchers) {
       watcher.catchUp().catch((error: unknown) => this.stray(error));
     }
-    await this.#until('every watch gets everything', watchedMs, () =>
+    await this.#until('every watch catches up', watchedMs, () =>
       this.#watchers.every(({ next }) => next > cluster.truth.revision),
     );
   }

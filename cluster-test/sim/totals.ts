@@ -55,7 +55,7 @@ export class SimTotals {
       // An hour of a calm cluster is cheap, and shows less than one of a busy one.
       `hours by pace: ${[...this.#paces].map(([pace, h]) => `${pace} ${h.toFixed(2)}`).join(', ')}; ` +
         `in each simulated hour ${this.#anHour('events', hours)} events, ` +
-        `${this.#anHour('answered', hours)} calls answered, ${this.#anHour('elections', hours)} elections`,
+        `${this.#anHour('answered', hours)} calls served, ${this.#anHour('elections', hours)} elections`,
       showCounts(this.#sums),
       `slowest recovery ${this.#slowest.ms.toFixed(0)} ms (seed ${this.#slowest.seed})`,
       `faults: ${showCounts(this.#faults)}`,

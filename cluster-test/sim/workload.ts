@@ -70,7 +70,7 @@ export class WorkloadClient {
 
   #failed(error: unknown): void {
     if (!isStoreError(error)) {
-      this.#cluster.complaints.add('failures are of the closed table', {
+      this.#cluster.complaints.add('every error has a known code', {
         ...{ client: this.#name, error: String(error) },
         stack: error instanceof Error ? error.stack?.split('\n').slice(1, 5) : undefined,
       });
@@ -262,7 +262,7 @@ export class WorkloadClient {
   #neverBack(revision: number, seen: number): void {
     if (revision < seen) {
       const details = { client: this.#name, revision, seen };
-      this.#cluster.complaints.add('reads of one client never go back', details);
+      this.#cluster.complaints.add('reads are monotonic per client', details);
     }
     this.#saw(revision);
   }

@@ -79,12 +79,12 @@ export class Place implements Workplace {
     try {
       for (const replica of this.#cluster.replicas) {
         const client = this.store(`${replica}, at the end`, replica);
-        await insist(`${replica} answers`, () => client.read('/load/registers/1'));
+        await insist(`${replica} responds`, () => client.read('/load/registers/1'));
         await client.read('', { freshness: 'final' });
       }
       for (const { name } of this.#cluster.apiServers) {
         const client = this.api(`${name}, at the end`, CONFIG_MAPS, name);
-        await insist(`${name} answers`, () => client.list());
+        await insist(`${name} responds`, () => client.list());
         await client.list({ freshness: 'final' });
       }
       for (const watch of this.#watches.values()) {

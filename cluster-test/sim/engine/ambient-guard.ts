@@ -53,7 +53,7 @@ export async function withoutAmbient<T>(
     const before = Object.getOwnPropertyDescriptor(holder, name);
     const refuse = (): never => {
       onUse(name);
-      throw new Error(`Cannot use ${name} in a simulation as no seed replays it`);
+      throw new Error(`Cannot use ${name} in a simulation: it is not deterministic`);
     };
     Object.defineProperty(holder, name, { value: refuse, configurable: true, writable: true });
     undo.push(() => {

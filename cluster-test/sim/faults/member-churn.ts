@@ -187,7 +187,7 @@ export class MemberChurn {
     for (let i = 0; i < LISTENED_TIMES; i++) {
       await this.#sleep(RETRY_MS);
       if (this.#isHeard(member)) {
-        this.#cluster.complaints.add('a member that lost its log is not heard', {
+        this.#cluster.complaints.add('a member that lost its log is rejected', {
           member: member.name,
         });
       }

@@ -60,7 +60,7 @@ export async function cutPowerEverywhere(
     for (; ; after += every) {
       const report = await runSeed('power', { schedule: schedule(member, after) });
       const { powerCutAllAtWrite = 0, endedForGood = 0 } = report.faults;
-      const lost = endedForGood > 0 ? [`${endedForGood} members refused to start`] : [];
+      const lost = endedForGood > 0 ? [`${endedForGood} members failed to start`] : [];
       for (const what of [...report.violations, ...lost]) {
         failures.push(`at event ${after} of the engines of ${member}: ${what.slice(0, 500)}`);
       }

@@ -140,7 +140,7 @@ export class ObservedCluster implements TapSink {
     member.lives += 1;
     const process = new FaultyProcess(simulator, member.name);
     member.process = process;
-    this.note(`${member.name} starts, life ${member.lives}`);
+    this.note(`${member.name} starts, incarnation ${member.lives}`);
     // The next process finds all that the system was given: opening makes it durable.
     if (member.hasDied) member.engines = member.engines.killed();
     member.hasDied = false;
@@ -187,9 +187,9 @@ export class ObservedCluster implements TapSink {
 
   #failed(member: ObservedMember, error: unknown): void {
     const ending = judgeEnding(error, member.injuries, member.replica === undefined);
-    this.note(`${member.name} ended by itself: ${ending}, ${String(error)}`);
+    this.note(`${member.name} exited unexpectedly: ${ending}, ${String(error)}`);
     if (ending === 'bug') {
-      this.complaints.add('no member ends by itself', {
+      this.complaints.add('no member exits unexpectedly', {
         ...{ member: member.name, life: member.lives, error: String(error) },
         stack: error instanceof Error ? error.stack?.split('\n').slice(1, 6) : undefined,
       });

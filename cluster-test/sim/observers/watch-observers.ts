@@ -85,7 +85,7 @@ export class WatchObserver {
     const at = Number(details?.['compactRevision']);
     const isTrue = at > next && at <= this.#cluster.truth.revision;
     if (!isTrue) {
-      this.#cluster.complaints.add('only what is compacted is refused', {
+      this.#cluster.complaints.add('only compacted revisions are rejected', {
         ...{ watch: this.#name, next, details },
       });
     }
@@ -93,7 +93,7 @@ export class WatchObserver {
   }
 
   #complain(error: unknown): void {
-    this.#cluster.complaints.add('failures are of the closed table', {
+    this.#cluster.complaints.add('every error has a known code', {
       ...{ watch: this.#name, error: String(error) },
     });
   }

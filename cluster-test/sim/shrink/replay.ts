@@ -28,7 +28,7 @@ export async function replayAll(
 export function readSchedule(file: string): Schedule {
   const schedule = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
   if (schedule.name !== basename(file, '.json')) {
-    throw new Error(`Cannot take ${file} as a schedule named as its file: ${schedule.name}`);
+    throw new Error(`The schedule name ${schedule.name} does not match its file name ${file}`);
   }
   return schedule;
 }

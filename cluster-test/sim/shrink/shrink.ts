@@ -40,7 +40,7 @@ export async function shrinkSeed(
   const why = `seed ${seed}: ${first.invariant}`;
   const schedule = await shrink({ name, why, seed, swarm, faults, healing }, say);
   if (schedule === undefined) {
-    say('the list of its faults alone does not fail: replay the seed instead');
+    say('the fault schedule alone does not reproduce the failure: replay the seed instead');
     return undefined;
   }
   mkdirSync(FAILURES, { recursive: true });
@@ -82,7 +82,7 @@ class Shrinker {
   }
 
   async run(): Promise<void> {
-    this.#say(`breaks: ${this.#invariant}; ${this.best.faults.length} faults`);
+    this.#say(`violates: ${this.#invariant}; ${this.best.faults.length} faults`);
     for (let before = ''; before !== JSON.stringify(this.best) && this.#runs > 0;) {
       before = JSON.stringify(this.best);
       await this.#leaveOutKinds();
@@ -125,7 +125,8 @@ class Shrinker {
     const atMs = this.#failing.report.failure?.violations[0]?.atMs ?? Infinity;
     const { safetyMs } = this.best.swarm;
     const faults = this.best.faults.filter((fault) => fault.atMs <= Math.min(atMs, safetyMs));
-    if (faults.length < this.best.faults.length) await this.#try({ faults }, 'none after it broke');
+    if (faults.length < this.best.faults.length)
+      await this.#try({ faults }, 'stop at the violation');
     if (atMs < safetyMs - 1) await this.#limit({ safetyMs: Math.ceil(atMs) + 1 }, 'shorter');
     for (;;) {
       const halfMs = Math.floor(this.best.swarm.safetyMs / 2);
