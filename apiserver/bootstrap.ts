@@ -43,7 +43,7 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
     } catch (error) {
       if (signal.aborted || !isApiError(error) || !PASSING.includes(error.reason)) throw error;
       const cause = error.message;
-      parts.logger.warn('the store does not take what every cluster begins with', { cause });
+      parts.logger.warn('cannot create the bootstrap objects; retrying', { cause });
       await delay(parts.clock, RETRY_MS, signal);
     }
   }

@@ -53,7 +53,7 @@ export async function storeProblem({
   clock,
 }: Pick<HealthParts, 'kv' | 'clock'>): Promise<string | undefined> {
   const end = new AbortController();
-  const late = delay(clock, STORE_TIMEOUT_MS, end.signal).then(() => 'no answer in time');
+  const late = delay(clock, STORE_TIMEOUT_MS, end.signal).then(() => 'timed out');
   const read = kv.get(utf8(HEALTH_KEY), { signal: end.signal }).then(
     () => undefined,
     (error: unknown) => (error instanceof Error ? error.message : String(error)),

@@ -31,7 +31,7 @@ export class MeteredKv implements Kv {
     this.#answeredMs = parts.clock.monotonicMs();
     this.#durations = parts.metrics.histogram({
       name: 'etcd_request_duration_seconds',
-      help: 'Time of calls of the store, by operation and resource.',
+      help: 'Store request latency, by operation and resource.',
       labelNames: ['operation', 'type'],
       buckets: BUCKETS,
     });

@@ -323,7 +323,7 @@ t.test('each request is a line of the log with its id; failures are warnings (K3
   await api.get('/api/v1/namespaces/default/pods/p/log');
   t.match(lines, [
     [
-      'a request was answered',
+      'request completed',
       { auditId: headers['audit-id'], verb: 'get', path: `${CM}/a`, status: 404, user: 'admin' },
     ],
     ['a request failed', { status: 501 }],

@@ -31,7 +31,7 @@ export const allowAllAuthorizer: Authorizer = {
   authorize: () =>
     Promise.resolve({
       isAllowed: true,
-      reason: 'RBAC is switched off',
+      reason: 'RBAC is disabled',
       authorizer: 'AlwaysAllow',
     }),
   rulesFor: () => Promise.resolve({ rules: EVERYTHING, problems: [] }),

@@ -125,7 +125,7 @@ function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): Al
   const curve = asymmetricKeyDetails?.namedCurve;
   if (curve === 'prime256v1') return 'ES256';
   const found = curve ?? String(asymmetricKeyType);
-  throw new Error(`Cannot use a key as it is neither RSA nor EC P-256: received ${found}`);
+  throw new Error(`Unsupported service account key (${found}): it is neither RSA nor EC P-256`);
 }
 
 /** The keys of a PEM text; one without any is handed on for the error that it makes. */

@@ -30,7 +30,7 @@ export class Readiness {
 
   stop(): void {
     this.#state = 'stopped';
-    this.#wake(new Error('Cannot wait for a watch cache that was stopped'));
+    this.#wake(new Error('The watch cache was stopped'));
   }
 
   /** Resolves when ready; rejects when stopped or aborted before. */
@@ -43,11 +43,10 @@ export class Readiness {
         if (error === undefined) resolve();
         else reject(error);
       };
-      const onAbort = (): void => settle(new Error('Cannot wait any longer: aborted'));
+      const onAbort = (): void => settle(new Error('The wait for the watch cache was aborted'));
       this.#waiters.add(settle);
       if (signal?.aborted === true) onAbort();
-      else if (this.#state === 'stopped')
-        settle(new Error('Cannot wait: received a stopped cache'));
+      else if (this.#state === 'stopped') settle(new Error('The watch cache was stopped'));
       else signal?.addEventListener('abort', onAbort, { once: true });
     });
   }

@@ -52,7 +52,7 @@ export class Reflector {
   /** The store's present revision, which then comes through the cache as well. */
   async requestProgress(): Promise<Revision> {
     if (this.#watch === undefined) {
-      throw storeError('STORE_UNREACHABLE', 'Cannot ask for progress: received no open watch');
+      throw storeError('STORE_UNREACHABLE', 'Cannot request progress: no watch is open');
     }
     return this.#watch.requestProgress();
   }

@@ -152,7 +152,7 @@ export class WatchStreams {
       const isFresh = await freshness.consistent(signal);
       // A list would go to the store now; a watch has nowhere else to go, so its client retries.
       if (!isFresh && !isAborted(signal)) {
-        throw timeout('the watch cache did not reach the present revision in time', 1);
+        throw timeout('the watch cache did not reach the current revision in time', 1);
       }
     }
   }

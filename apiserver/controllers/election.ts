@@ -79,7 +79,7 @@ export class Election {
     term.end();
     await leading;
     if (signal.aborted) await this.#giveBack();
-    else logger.warn('another API server runs the controllers now');
+    else logger.warn('lost the controller leader election');
   }
 
   /** Takes or renews the Lease if that is possible now. */
@@ -93,7 +93,7 @@ export class Election {
         this.#own = undefined;
       } else if (!signal.aborted) {
         const cause = error instanceof Error ? error.message : String(error);
-        this.#options.logger.warn('the Lease of the controllers cannot be written', { cause });
+        this.#options.logger.warn('failed to update the controller Lease', { cause });
       }
       return false;
     }
@@ -170,7 +170,7 @@ export class Election {
       await this.#put(this.#own, { ...specOf(this.#own), holderIdentity: '' }, limit.signal);
     } catch (error) {
       const cause = error instanceof Error ? error.message : String(error);
-      this.#options.logger.info('the Lease of the controllers was not given back', { cause });
+      this.#options.logger.info('failed to release the controller Lease', { cause });
     } finally {
       cancel();
       this.#own = undefined;

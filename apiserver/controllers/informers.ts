@@ -129,7 +129,7 @@ class Informer {
         }
         const cause = error instanceof Error ? error.message : String(error);
         const { resource } = this.#resource;
-        this.#options.logger.warn('controllers cannot follow a resource', { resource, cause });
+        this.#options.logger.warn('informer failed to list or watch', { resource, cause });
         await delay(this.#options.clock, RETRY_MS, signal);
       }
     }
@@ -149,7 +149,7 @@ class Informer {
     do {
       const query = { limit: String(PAGE_SIZE), ...continueOf(page) };
       const list = await this.#options.client.send({ method: 'GET', path, query, signal });
-      if (!isJsonObject(list)) throw new Error(`Cannot read the list of ${path}`);
+      if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
       for (const object of list['items'] as readonly KubernetesObject[]) {
         uids.add(object.metadata.uid ?? '');
         for (const listener of this.#listeners) listener.changed(this.#resource, object);

@@ -88,7 +88,7 @@ export class WorkQueue {
       // Somebody else was faster, which is no fault: the next try sees what they did.
       if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
       const cause = error instanceof Error ? error.message : String(error);
-      this.#options.logger.warn('a controller tries again', { key, failures, cause });
+      this.#options.logger.warn('reconcile failed; retrying', { key, failures, cause });
     }
   }
 }

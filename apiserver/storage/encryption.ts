@@ -80,7 +80,7 @@ export class Encryption {
       const value = this.#openAs(form, key, stored);
       if (value !== undefined) return { value, isStale: i > 0 };
     }
-    throw new UndecodableValue('Cannot decode a stored value as no configured provider reads it');
+    throw new UndecodableValue('No configured encryption provider can read the stored value');
   }
 
   #openAs(form: StoredForm, key: Uint8Array, stored: Uint8Array): Uint8Array | undefined {

@@ -43,11 +43,11 @@ export function storageMetrics(registry: MetricsRegistry): StorageMetrics {
   const histogram = (name: string, help: string): Histogram =>
     registry.histogram({ name: `apiserver_${name}`, help, labelNames: ['resource'], buckets });
   return {
-    storeLists: counter('storage_list_total', 'Lists answered by the store.'),
+    storeLists: counter('storage_list_total', 'Lists served by the store.'),
     storeFetched: counter('storage_list_fetched_objects_total', 'Objects read from the store.'),
     storeEvaluated: counter('storage_list_evaluated_objects_total', 'Objects a selector tested.'),
     storeReturned: counter('storage_list_returned_objects_total', 'Objects returned to clients.'),
-    cacheLists: counter('cache_list_total', 'Lists answered by the watch cache.', 'index'),
+    cacheLists: counter('cache_list_total', 'Lists served by the watch cache.', 'index'),
     cacheFetched: counter(
       'cache_list_fetched_objects_total',
       'Objects looked at in the watch cache.',
@@ -66,7 +66,7 @@ export function storageMetrics(registry: MetricsRegistry): StorageMetrics {
       'success',
       'fallback',
     ),
-    terminatedWatchers: counter('terminated_watchers_total', 'Watchers cut for being slow.'),
+    terminatedWatchers: counter('terminated_watchers_total', 'Slow watchers terminated.'),
     initialEvents: counter('init_events_total', 'Initial events sent to watchers.'),
     watchLists: histogram('watch_list_duration_seconds', 'Time until initial events were sent.'),
     freshnessWaits: histogram('watch_cache_read_wait_seconds', 'Time until a cache was fresh.'),

@@ -130,7 +130,7 @@ function join(head: Uint8Array, revision: Revision, tail: Uint8Array): Splice {
 function parseObject(json: Uint8Array): KubernetesObject {
   const value = parseStored(json);
   if (!isJsonObject(value) || !isJsonObject(value['metadata'])) {
-    throw new UndecodableValue('Cannot decode a stored value as an object');
+    throw new UndecodableValue('The stored value is not an object');
   }
   return value as KubernetesObject;
 }
@@ -140,7 +140,7 @@ function parseStored(json: Uint8Array): Json {
     return parseTrustedJson(json);
   } catch (error) {
     if (error instanceof InvariantError) throw error;
-    throw new UndecodableValue('Cannot decode a stored value as JSON', { cause: error });
+    throw new UndecodableValue('The stored value is not valid JSON', { cause: error });
   }
 }
 
@@ -179,7 +179,7 @@ export function decodeStored(
   const canonicalHead = headLength(value);
   const bytes = canonicalHead > 0 ? value : encodeForStore(parseObject(value));
   const head = canonicalHead > 0 ? canonicalHead : headLength(bytes);
-  if (head === 0) throw new UndecodableValue('Cannot decode a stored value without its kind');
+  if (head === 0) throw new UndecodableValue('The stored value has no kind');
   const splice = join(bytes.subarray(0, head), revision, bytes.subarray(head));
   const isCanonical = canonicalHead > 0 && !isStale;
   const encoded = new EncodedObject(path, revision, splice, isCanonical);

@@ -37,7 +37,7 @@ export const plainValues: ValueTransformer = {
   toStore: (_key, value) => value,
   fromStore: (_key, stored) => {
     if (isEncrypted(stored)) {
-      throw new UndecodableValue('Cannot decode a stored value as it is encrypted');
+      throw new UndecodableValue('The stored value is encrypted, but no provider is configured');
     }
     return { value: stored, isStale: false };
   },

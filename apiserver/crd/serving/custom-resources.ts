@@ -80,7 +80,7 @@ export class CustomResources {
       await this.#follow(signal).catch((error: unknown) => {
         if (signal.aborted) return;
         const cause = error instanceof Error ? error.message : String(error);
-        logger.warn('the watch of custom resource definitions ended', { cause });
+        logger.warn('the CRD watch ended', { cause });
       });
       await delay(clock, WATCH_AGAIN_MS, signal);
     }

@@ -68,7 +68,7 @@ export interface PatchTarget {
 /** The object after the patch; 422 for one that does not fit. */
 export function applyPatch(patch: Patch, target: PatchTarget): JsonObject {
   const value = appliedValue(patch, target);
-  if (!isJsonObject(value)) throw unprocessablePatch('the patch leaves no object');
+  if (!isJsonObject(value)) throw unprocessablePatch('the result of the patch is not an object');
   return value;
 }
 

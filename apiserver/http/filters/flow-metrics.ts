@@ -43,24 +43,18 @@ export function flowMetrics(registry: MetricsRegistry): FlowMetrics {
       buckets: [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
     }),
     executions: registry.histogram({
-      ...described('request_execution_seconds', 'Time from the turn to the answer.'),
+      ...described('request_execution_seconds', 'Execution time of requests after queueing.'),
       buckets: [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
     }),
-    dispatched: registry.counter(
-      described('dispatched_requests_total', 'Requests that got their turn.'),
-    ),
+    dispatched: registry.counter(described('dispatched_requests_total', 'Requests dispatched.')),
     refusals: registry.counter(
-      described('rejected_requests_total', 'Requests that got no turn, by reason.', 'reason'),
+      described('rejected_requests_total', 'Requests rejected, by reason.', 'reason'),
     ),
-    executing: registry.gauge(
-      described('current_executing_requests', 'Requests that have their turn.'),
-    ),
-    waiting: registry.gauge(
-      described('current_inqueue_requests', 'Requests that wait for their turn.'),
-    ),
+    executing: registry.gauge(described('current_executing_requests', 'Requests executing.')),
+    waiting: registry.gauge(described('current_inqueue_requests', 'Requests queued.')),
     limits: registry.gauge({
       name: 'apiserver_flowcontrol_nominal_limit_seats',
-      help: 'Requests that may have their turn at once.',
+      help: 'Concurrency limit.',
       labelNames: ['priority_level'],
     }),
   };

@@ -110,7 +110,7 @@ function logRequest(
     userAgent: request.headers['user-agent'],
   };
   if (status >= 500) logger.warn('a request failed', fields);
-  else logger.debug('a request was answered', fields);
+  else logger.debug('request completed', fields);
 }
 
 /** Labels of a request; clients choose paths, so what is not served gets no label of its own. */

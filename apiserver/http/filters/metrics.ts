@@ -43,17 +43,17 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     registry,
     requests: registry.counter({
       name: 'apiserver_request_total',
-      help: 'Requests answered, by target and HTTP code.',
+      help: 'Requests completed, by target and HTTP code.',
       labelNames: [...TARGET_LABELS, 'dry_run', 'code'],
     }),
     durations: targetHistogram(
       'request_duration_seconds',
-      'Time to the answer; of watches and other long requests to their headers.',
+      'Response latency; for long-running requests, until the headers.',
       DURATION_BUCKETS,
     ),
     sliDurations: targetHistogram(
       'request_sli_duration_seconds',
-      'The same, without long-running requests.',
+      'Response latency, excluding long-running requests.',
       DURATION_BUCKETS,
     ),
     inFlight: registry.gauge({
@@ -63,7 +63,7 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     }),
     inQueue: registry.gauge({
       name: 'apiserver_current_inqueue_requests',
-      help: 'Requests that wait for their turn.',
+      help: 'Requests queued.',
       labelNames: ['request_kind'],
     }),
     longRunning: registry.gauge({
@@ -71,7 +71,7 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
       help: 'Open watches and other long-running requests.',
       labelNames: TARGET_LABELS,
     }),
-    responseSizes: targetHistogram('response_sizes', 'Bytes of whole answers.', SIZE_BUCKETS),
+    responseSizes: targetHistogram('response_sizes', 'Response sizes in bytes.', SIZE_BUCKETS),
     watchEvents: registry.counter({
       name: 'apiserver_watch_events_total',
       help: 'Events sent to watchers.',
@@ -85,7 +85,7 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     }),
     terminations: counter(
       'apiserver_request_terminations_total',
-      'Requests the server gave up in self-defence.',
+      'Requests terminated by the server.',
       ...['verb', 'group', 'version', 'resource', 'component', 'code'],
     ),
     ...accessCounters(counter),
@@ -107,16 +107,16 @@ function accessCounters(
   counter: (name: string, help: string, ...labelNames: string[]) => Counter,
 ): AccessCounters {
   return {
-    authentications: counter('authentication_attempts', 'Requests by who they are from.', 'result'),
+    authentications: counter('authentication_attempts', 'Authentication attempts.', 'result'),
     authenticatedUsers: counter('authenticated_user_requests', 'Requests by user.', 'username'),
-    authorizations: counter('authorization_attempts_total', 'Requests by permission.', 'result'),
+    authorizations: counter('authorization_attempts_total', 'Authorization attempts.', 'result'),
     decisions: counter(
       'apiserver_authorization_decisions_total',
-      'Requests that an authorizer let through.',
+      'Requests allowed by an authorizer.',
       ...['type', 'name', 'decision'],
     ),
-    auditEvents: counter('apiserver_audit_event_total', 'Lines of the audit log.'),
-    auditErrors: counter('apiserver_audit_error_total', 'Lines that the audit log lost.'),
+    auditEvents: counter('apiserver_audit_event_total', 'Audit events.'),
+    auditErrors: counter('apiserver_audit_error_total', 'Audit events dropped.'),
   };
 }
 
