@@ -1,4 +1,4 @@
-/** Every rule id that the project cites is defined in docs/, and the core rules each have a test. */
+/** Every rule id that is cited is defined in docs/, and the core rules each have a test. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -166,7 +166,7 @@ export class StateSyncs {
       execFileSync('cc', args, { stdio: 'pipe' });
       return undefined;
     } catch (error) {
-      return `compiling the C helper library failed: ${(error as Error).message.split('\n')[0] ?? ''}`;
+      return `cannot compile the C library: ${(error as Error).message.split('\n')[0] ?? ''}`;
     }
   }
 }

@@ -21,7 +21,7 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
     'A request sees everything that any client saw before it began: the cluster behaves ' +
     'like one server.',
   'linearizable without revisions':
-    'Each request takes effect at one moment between its start and its response. No order of such ' +
+    'Each request takes effect at a moment between its start and its response. No order of such ' +
     'moments explains these responses.',
   'a read matches its revision':
     'Even a stale response must equal the stored state at the revision that it reports.',
