@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../base/node/package-info';
-import { listSources } from '../tools/build/sources';
+import { readSources } from './tidy/source-tree';
 
 interface Series {
   readonly letter: string;
@@ -46,20 +46,27 @@ const SERIES: readonly Series[] = [
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
 
-const files = [...listSources(), ...readdirSync('docs').map((name) => `docs/${name}`)]
-  .filter((path) => /\.(ts|mjs|proto|md)$/.test(path))
+const sourceFiles = readSources(packageRoot());
+const otherFiles = ['docs', 'raft', 'store']
+  .flatMap((folder) =>
+    readdirSync(join(packageRoot(), folder), { recursive: true, encoding: 'utf8' }).map(
+      (name) => `${folder}/${name}`,
+    ),
+  )
+  .filter((path) => /\.(proto|md)$/.test(path))
   .map((path) => ({ path, text: read(path) }));
+const files = [...sourceFiles, ...otherFiles];
 
 /** The string literals of each test file: its titles, including those that come from tables. */
-const testStrings = files
-  .filter(({ path }) => /\.test\.ts$|(testing|conformance).*\.ts$/.test(path))
-  .map(({ path, text }) => {
+const testStrings = sourceFiles
+  .filter(({ isTest }) => isTest)
+  .map(({ path, ast }) => {
     const strings: string[] = [];
     const visit = (node: ts.Node): void => {
       if (ts.isStringLiteralLike(node) || ts.isTemplateLiteralToken(node)) strings.push(node.text);
       ts.forEachChild(node, visit);
     };
-    visit(ts.createSourceFile(path, text, ts.ScriptTarget.ES2022));
+    visit(ast);
     return { path, text: strings.join('\n') };
   });
 

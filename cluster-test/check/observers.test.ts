@@ -78,11 +78,11 @@ const legal: readonly (readonly [name: string, story: Story])[] = [
 
 const illegal: readonly (readonly [name: string, number: number, wanted: RegExp, story: Story])[] =
   [
-    ['a vote before its sync', 5, /durable before it leaves/, (logs) => logs.sent(vote)],
+    ['a vote before its sync', 5, /follow the sync/, (logs) => logs.sent(vote)],
     [
       'an acceptance before its sync',
       5,
-      /durable before it leaves/,
+      /follow the sync/,
       (logs) => {
         logs.synced(A, batch(1, [1], { term: 1 }));
         logs.sent(accepted(2));
@@ -127,7 +127,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     [
       'a committed entry is cut off',
       3,
-      /committed entry is the same/,
+      /committed entries never differ/,
       (logs) => {
         logs.synced(A, batch(1, [1], { term: 1 }));
         logs.applied(A, 1, 1, anyQuorum);
@@ -137,7 +137,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     [
       'two members apply different entries',
       3,
-      /committed entry is the same/,
+      /committed entries never differ/,
       (logs) => {
         logs.synced(A, batch(1, [1], { term: 1 }));
         logs.synced(B, batch(1, [2], { term: 2 }));
@@ -154,7 +154,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     [
       'an entry is committed without a quorum',
       4,
-      /majority was promised/,
+      /durable on a quorum/,
       (logs) => {
         logs.synced(A, batch(1, [1], { term: 1 }));
         logs.applied(A, 1, 1, (_, holds) => [A, B, C].filter(holds).length > 1);

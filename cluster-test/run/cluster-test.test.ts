@@ -18,7 +18,7 @@ t.setTimeout(DEADLINE_MS + 10_000);
 
 t.test('the demo goes on when its leader is killed, and ends when it is told to', async (t) => {
   const { shown, exitCode } = await watchDemo(KEELSON);
-  t.match(shown, 'This is no terminal');
+  t.match(shown, 'Not a terminal');
   t.match(shown, /replica-1 (leader|follower), .* writes\/s, \d+ total, longest gap/);
   t.equal(exitCode, 0);
 });
