@@ -273,7 +273,7 @@ t.test('K68: tokens of an old key are good as long as its public half is listed'
   t.equal(await both.verify(other), undefined, 'the same key, another cluster');
   const ed25519 = generateKeyPairSync('ed25519').privateKey;
   const unfit = ed25519.export({ format: 'pem', type: 'pkcs8' }).toString();
-  t.throws(() => open(unfit), /neither RSA nor EC P-256: received ed25519/);
+  t.throws(() => open(unfit), /ed25519.*neither RSA nor EC P-256/);
   t.throws(() => open('no key'));
 });
 
