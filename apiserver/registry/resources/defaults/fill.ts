@@ -1,6 +1,8 @@
 /** How defaults are filled in: only where a field is absent, at the place and order of the rest. */
+import { textAt, withoutFields } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
+import { formatQuantity, parseQuantity } from '../../../machinery/quantity';
 
 /** Fills in one object; returns the same object if nothing is missing. */
 export type Fill = (object: JsonObject) => JsonObject;
@@ -15,28 +17,63 @@ export const emptyText = filling('');
 export const nonzero = filling(0);
 
 function filling(unset?: string | number): (defaults: JsonObject) => Fill {
-  return (defaults) => (object) => {
-    const missing = Object.entries(defaults).filter(
-      ([name]) => object[name] === undefined || object[name] === null || object[name] === unset,
-    );
-    return missing.length === 0 ? object : { ...object, ...Object.fromEntries(missing) };
+  return (defaults) => {
+    const names = Object.keys(defaults);
+    return (object) => {
+      let filled: Record<string, Json | undefined> | undefined;
+      for (const name of names) {
+        if ((object[name] ?? unset) !== unset) continue;
+        filled ??= { ...object };
+        filled[name] = defaults[name];
+      }
+      return filled ?? object;
+    };
   };
 }
 
+/** Removes fields. */
+export function without(...names: readonly string[]): Fill {
+  return (object) =>
+    names.some((name) => object[name] !== undefined) ? withoutFields(object, ...names) : object;
+}
+
+const NANOS_PER_MILLI = 1_000_000n;
+
+/** Rounds the amounts of a ResourceList away from zero, to thousandths. */
+export const roundedAmounts: Fill = (list) =>
+  Object.keys(list).reduce((rounded, name) => {
+    const amount = textAt(list, name);
+    // In canonical form, only these suffixes can be finer.
+    const quantity = /[un]$|e-/i.test(amount) ? parseQuantity(amount) : undefined;
+    if (quantity === undefined) return rounded;
+    const carry = quantity.nanos < 0n ? 1n - NANOS_PER_MILLI : NANOS_PER_MILLI - 1n;
+    const nanos = ((quantity.nanos + carry) / NANOS_PER_MILLI) * NANOS_PER_MILLI;
+    return withField(rounded, name, formatQuantity({ family: quantity.family, nanos }));
+  }, list);
+
+/** Rounds `resources.limits` and `resources.requests`. */
+export const roundedResources = inside(
+  'resources',
+  inside('limits', roundedAmounts),
+  inside('requests', roundedAmounts),
+);
+
 /** Goes into a field that is there. */
 export function inside(name: string, ...fills: readonly Fill[]): Fill {
+  const fill = all(...fills);
   return (object) => {
     const value = object[name];
-    return isJsonObject(value) ? withField(object, name, all(...fills)(value)) : object;
+    return isJsonObject(value) ? withField(object, name, fill(value)) : object;
   };
 }
 
 /** Goes into a field, making it where it is absent. */
 export function ensured(name: string, ...fills: readonly Fill[]): Fill {
+  const fill = all(...fills);
   return (object) => {
     const value = object[name];
     if (value !== undefined && value !== null && !isJsonObject(value)) return object;
-    return withField(object, name, all(...fills)(isJsonObject(value) ? value : {}));
+    return withField(object, name, fill(isJsonObject(value) ? value : {}));
   };
 }
 
@@ -46,11 +83,8 @@ export function each(name: string, ...fills: readonly Fill[]): Fill {
   return (object) => {
     const value = object[name];
     if (!isJsonArray(value)) return object;
-    return withField(
-      object,
-      name,
-      value.map((item) => (isJsonObject(item) ? fill(item) : item)),
-    );
+    const items = value.map((item) => (isJsonObject(item) ? fill(item) : item));
+    return items.every((item, i) => item === value[i]) ? object : withField(object, name, items);
   };
 }
 

@@ -1,11 +1,34 @@
 /** IP addresses and ranges, with the words of k8s apimachinery/util/validation/ip.go. */
-import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net';
+import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { text } from './check';
 
 const ipExample = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 
-/** An address of either family. */
-export const ipAddress = text((value) => (isIP(value) === 0 ? [ipExample] : []));
+/** An address of either family, in no ambiguous form (k8s: StrictIPCIDRValidation). */
+export const ipAddress = text((value) => {
+  const canonical = canonicalIp(value);
+  if (canonical === undefined) return [ipExample];
+  if (isIP(value) === 0) return ['must not have leading 0s'];
+  return isIPv6(value) && isIPv4(canonical) ? ['must not be an IPv4-mapped IPv6 address'] : [];
+});
+
+/** An address as Go prints it, or undefined if it is none. Leading zeros are read as decimal. */
+export function canonicalIp(value: string): string | undefined {
+  const address = value.replace(/(?<=^|[.:])0+(?=[0-9a-f])/gi, '');
+  if (isIPv4(address)) return address;
+  if (!isIPv6(address) || address.includes('%')) return undefined;
+  const mapped = /^::ffff:(.*\..*)$/.exec(new SocketAddress({ address, family: 'ipv6' }).address);
+  return mapped?.[1] ?? new URL(`http://[${address}]`).hostname.slice(1, -1);
+}
+
+/** Warns of an address that is not in its canonical form. */
+export function ipWarnings(value: string, at: string): readonly string[] {
+  const canonical = canonicalIp(value);
+  if (canonical === undefined || canonical === value) return [];
+  return isIPv6(value) && isIPv6(canonical)
+    ? [`${at}: IPv6 address "${value}" should be in RFC 5952 canonical format ("${canonical}")`]
+    : [`${at}: non-standard IP address "${value}" is invalid: use "${canonical}"`];
+}
 
 /** A range of either family: `10.0.0.0/8`. */
 export const cidr = text((value) =>

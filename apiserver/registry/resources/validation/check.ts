@@ -6,20 +6,22 @@
  *   const port = fields({ name: text(portNameProblems), port: required(portNumber) });
  *   const service = fields({ spec: fields({ ports: each(port) }) });
  *
- * An absent value is undefined. Go cannot tell it from an empty text, a zero or an empty list, so
- * neither does `required`, and the checks of texts and numbers let them pass.
+ * An absent value is undefined, and the checks of strings and numbers let it pass. Decoding drops
+ * the zero values that Go omits, so a "" or 0 that is still there is checked; `required` rejects it.
  */
 import {
   duplicateField,
   forbiddenField,
   invalidField,
   requiredField,
+  tooLongField,
+  tooManyField,
   unsupportedField,
   type FieldError,
 } from '../../../machinery/field-error';
+import { numberAt, textAt } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
-import { numberAt, textAt } from '../fields';
 
 /** What is wrong with a value; nothing, if it is valid. */
 export type FieldErrors = readonly FieldError[];
@@ -37,13 +39,56 @@ export function fieldAt(at: string, name: string): string {
   return at === '' ? name : `${at}.${name}`;
 }
 
+/** `flatMap` that allocates nothing while every item is valid, which is the common case. */
+export function collect<Item>(
+  items: readonly Item[],
+  errorsOf: (item: Item, index: number) => FieldErrors,
+): FieldErrors {
+  let errors: FieldError[] | undefined;
+  let index = 0;
+  for (const item of items) {
+    const found = errorsOf(item, index++);
+    if (found.length === 0) continue;
+    errors ??= [];
+    for (const error of found) errors.push(error);
+  }
+  return errors ?? nothing;
+}
+
 /** Checks fields of an object that is there. */
 export function fields(checks: Readonly<Record<string, Check>>): Check {
-  const entries = Object.entries(checks);
+  const entries = Object.entries(checks).map(([name, check]) => ({ name, check }));
   return (value, at) =>
     isJsonObject(value)
-      ? entries.flatMap(([name, check]) => check(value[name], fieldAt(at, name)))
+      ? collect(entries, ({ name, check }) => check(value[name], fieldAt(at, name)))
       : nothing;
+}
+
+/** Checks a field, but reports it under another name, or by default at its parent. */
+export function misplaced(name: string, check: Check, shownAs?: string): Check {
+  return object((found, at) =>
+    check(found[name], shownAs === undefined ? at : fieldAt(at, shownAs)),
+  );
+}
+
+/** Runs checks on an object for which a condition holds. */
+export function when(
+  condition: (found: JsonObject) => boolean,
+  ...checks: readonly Check[]
+): Check {
+  const check = all(...checks);
+  return (value, at) => (isJsonObject(value) && condition(value) ? check(value, at) : nothing);
+}
+
+/** Runs checks in order, and stops at the first that fails. */
+export function untilError(...checks: readonly Check[]): Check {
+  return (value, at) => {
+    for (const check of checks) {
+      const errors = check(value, at);
+      if (errors.length > 0) return errors;
+    }
+    return nothing;
+  };
 }
 
 /** Checks the object as a whole, if it is there. */
@@ -55,9 +100,12 @@ export function object(check: ObjectCheck): Check {
 export function each(...checks: readonly Check[]): Check {
   const check = all(...checks);
   return (value, at) =>
-    isJsonArray(value)
-      ? value.flatMap((item, index) => check(item, `${at}[${String(index)}]`))
-      : nothing;
+    isJsonArray(value) ? collect(value, (item, index) => check(item, `${at}[${index}]`)) : nothing;
+}
+
+/** Checks each item of a list, but reports at the list. */
+export function eachUnindexed(check: Check): Check {
+  return (value, at) => (isJsonArray(value) ? collect(value, (item) => check(item, at)) : nothing);
 }
 
 /** Checks each entry of a map; the key is part of the path, `limits[cpu]`. */
@@ -70,7 +118,7 @@ export function eachEntry(check: (key: string, value: Json, at: string) => Field
 
 /** One check after the other. */
 export function all(...checks: readonly Check[]): Check {
-  return (value, at) => checks.flatMap((check) => check(value, at));
+  return (value, at) => collect(checks, (check) => check(value, at));
 }
 
 /** The value must be there, and valid. */
@@ -88,9 +136,53 @@ export function present(check: Check): Check {
   return (value, at) => (isUnset(value) ? nothing : check(value, at));
 }
 
+/** Checks a value that is not absent, even a zero one: a Go pointer that is not nil. */
+export function optional(check: Check): Check {
+  return (value, at) => (value === undefined || value === null ? nothing : check(value, at));
+}
+
+/** Any value is forbidden, even a zero one. */
+export function forbiddenIfSet(detail: string): Check {
+  return optional((_, at) => [forbiddenField(at, detail)]);
+}
+
+/** Any value is invalid, even a zero one. */
+export function invalidIfSet(detail: string): Check {
+  return optional((value, at) => [invalidField(at, value, detail)]);
+}
+
+/** The value must not be absent; a zero one will do. */
+export function requiredPointer(detail = ''): Check {
+  return (value, at) => (value === undefined ? [requiredField(at, detail)] : nothing);
+}
+
+/** A list of at most `most` items. */
+export function maxItems(most: number): Check {
+  return (value, at) =>
+    isJsonArray(value) && value.length > most ? [tooManyField(at, value.length, most)] : nothing;
+}
+
+/** A string of at most `most` bytes. */
+export function maxBytes(most: number): Check {
+  return (value, at) =>
+    Buffer.byteLength(textAt(value)) > most ? [tooLongField(at, most)] : nothing;
+}
+
+/** A string whose absence means the empty string. */
+export function orEmpty(check: Check): Check {
+  return (value, at) => check(value ?? '', at);
+}
+
+/** A string that must pass a test. */
+export function textThat(isValid: (found: string) => boolean, detail: string): Check {
+  return optional((value, at) =>
+    isValid(textAt(value)) ? nothing : [invalidField(at, value, detail)],
+  );
+}
+
 /** One of some texts, if it is there. */
 export function oneOf(...supported: readonly string[]): Check {
-  return present(alwaysOneOf(...supported));
+  return optional(alwaysOneOf(...supported));
 }
 
 /** One of some texts; an absent one is none of them. */
@@ -106,7 +198,7 @@ export function orZero(check: Check): Check {
 
 /** A text by a rule that says what is wrong with it. */
 export function text(problemsOf: (text: string) => readonly string[]): Check {
-  return present((value, at) =>
+  return optional((value, at) =>
     problemsOf(textAt(value)).map((problem) => invalidField(at, value, problem)),
   );
 }
@@ -152,4 +244,9 @@ export function distinct(field?: string): Check {
 export function isUnset(value: Json | undefined): boolean {
   if (value === undefined || value === null || value === '' || value === 0) return true;
   return isJsonArray(value) && value.length === 0;
+}
+
+/** Adds a value to those seen, and returns whether it was among them already. */
+export function isRepeat<Value>(seen: Set<Value>, value: Value): boolean {
+  return seen.size === seen.add(value).size;
 }

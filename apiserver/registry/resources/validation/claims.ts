@@ -5,12 +5,21 @@ import {
   requiredField,
   unsupportedField,
 } from '../../../machinery/field-error';
+import { listAt, textAt, valueAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { Json, JsonObject } from '../../../machinery/object';
-import { listAt, textAt, valueAt } from '../fields';
-import { all, fields, object, oneOf, required, type Check, type FieldErrors } from './check';
+import {
+  all,
+  fields,
+  object,
+  oneOf,
+  present,
+  required,
+  type Check,
+  type FieldErrors,
+} from './check';
 import { dnsLabel, dnsSubdomain } from './formats';
-import { amountErrors, amountOf } from './quantities';
+import { amountErrors, amountOf, fractionalByteWarnings } from './quantities';
 
 const modes: readonly string[] = [
   'ReadOnlyMany',
@@ -58,7 +67,7 @@ const dataSource = all(
     const isKnown = group !== '' || kind === 'PersistentVolumeClaim';
     return isKnown ? [] : [invalidField(at, kind, detail)];
   }),
-  fields({ apiGroup: dnsSubdomain, namespace: dnsLabel }),
+  fields({ apiGroup: present(dnsSubdomain), namespace: present(dnsLabel) }),
 );
 
 /** `spec` of a PersistentVolumeClaim. */
@@ -69,10 +78,20 @@ export const claimSpec = all(
     ...storageErrors(spec, at),
   ]),
   fields({
-    storageClassName: dnsSubdomain,
+    storageClassName: present(dnsSubdomain),
     volumeMode,
     dataSource,
     dataSourceRef: dataSource,
-    volumeAttributesClassName: dnsSubdomain,
+    volumeAttributesClassName: present(dnsSubdomain),
   }),
 );
+
+/** Warnings about the spec of a PersistentVolumeClaim. */
+export function claimSpecWarnings(spec: Json | undefined, at: string): readonly string[] {
+  return ['requests', 'limits'].flatMap((list) =>
+    fractionalByteWarnings(
+      valueAt(spec, 'resources', list, 'storage'),
+      `${at}.resources.${list}[storage]`,
+    ),
+  );
+}

@@ -1,4 +1,6 @@
 /** Texts with a form of their own, with the words of k8s apimachinery/util/validation. */
+import { invalidField } from '../../../machinery/field-error';
+import { textAt } from '../../../machinery/fields';
 import {
   dns1035LabelProblems,
   dnsLabelProblems,
@@ -7,10 +9,8 @@ import {
   mismatch,
   pathSegmentProblems,
 } from '../../../machinery/name-validation';
-import { all, between, number, present, text, type Check } from './check';
-import { invalidField } from '../../../machinery/field-error';
 import type { Json } from '../../../machinery/object';
-import { textAt } from '../fields';
+import { all, between, number, present, text, type Check } from './check';
 
 /** RFC 1123 label. */
 export const dnsLabel = text(dnsLabelProblems);
@@ -107,8 +107,11 @@ export const searchDomain = text((value) => {
     'a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, ' +
     "'_', '-' or '.', and must start and end with an alphanumeric character";
   const domain = value.replace(/\.$/, '');
-  if (domain === '') return [];
-  return mismatch(domain, new RegExp(`^${pattern}$`), rule, pattern, 'example.com');
+  if (value === '.') return [];
+  return [
+    ...(domain.length > 253 ? ['must be no more than 253 characters'] : []),
+    ...mismatch(domain, new RegExp(`^${pattern}$`), rule, pattern, 'example.com'),
+  ];
 });
 
 const noBacksteps = text((value) =>
@@ -128,9 +131,7 @@ export const descendingPath = all(
 export const pathInVolume = all(
   descendingPath,
   text((value) =>
-    value.startsWith('..') && value !== '..' && !value.startsWith('../')
-      ? ["must not start with '..'"]
-      : [],
+    value.startsWith('..') && !value.startsWith('../') ? ["must not start with '..'"] : [],
   ),
 );
 
@@ -171,5 +172,7 @@ function percentOf(value: Json | undefined): number {
 
 /** Whether a count or percentage is zero. */
 export function isZeroCount(value: Json | undefined): boolean {
-  return typeof value === 'string' ? percentOf(value) === 0 : (value ?? 0) === 0;
+  return typeof value === 'string'
+    ? percentOf(value) === 0 && !/^[+-]?0*[1-9]\d*$/.test(value)
+    : (value ?? 0) === 0;
 }

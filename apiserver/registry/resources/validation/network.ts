@@ -5,8 +5,9 @@ import {
   requiredField,
   tooManyField,
 } from '../../../machinery/field-error';
+import { listAt, numberAt, textAt, valueAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
-import { listAt, numberAt, textAt, valueAt } from '../fields';
+import { protocol } from '../workloads/pod/spec/containers';
 import { cidr, ipAddress, isStrictSubset, reachableAddress } from './addresses';
 import { immutable, type Validation } from './change';
 import {
@@ -18,12 +19,12 @@ import {
   object,
   oneOf,
   orZero,
+  present,
   required,
   text,
   type Check,
   type FieldErrors,
 } from './check';
-import { protocol } from '../workloads/pod/spec/containers';
 import {
   dnsLabel,
   dnsSubdomain,
@@ -87,7 +88,7 @@ const endpointSlice = object((slice) => {
     endpoints: all(atMost(1000), each(fields({ addresses, hostname: dnsLabel }))),
     ports: all(
       atMost(100),
-      each(fields({ name: dnsLabel, protocol, appProtocol: qualifiedName })),
+      each(fields({ name: present(dnsLabel), protocol, appProtocol: qualifiedName })),
       distinct('name'),
     ),
   })(slice, '');

@@ -3,11 +3,11 @@
  * Kubernetes' own and few, all others carry a domain.
  */
 import { forbiddenField, invalidField, requiredField } from '../../../machinery/field-error';
+import { objectAt, textAt } from '../../../machinery/fields';
 import { labelKeyProblems } from '../../../machinery/name-validation';
 import type { Json, JsonObject } from '../../../machinery/object';
 import { formatQuantity, parseQuantity } from '../../../machinery/quantity';
-import { objectAt, textAt } from '../fields';
-import { eachEntry, object, type Check, type FieldErrors } from './check';
+import { all, eachEntry, object, type Check, type FieldErrors } from './check';
 
 /** The size of a valid quantity, in billionths. */
 export function amountOf(quantity: Json | undefined): bigint {
@@ -35,7 +35,8 @@ const quotaResources: readonly string[] = [
   ...countedResources,
 ];
 
-function isHugePages(name: string): boolean {
+/** Whether a resource is huge pages of some size. */
+export function isHugePages(name: string): boolean {
   return name.startsWith('hugepages-');
 }
 
@@ -43,7 +44,8 @@ function isNative(name: string): boolean {
   return !name.includes('/') || name.includes('kubernetes.io/');
 }
 
-function isExtended(name: string): boolean {
+/** Whether a name is that of an extended resource, such as `example.com/gpu`. */
+export function isExtended(name: string): boolean {
   if (isNative(name) || name.startsWith('requests.')) return false;
   return labelKeyProblems(`requests.${name}`).length === 0;
 }
@@ -53,6 +55,7 @@ export type ResourceNameCheck = (name: string, at: string) => FieldErrors;
 
 /** A name that any list of resources may have. */
 export const resourceName: ResourceNameCheck = (name, at) => {
+  if (containerResources.includes(name)) return [];
   const problems = labelKeyProblems(name);
   if (problems.length > 0) return problems.map((problem) => invalidField(at, name, problem));
   const isStandard =
@@ -102,7 +105,6 @@ export function resourceList(checkName: ResourceNameCheck): Check {
   return eachEntry((name, quantity, at) => [
     ...checkName(name, at),
     ...amountErrors(name, quantity, at),
-    ...hugePagesErrors(name, quantity, at),
   ]);
 }
 
@@ -110,14 +112,14 @@ export function resourceList(checkName: ResourceNameCheck): Check {
 function hugePagesErrors(name: string, quantity: Json, at: string): FieldErrors {
   if (!isHugePages(name)) return [];
   const page = amountOf(name.slice('hugepages-'.length));
-  if (page > 0n && amountOf(quantity) % page === 0n) return [];
+  if (page > 0n && page % 1_000_000_000n === 0n && amountOf(quantity) % page === 0n) return [];
   const detail = `${textAt(quantity)} is not positive integer multiple of ${name}`;
   return [invalidField(at, quantity, detail)];
 }
 
 /** `{limits, requests}`: nobody requests more than the limit (K88 fills in what is missing). */
 export function resourceRequirements(checkName: ResourceNameCheck): Check {
-  const list = resourceList(checkName);
+  const list = all(resourceList(checkName), eachEntry(hugePagesErrors));
   return object((resources, at) => [
     ...list(resources['limits'], `${at}.limits`),
     ...list(resources['requests'], `${at}.requests`),
@@ -153,4 +155,10 @@ function loneHugePagesErrors(resources: JsonObject, at: string): FieldErrors {
   const isAlone = !names.includes('cpu') && !names.includes('memory');
   if (!isAlone || !names.some(isHugePages)) return [];
   return [forbiddenField(at, 'HugePages require cpu or memory')];
+}
+
+/** Warns of an amount of bytes that is not whole, such as `100m` in place of `100M`. */
+export function fractionalByteWarnings(quantity: Json | undefined, at: string): readonly string[] {
+  if (typeof quantity !== 'string' || amountOf(quantity) % 1_000_000_000n === 0n) return [];
+  return [`${at}: fractional byte value "${quantity}" is invalid, must be an integer`];
 }

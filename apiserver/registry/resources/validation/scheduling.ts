@@ -4,11 +4,12 @@ import {
   forbiddenField,
   invalidField,
   requiredField,
+  unsupportedField,
 } from '../../../machinery/field-error';
+import { listAt, numberAt, objectAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
 import { labelErrors, labelSelectorErrors } from '../../../machinery/label-validation';
 import { dnsSubdomainProblems, labelValueProblems } from '../../../machinery/name-validation';
 import type { JsonObject } from '../../../machinery/object';
-import { listAt, numberAt, textAt, valueAt } from '../fields';
 import {
   all,
   alwaysOneOf,
@@ -18,22 +19,20 @@ import {
   number,
   object,
   oneOf,
+  orEmpty,
   orZero,
+  present,
   required,
+  textThat,
   type Check,
   type FieldErrors,
 } from './check';
 import { dnsLabel, qualifiedName } from './formats';
 
-/** A key must be there: to k8s an empty one is a bad name. */
-const labelKey: Check = (value, at) => qualifiedNameOrEmpty(textAt(value), at);
+const labelKey = orEmpty(qualifiedName);
 
-function qualifiedNameOrEmpty(key: string, at: string): FieldErrors {
-  if (key !== '') return qualifiedName(key, at);
-  return [invalidField(at, '', 'name part must be non-empty')];
-}
-
-const greaterThanZero = number((found) => found > 0, 'must be greater than zero');
+/** A positive number. */
+export const greaterThanZero = number((found) => found > 0, 'must be greater than zero');
 
 const weight = number((found) => found > 0 && found <= 100, 'must be in the range 1-100');
 
@@ -126,8 +125,35 @@ const podAffinityTerm = object((term, at) => [
   ...listAt(term, 'namespaces').flatMap((name) => dnsLabel(name, `${at}.namespace`)),
   ...labelKeysErrors(term, 'matchLabelKeys', at),
   ...labelKeysErrors(term, 'mismatchLabelKeys', at),
-  ...required(qualifiedName, 'can not be empty')(term['topologyKey'], `${at}.topologyKey`),
+  ...labelKeyConflicts(term, at),
+  ...topologyKey(term['topologyKey'], `${at}.topologyKey`),
 ]);
+
+const topologyKey = all(required(undefined, 'can not be empty'), labelKey);
+
+/** A new pod's `matchLabelKeys` are merged into its selector, so there a key may occur once. */
+function labelKeyConflicts(term: JsonObject, at: string): FieldErrors {
+  const keys = textsAt(term, 'matchLabelKeys');
+  if (keys.length === 0) return [];
+  const selected = new Set(Object.keys(objectAt(term, 'labelSelector', 'matchLabels')));
+  const repeated = new Set<string>();
+  for (const expression of listAt(term, 'labelSelector', 'matchExpressions')) {
+    const key = textAt(expression, 'key');
+    (selected.has(key) ? repeated : selected).add(key);
+  }
+  const mismatched = new Set(textsAt(term, 'mismatchLabelKeys'));
+  const detail = 'exists in both matchLabelKeys and';
+  const lastIndexes = new Map(keys.map((key, i) => [key, i]));
+  return [
+    ...[...lastIndexes]
+      .filter(([key]) => repeated.has(key))
+      .map(([key, i]) => invalidField(`${at}[${i}]`, key, `${detail} labelSelector`)),
+    ...each(textThat((key) => !mismatched.has(key), `${detail} mismatchLabelKeys`))(
+      keys,
+      `${at}.matchLabelKeys`,
+    ),
+  ];
+}
 
 function labelKeysErrors(term: JsonObject, name: string, at: string): FieldErrors {
   const keys = listAt(term, name);
@@ -157,14 +183,14 @@ export const affinity = fields({
   podAntiAffinity: podAffinity,
 });
 
-const effect = oneOf('NoSchedule', 'PreferNoSchedule', 'NoExecute');
+const effect = present(oneOf('NoSchedule', 'PreferNoSchedule', 'NoExecute'));
 
 /** `spec.tolerations` */
 export const tolerations = each(
   object((toleration, at) => {
     const [key, operator] = [textAt(toleration, 'key'), textAt(toleration, 'operator')];
     const [value, found] = [textAt(toleration, 'value'), textAt(toleration, 'effect')];
-    const errors = [...qualifiedName(key, `${at}.key`)];
+    const errors = key === '' ? [] : [...qualifiedName(key, `${at}.key`)];
     if (key === '' && operator !== 'Exists') {
       const detail =
         'operator must be Exists when `key` is empty, which means "match all values and all keys"';
@@ -188,8 +214,13 @@ export const tolerations = each(
   }),
 );
 
-// Lt and Gt compare numbers, since Kubernetes 1.35.
-const tolerationOperator = oneOf('Equal', 'Exists', 'Lt', 'Gt');
+const equalityOperator = present(oneOf('Equal', 'Exists'));
+
+/** Lt and Gt need TaintTolerationComparisonOperators, which is off; the message lists them anyway. */
+const tolerationOperator: Check = (value, at) =>
+  value === 'Lt' || value === 'Gt'
+    ? [unsupportedField(at, value, ['Equal', 'Exists', 'Lt', 'Gt'])]
+    : equalityOperator(value, at);
 
 /** `spec.taints` of a node: each key once with each effect. */
 export const taints: Check = (value, at) => {
@@ -228,6 +259,7 @@ export const topologySpread: Check = all(
       ...nodePolicy(constraint['nodeAffinityPolicy'], `${at}.nodeAffinityPolicy`),
       ...nodePolicy(constraint['nodeTaintsPolicy'], `${at}.nodeTaintsPolicy`),
       ...labelKeysErrors(constraint, 'matchLabelKeys', at),
+      ...labelKeyConflicts(constraint, at),
       ...labelSelectorErrors(constraint['labelSelector'], `${at}.labelSelector`),
     ]),
   ),

@@ -1,160 +1,228 @@
-/**
- * Volumes of pods and persistent volumes (k8s: core/validation). Each has one source; the ones
- * that only old plugins knew are checked for the fields that they cannot do without.
- */
+/** Volume sources that pods and PersistentVolumes share, and those of the latter alone. */
 import {
-  duplicateField,
   forbiddenField,
   invalidField,
   requiredField,
+  unsupportedField,
 } from '../../../machinery/field-error';
-import { dnsSubdomainProblems } from '../../../machinery/name-validation';
-import type { Json, JsonObject } from '../../../machinery/object';
+import { isTrueAt, textAt, valueAt } from '../../../machinery/fields';
 import { isJsonObject } from '../../../machinery/json';
-import { listAt, textAt, valueAt } from '../fields';
-import { claimSpec } from './claims';
+import { dnsSubdomainProblems } from '../../../machinery/name-validation';
+import type { Json } from '../../../machinery/object';
 import {
   all,
-  each,
+  between,
+  eachEntry,
   fieldAt,
   fields,
-  number,
+  invalidIfSet,
+  isUnset,
+  maxBytes,
+  misplaced,
   object,
   oneOf,
+  optional,
   present,
   required,
+  requiredPointer,
   text,
+  textThat,
+  untilError,
+  when,
   type Check,
-  type FieldErrors,
 } from './check';
-import { containerResourceReference, fieldReference } from '../workloads/pod/spec/downward-api';
-import { dnsLabel, dnsSubdomain, fileMode, pathInVolume, pathWithoutBacksteps } from './formats';
-import { amountOf } from './quantities';
+import { dnsLabel, dnsSubdomain, pathWithoutBacksteps } from './formats';
 
-const keyToPath = fields({ key: required(), path: required(pathInVolume), mode: fileMode });
-
-const downwardFile: Check = all(
-  fields({ path: required(pathInVolume) }),
-  object((file, at) => {
-    const byField = valueAt(file, 'fieldRef') !== undefined;
-    const byResource = valueAt(file, 'resourceFieldRef') !== undefined;
-    if (!byField && !byResource) {
-      return [requiredField(at, 'one of fieldRef and resourceFieldRef is required')];
-    }
-    const detail = 'fieldRef and resourceFieldRef can not be specified simultaneously';
-    return byField && byResource ? [invalidField(at, 'resource', detail)] : [];
-  }),
-  fields({
-    fieldRef: fieldReference(
-      'metadata.annotations',
-      'metadata.labels',
-      'metadata.name',
-      'metadata.namespace',
-      'metadata.uid',
-    ),
-    resourceFieldRef: containerResourceReference({ needsContainer: true }),
-    mode: fileMode,
-  }),
-);
-
-/** k8s names the volume, not the file. */
-const downwardFiles: Check = (value, at) => listAt(value).flatMap((file) => downwardFile(file, at));
-
-const tokenSeconds = all(
-  number((found) => found >= 600, 'may not specify a duration less than 10 minutes'),
-  number((found) => found <= 2 ** 32, 'may not specify a duration larger than 2^32 seconds'),
-);
-
-const projectedSources: Readonly<Record<string, Check>> = {
-  secret: fields({ name: required(), items: each(keyToPath) }),
-  configMap: fields({ name: required(), items: each(keyToPath) }),
-  downwardAPI: fields({ items: downwardFiles }),
-  serviceAccountToken: fields({ expirationSeconds: tokenSeconds, path: required(pathInVolume) }),
-  clusterTrustBundle: fields({ path: required(pathInVolume) }),
-};
-
-const projectedSource: Check = all(
-  fields(projectedSources),
-  object((source, at) =>
-    Object.keys(source).length > 1
-      ? [forbiddenField(at, 'may not specify more than 1 volume type per source')]
-      : [],
+/** The name of a CSI or DRA driver, in any case. */
+export const driverName = required(
+  all(
+    maxBytes(63),
+    text((name) => dnsSubdomainProblems(name.toLowerCase())),
   ),
 );
 
-const csiDriver = all(
-  required(),
-  text((name) => dnsSubdomainProblems(name.toLowerCase())),
+const partition = present(between(1, 255));
+const lun = between(0, 255);
+const namedSecret = fields({ name: required() });
+
+const iscsiName =
+  /^(iqn\.\d{4}-\d{2}\.[A-Za-z0-9.-]+:[^,;*&$|\s]+|eui.[A-Za-z0-9]{16}|naa.[A-Za-z0-9]{32})$/;
+
+function iscsi(unknownFormat: string): Check {
+  const name = untilError(
+    textThat((value) => /^(iqn|eui|naa)/.test(value), unknownFormat),
+    textThat((value) => iscsiName.test(value), 'must be valid format'),
+  );
+  return all(
+    fields({ targetPortal: required(), iqn: required(name), lun }),
+    when(
+      (source) => isTrueAt(source, 'chapAuthDiscovery') || isTrueAt(source, 'chapAuthSession'),
+      fields({ secretRef: required() }),
+    ),
+    misplaced('initiatorName', name, 'initiatorname'),
+  );
+}
+
+/** With an initiator, the volume's name and its portal make up the name of an iSCSI interface. */
+export function iscsiInterfaceProblems(
+  volumeName: string,
+  source: Json | undefined,
+): readonly string[] {
+  if (valueAt(source, 'initiatorName') === undefined) return [];
+  if (Buffer.byteLength(`${volumeName}:${textAt(source, 'targetPortal')}`) <= 64) return [];
+  return [
+    'Total length of <volume name>:<iscsi.targetPortal> must be under 64 characters if ' +
+      'iscsi.initiatorName is specified.',
+  ];
+}
+
+const fibreChannel = all(
+  when(
+    ({ wwids }) => isUnset(wwids),
+    fields({
+      targetWWNs: required(undefined, 'must specify either targetWWNs or wwids, but not both'),
+    }),
+  ),
+  when(
+    ({ wwids }) => !isUnset(wwids),
+    fields({
+      targetWWNs: invalidIfSet('targetWWNs and wwids can not be specified simultaneously'),
+    }),
+  ),
+  when(
+    ({ targetWWNs }) => !isUnset(targetWWNs),
+    fields({ lun: all(requiredPointer('lun is required if targetWWNs is specified'), lun) }),
+  ),
 );
 
-const secretReference = fields({ name: required(dnsSubdomain), namespace: required(dnsLabel) });
-
-const absolutePath = all(
-  required(),
-  text((path) => (path.startsWith('/') ? [] : ['must be an absolute path'])),
+const flocker = all(
+  object(({ datasetName, datasetUUID }, at) => {
+    if (isUnset(datasetName) !== isUnset(datasetUUID)) return [];
+    if (isUnset(datasetName))
+      return [requiredField(at, 'one of datasetName and datasetUUID is required')];
+    const detail = 'datasetName and datasetUUID can not be specified simultaneously';
+    return [invalidField(at, 'resource', detail)];
+  }),
+  fields({ datasetName: textThat((name) => !name.includes('/'), "must not contain '/'") }),
 );
 
-/** Sources that pods and persistent volumes share, in the order in which k8s looks at them. */
-const commonSources: Readonly<Record<string, Check>> = {
-  hostPath: fields({
-    path: required(pathWithoutBacksteps),
-    type: oneOf(
-      ...['', 'BlockDevice', 'CharDevice', 'Directory', 'DirectoryOrCreate'],
-      ...['File', 'FileOrCreate', 'Socket'],
+const registryRule = 'must be a host:port pair or multiple pairs separated by commas';
+const hostAndPort = /^(\[[^[\]]*\]|[^[\]:]*):[^[\]:]*$/;
+
+const quobyteTenant: Check = (value, at) =>
+  textAt(value).length > 64
+    ? [requiredField(at, 'must be a UUID and may not exceed a length of 64 characters')]
+    : [];
+
+const quobyte = all(
+  untilError(
+    fields({ registry: required(undefined, registryRule) }),
+    fields({ tenant: quobyteTenant }),
+    fields({
+      registry: textThat(
+        (list) => list.split(',').every((pair) => hostAndPort.test(pair)),
+        registryRule,
+      ),
+    }),
+  ),
+  fields({ volume: required() }),
+);
+
+const flexOptions = eachEntry((key, _, at) =>
+  /^([^/]*\.)?(kubernetes|k8s)\.io(\/|$)/i.test(key)
+    ? [invalidField(at, key, 'kubernetes.io and k8s.io namespaces are reserved')]
+    : [],
+);
+
+const managedDiskUri =
+  '/subscriptions/{sub-id}/resourcegroups/{group-name}/providers/microsoft.compute/disks/{disk-id}';
+const blobDiskUri = 'https://{account-name}.blob.core.windows.net/{container-name}/{disk-name}.vhd';
+
+const azureDisk = all(
+  fields({
+    diskName: required(),
+    diskURI: required(),
+    cachingMode: oneOf('None', 'ReadOnly', 'ReadWrite'),
+    kind: oneOf('Dedicated', 'Managed', 'Shared'),
+  }),
+  object((disk, at) => {
+    const uri = textAt(disk, 'diskURI');
+    const form = disk['kind'] === 'Managed' ? managedDiskUri : blobDiskUri;
+    const prefix = form.slice(0, form.indexOf('{'));
+    return uri.startsWith(prefix) ? [] : [unsupportedField(`${at}.diskURI`, uri, [form])];
+  }),
+);
+
+/** Sources that both have, with the rules that hold in a pod. */
+export const commonSources = {
+  hostPath: untilError(
+    fields({ path: required() }),
+    fields({
+      path: pathWithoutBacksteps,
+      type: oneOf(
+        '',
+        'BlockDevice',
+        'CharDevice',
+        'Directory',
+        'DirectoryOrCreate',
+        'File',
+        'FileOrCreate',
+        'Socket',
+      ),
+    }),
+  ),
+  gcePersistentDisk: fields({ pdName: required(), partition }),
+  awsElasticBlockStore: fields({ volumeID: required(), partition }),
+  glusterfs: fields({ endpoints: required(), path: required() }),
+  flocker,
+  nfs: fields({
+    server: required(),
+    path: all(
+      required(),
+      textThat((path) => path.startsWith('/'), 'must be an absolute path'),
     ),
   }),
-  gcePersistentDisk: fields({ pdName: required() }),
-  awsElasticBlockStore: fields({ volumeID: required() }),
-  nfs: fields({ server: required(), path: absolutePath }),
-  iscsi: fields({ targetPortal: required(), iqn: required() }),
-  glusterfs: fields({ endpoints: required(), path: required() }),
-  flocker: all(),
   rbd: fields({ monitors: required(), image: required() }),
-  cinder: fields({ volumeID: required() }),
+  quobyte,
   cephfs: fields({ monitors: required() }),
-  quobyte: fields({ volume: required() }),
-  fc: all(),
-  flexVolume: fields({ driver: required() }),
+  iscsi: iscsi('must be valid format starting with iqn, eui, or naa'),
+  cinder: fields({ volumeID: required(), secretRef: namedSecret }),
+  fc: fibreChannel,
+  flexVolume: fields({ driver: required(), options: flexOptions }),
   azureFile: fields({ secretName: required(), shareName: required() }),
   vsphereVolume: fields({ volumePath: required() }),
   photonPersistentDisk: fields({ pdID: required() }),
   portworxVolume: fields({ volumeID: required() }),
-  azureDisk: fields({ diskName: required(), diskURI: required() }),
-  storageos: fields({ volumeName: required(dnsLabel) }),
+  azureDisk,
   scaleIO: fields({ gateway: required(), system: required(), volumeName: required() }),
-};
+  storageos: fields({
+    volumeName: required(dnsLabel),
+    volumeNamespace: dnsLabel,
+    secretRef: namedSecret,
+  }),
+} satisfies Record<string, Check>;
 
-const podSources: Readonly<Record<string, Check>> = {
-  emptyDir: fields({
-    sizeLimit: present((value, at) =>
-      amountOf(value) < 0n
-        ? [forbiddenField(at, 'SizeLimit field must be a valid resource quantity')]
-        : [],
-    ),
-  }),
-  gitRepo: fields({ repository: required() }),
-  secret: fields({ secretName: required(), defaultMode: fileMode, items: each(keyToPath) }),
-  persistentVolumeClaim: fields({ claimName: required() }),
-  downwardAPI: all(fields({ defaultMode: fileMode }), (value, at) =>
-    downwardFiles(valueAt(value, 'items'), at),
+const secretReference = fields({ name: required(dnsSubdomain), namespace: required(dnsLabel) });
+const secretNamespace = fields({ secretRef: fields({ namespace: required() }) });
+const endpointsNamespace = untilError(
+  textThat(
+    (name) => name !== '',
+    'if the endpointnamespace is set, it must be a valid namespace name',
   ),
-  configMap: fields({ name: required(), defaultMode: fileMode, items: each(keyToPath) }),
-  projected: fields({ defaultMode: fileMode, sources: each(projectedSource) }),
-  csi: fields({ driver: csiDriver, nodePublishSecretRef: fields({ name: required() }) }),
-  ephemeral: fields({ volumeClaimTemplate: required(fields({ spec: claimSpec })) }),
-  image: fields({
-    reference: required(),
-    pullPolicy: oneOf('Always', 'IfNotPresent', 'Never'),
-  }),
-  ...commonSources,
-};
+  dnsLabel,
+);
 
 /** Sources of persistent volumes. */
 export const persistentSources: Readonly<Record<string, Check>> = {
   ...commonSources,
+  glusterfs: all(commonSources.glusterfs, fields({ endpointsNamespace })),
+  iscsi: all(iscsi('must be valid format'), fields({ secretRef: namedSecret })),
+  cinder: all(commonSources.cinder, secretNamespace),
+  azureFile: all(commonSources.azureFile, fields({ secretNamespace: optional(required()) })),
+  storageos: all(commonSources.storageos, secretNamespace),
   local: fields({ path: required(pathWithoutBacksteps) }),
   csi: fields({
-    driver: csiDriver,
+    driver: driverName,
     volumeHandle: required(),
     controllerPublishSecretRef: secretReference,
     controllerExpandSecretRef: secretReference,
@@ -163,41 +231,25 @@ export const persistentSources: Readonly<Record<string, Check>> = {
   }),
 };
 
-/** Exactly one source, and a valid one. */
+/** How Kubernetes spells these sources where they are one too many. */
+const surplusNames: Readonly<Record<string, string>> = {
+  cephfs: 'cephFS',
+  downwardAPI: 'downwarAPI',
+};
+
+/** Exactly one source, and a valid one. Of several, the first in `sources` counts. */
 export function oneSource(sources: Readonly<Record<string, Check>>): Check {
+  const order = Object.keys(sources);
   return object((volume, at) => {
-    const [first, ...others] = Object.keys(sources).filter((name) => isJsonObject(volume[name]));
+    const [first, ...others] = Object.keys(volume)
+      .filter((name) => order.includes(name) && isJsonObject(volume[name]))
+      .sort((a, b) => order.indexOf(a) - order.indexOf(b));
     if (first === undefined) return [requiredField(at, 'must specify a volume type')];
-    const check = sources[first] ?? all();
+    const path = fieldAt(at, first === 'gcePersistentDisk' ? 'persistentDisk' : first);
+    const detail = 'may not specify more than 1 volume type';
     return [
-      ...check(volume[first], fieldAt(at, first)),
-      ...others.map((name) =>
-        forbiddenField(fieldAt(at, name), 'may not specify more than 1 volume type'),
-      ),
+      ...(sources[first]?.(volume[first], path) ?? []),
+      ...others.map((name) => forbiddenField(fieldAt(at, surplusNames[name] ?? name), detail)),
     ];
   });
-}
-
-const podSource = oneSource(podSources);
-
-/** Errors of a pod's volumes, and the valid ones by name: containers may mount those alone. */
-export function checkVolumes(
-  volumes: readonly Json[],
-  at: string,
-): { readonly errors: FieldErrors; readonly valid: ReadonlyMap<string, JsonObject> } {
-  const valid = new Map<string, JsonObject>();
-  const errors: FieldErrors[number][] = [];
-  for (const [i, volume] of volumes.entries()) {
-    if (!isJsonObject(volume)) continue;
-    const place = `${at}[${String(i)}]`;
-    const name = textAt(volume, 'name');
-    const found = [
-      ...podSource(volume, place),
-      ...required(dnsLabel)(volume['name'], `${place}.name`),
-      ...(valid.has(name) ? [duplicateField(`${place}.name`, name)] : []),
-    ];
-    if (found.length === 0) valid.set(name, volume);
-    errors.push(...found);
-  }
-  return { errors, valid };
 }

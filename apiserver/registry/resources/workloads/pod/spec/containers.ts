@@ -6,8 +6,8 @@ import {
   notFoundField,
   requiredField,
 } from '../../../../../machinery/field-error';
+import { isTrueAt, listAt, numberAt, textAt, valueAt } from '../../../../../machinery/fields';
 import type { Json, JsonObject } from '../../../../../machinery/object';
-import { isTrueAt, listAt, numberAt, textAt, valueAt } from '../../../fields';
 import {
   all,
   atLeast,
@@ -22,7 +22,6 @@ import {
   type Check,
   type FieldErrors,
 } from '../../../validation/check';
-import { containerResourceReference, fieldReference } from './downward-api';
 import {
   configKeyProblems,
   descendingPath,
@@ -35,6 +34,7 @@ import {
   portNumberOrName,
 } from '../../../validation/formats';
 import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
+import { containerResourceReference, fieldReference } from './downward-api';
 import { containerSecurityContext } from './security';
 
 /** What a container is judged against, beyond itself. */
@@ -145,7 +145,7 @@ function mountOptionErrors(mount: Json, at: string, isPrivileged: boolean): Fiel
   return [
     ...descendingPath(valueAt(mount, 'subPath'), `${at}.subPath`),
     ...descendingPath(valueAt(mount, 'subPathExpr'), `${at}.subPathExpr`),
-    ...propagation(mode, `${at}.mountPropagation`),
+    ...propagation(valueAt(mount, 'mountPropagation'), `${at}.mountPropagation`),
     ...(mode === 'Bidirectional' && !isPrivileged
       ? [forbiddenField(`${at}.mountPropagation`, detail)]
       : []),

@@ -9,10 +9,10 @@ import {
   invalidField,
   requiredField,
 } from '../../../../../machinery/field-error';
-import { annotationErrors, labelErrors } from '../../../../../machinery/label-validation';
+import { isTrueAt, listAt, numberAt, objectsAt, textAt } from '../../../../../machinery/fields';
 import { isJsonObject } from '../../../../../machinery/json';
+import { annotationErrors, labelErrors } from '../../../../../machinery/label-validation';
 import type { Json, JsonObject } from '../../../../../machinery/object';
-import { isTrueAt, listAt, numberAt, textAt } from '../../../fields';
 import { ipAddress } from '../../../validation/addresses';
 import {
   all,
@@ -25,13 +25,19 @@ import {
   type Check,
   type FieldErrors,
 } from '../../../validation/check';
-import { containerErrors, hostPortErrors, livingErrors, type ContainerContext } from './containers';
 import { dnsLabel, dnsSubdomain, qualifiedName, searchDomain } from '../../../validation/formats';
 import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
-import { affinity, deadlineSeconds, nodeLabels, tolerations, topologySpread } from '../../../validation/scheduling';
-import { hostNamespaceErrors, podSecurityContext } from './security';
-import { checkVolumes } from '../../../validation/volumes';
+import {
+  affinity,
+  deadlineSeconds,
+  nodeLabels,
+  tolerations,
+  topologySpread,
+} from '../../../validation/scheduling';
+import { containerErrors, hostPortErrors, livingErrors, type ContainerContext } from './containers';
 import { wholePodErrors } from './pod-resources';
+import { hostNamespaceErrors, podSecurityContext } from './security';
+import { checkVolumes } from './volumes';
 
 /** Where a spec stands: a pod's own must be complete, a template's is completed later. */
 export type PodSpecPlace = 'pod' | 'template';
@@ -117,7 +123,11 @@ const afterContainers = all(
 
 /** What is wrong with a pod's spec. */
 export function podSpecErrors(spec: JsonObject, at: string, place: PodSpecPlace): FieldErrors {
-  const volumes = checkVolumes(listAt(spec, 'volumes'), `${at}.volumes`);
+  const volumes = checkVolumes(
+    objectsAt(spec, 'volumes'),
+    `${at}.volumes`,
+    place === 'pod' ? {} : undefined,
+  );
   const context: ContainerContext = {
     volumes: volumes.valid,
     claims: listAt(spec, 'resourceClaims').map((claim) => textAt(claim, 'name')),
