@@ -14,5 +14,8 @@ export function describeFailure(error: unknown): string {
   if ('code' in error && typeof error.code === 'string' && !(error instanceof InvariantError)) {
     return error.message;
   }
-  return `${error.message} (this is a bug in keelson: ${error.name}; KEELSON_DEBUG=1 shows where)`;
+  return (
+    `${error.message} (this is a bug in keelson: ${error.name}; set KEELSON_DEBUG=1 for a ` +
+    'stack trace)'
+  );
 }

@@ -50,7 +50,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['up --bogus', /unknown option '--bogus'/],
     ['up --replica 3', /unknown option '--replica'\n.*--replicas/],
-    ['up --replicas 2', /--replicas.*'2' is invalid. It has to be 1, 3, 5 or 7/],
+    ['up --replicas 2', /--replicas.*'2' is invalid. Must be 1, 3, 5 or 7/],
     ['up --replicas three', /'three' is invalid/],
     ['up --apiservers 17', /--apiservers.*from 0 to 16/],
     ['up --storage mysql', /--storage.*Allowed choices are keelson, etcd/],
@@ -67,25 +67,25 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['transfer-leadership -o table', /--output.*Allowed choices are text, json/],
     ['status -o yaml', /--output.*Allowed choices are table, json/],
     ['status --endpoints 127.0.0.1', /--endpoints.*host:port/],
-    ['kv get --revision 0', /--revision.*whole number from 1/],
+    ['kv get --revision 0', /--revision.*integer from 1/],
     ['kv list --limit x', /--limit/],
     ['kv list --sort-by size', /--sort-by.*key, version, create, modify or value/],
     ['kv list --order up', /--order.*ascend or descend/],
     ['kv put key', /missing required argument 'value'/],
-    ['kv compact 0', /has to be a whole number from 1 to/],
-    ['replica --name a --quota-bytes 2GB', /has to be a whole number from 1048576 to/],
+    ['kv compact 0', /Must be an integer from 1 to/],
+    ['replica --name a --quota-bytes 2GB', /Must be an integer from 1048576 to/],
     ['kv put key value --lease 12', /--lease.*16 lower-case hex/],
     ['kv frobnicate', /unknown command 'frobnicate'/],
-    ['lease grant 9000000001', /whole number from 1 to 9000000000/],
+    ['lease grant 9000000001', /integer from 1 to 9000000000/],
     ['lease revoke abc', /'id'.*16 lower-case hex/],
     ['replica', /required option '--name <name>' not specified/],
     ['replica --name A_B', /--name.*lower-case/],
     ['replica --name a --members a=1', /--members/],
-    ['replica --name a --members a=h:1,a=h:2', /stands for two members/],
+    ['replica --name a --members a=h:1,a=h:2', /must be unique/],
     ['replica --name a --cluster-id 12', /--cluster-id.*16 lower-case hex/],
     ['apiserver --listen 6443', /--listen.*host:port/],
     ['up --authorization-mode ABAC', /--authorization-mode.*Allowed choices are RBAC, AlwaysAllow/],
-    ['up --anonymous-auth no', /--anonymous-auth.*has to be true or false/],
+    ['up --anonymous-auth no', /--anonymous-auth.*Must be true or false/],
     ['apiserver --service-account-issuer a', /--service-account-issuer.*https URL/],
   ];
   for (const [line, expected] of cases) {
@@ -144,5 +144,18 @@ t.test('tables line up', (t) => {
     ]),
     'name       role\nreplica-1  leader\n',
   );
+  t.end();
+});
+
+t.test('help lists each command on one line of at most 80 columns', (t) => {
+  const program = buildProgram();
+  for (const group of [program, ...program.commands].filter((each) => each.commands.length > 0)) {
+    const lines = group.helpInformation().split('Commands:\n')[1]!.trimEnd().split('\n');
+    t.same(
+      lines.map((line) => line.split(' ')[2]),
+      [...group.commands.map((command) => command.name()), 'help'],
+      group.name(),
+    );
+  }
   t.end();
 });

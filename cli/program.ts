@@ -23,23 +23,22 @@ import { registerWal } from './commands/wal/command';
 export function buildProgram(): Command {
   const program = new Command('keelson')
     .description(
-      'A Kubernetes-compatible API server on its own replicated store.\n\n' +
-        'keelson up starts a local cluster of several processes that kubectl uses like any ' +
-        'Kubernetes API. It runs no containers: it is a control plane.',
+      'A Kubernetes-compatible API server on its own replicated store.\n' +
+        'It is a control plane only: it runs no containers.',
     )
     .version(packageVersion(), '-V, --version', 'print the version')
+    .configureHelp({
+      // Command lists show one line per command; the rest is on the command's own page.
+      subcommandTerm: (command) => command.name(),
+      subcommandDescription: (command) => command.description().replace(/\n.*/s, ''),
+    })
     .configureOutput({
       outputError: (text, write) => write(text.replace(/^error: /, 'keelson: ')),
     })
-    .showHelpAfterError('(--help shows what there is)')
+    .showHelpAfterError('(run with --help for usage)')
     .addHelpText(
       'after',
-      '\nExamples:\n' +
-        '  keelson up                           3 replicas and an API server on port 6443\n' +
-        '  keelson up --replicas 1 --port 0     the smallest cluster, on any free port\n' +
-        '  keelson status                       who leads, and how far each replica is\n' +
-        '  keelson member add replica-4         a further replica, without a vote at first\n' +
-        '  keelson kv list --prefix /registry --keys-only',
+      '\nGet started with `keelson up`. Run `keelson <command> --help` for details.',
     );
   registerUp(program);
   registerDemo(program);

@@ -52,7 +52,7 @@ export async function runService(
   process.on('unhandledRejection', (error) => void fail(error));
   try {
     const { random, seed } = systemRandom();
-    logger.debug('the seed of this run', { seed });
+    logger.debug('random seed', { seed });
     await serve({ clock, random, logger }, channel, start);
   } catch (error) {
     return fail(error);
@@ -81,7 +81,7 @@ async function serve(
   await Promise.race([stopped, service.ended ?? never]);
   logger.info('stopping');
   const cancel = clock.after(STOP_MS, () => {
-    logger.error('stopping took too long; ending anyway');
+    logger.error('graceful shutdown timed out; exiting');
     process.exit(1);
   });
   await service.close();

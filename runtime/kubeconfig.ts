@@ -47,13 +47,14 @@ export function checkKubeconfigPath(path: string): void {
   const wanted = resolve(path);
   if (wanted === join(homedir(), '.kube', 'config')) {
     throw new CommandError(
-      `Cannot write the kubeconfig to ${wanted} as that is your own: name another with --kubeconfig.`,
+      `Will not overwrite your default kubeconfig ${wanted}: choose another file with ` +
+        '--kubeconfig.',
     );
   }
   if (existsSync(wanted) && !isOurs(readFileSync(wanted, 'utf8'))) {
     throw new CommandError(
-      `Cannot write the kubeconfig to ${wanted} as keelson did not write what is there: ` +
-        'move it away, or name another file with --kubeconfig.',
+      `Will not overwrite ${wanted}, which keelson did not write. Move it, or choose another ` +
+        'file with --kubeconfig.',
     );
   }
 }

@@ -30,8 +30,7 @@ function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimit
   const cluster = requireClusterFile(paths);
   if (cluster.storage === 'etcd') {
     throw new CommandError(
-      `Cannot ask the replicas of ${paths.root} as its objects are in an etcd: ask that one, with ` +
-        'etcdctl.',
+      `The cluster in ${paths.root} uses an external etcd: use etcdctl instead.`,
     );
   }
   const pki = pkiPaths(paths.pki);
@@ -65,8 +64,8 @@ function accessByEndpoints(
   const { ca, cert, key, peerName } = options;
   if (ca === undefined || cert === undefined || key === undefined || peerName === undefined) {
     throw new CommandError(
-      '--endpoints needs --ca, --cert, --key and --peer-name (or --insecure-plaintext where the ' +
-        'replicas speak that). With --data-dir instead, all of them are found.',
+      '--endpoints requires --ca, --cert, --key and --peer-name (or --insecure-plaintext for ' +
+        'replicas without TLS). For a local cluster, use --data-dir instead.',
     );
   }
   const identity = (): ReturnType<typeof readIdentity> =>

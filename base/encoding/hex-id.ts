@@ -36,7 +36,7 @@ export function randomHexId(random: Random, bits: 63 | 64 = 64): string {
 export function hexIdFromBytes(bytes: Uint8Array, offset = 0): string {
   if (offset + 8 > bytes.length) {
     throw new RangeError(
-      `Cannot read an id at ${String(offset)}: received ${String(bytes.length)} bytes`,
+      `Truncated ID at offset ${String(offset)} of ${String(bytes.length)} bytes`,
     );
   }
   return hexSlice.call(bytes, offset, offset + 8);
@@ -51,7 +51,7 @@ export function writeHexId(target: Uint8Array, offset: number, id: string): void
     all |= high | low;
     target[offset + i] = (high << 4) | low;
   }
-  if (all < 0) throw new RangeError(`Cannot encode an id: received ${JSON.stringify(id)}`);
+  if (all < 0) throw new RangeError(`Invalid ID ${JSON.stringify(id)}: expected 16 hex digits`);
 }
 
 const reversed = new Uint8Array(8);

@@ -38,7 +38,7 @@ export function readU64(view: DataView, offset: number, littleEndian = false): n
   const second = view.getUint32(offset + 4, littleEndian);
   const value = littleEndian ? second * TWO_32 + first : first * TWO_32 + second;
   if (!Number.isSafeInteger(value)) {
-    throw new RangeError(`Cannot read a counter above 2^53-1: received ${String(value)}`);
+    throw new RangeError(`Counter ${String(value)} exceeds 2^53-1`);
   }
   return value;
 }

@@ -40,7 +40,7 @@ export class VarintReader {
     let scale = 1;
     for (let i = 0; i < VARINT_BYTES_MAX; i++) {
       const byte = this.bytes[this.offset++];
-      if (byte === undefined) throw new RangeError('Cannot read a varint: the bytes end inside it');
+      if (byte === undefined) throw new RangeError('Truncated varint');
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (Number.isSafeInteger(value)) return value;
@@ -48,6 +48,6 @@ export class VarintReader {
       }
       scale *= 0x80;
     }
-    throw new RangeError(`Cannot read a varint above 2^53-1 at byte ${String(this.offset)}`);
+    throw new RangeError(`Varint at byte ${String(this.offset)} exceeds 2^53-1`);
   }
 }

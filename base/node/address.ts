@@ -30,17 +30,17 @@ export function listenError(address: string, error: unknown): KeelsonError {
   if (code === 'EADDRINUSE') {
     return nodeError(
       'NETWORK_ADDRESS_IN_USE',
-      `Cannot listen on ${address} as that port is in use by another process`,
+      `Cannot listen on ${address}: address already in use`,
       { cause: error, details: { address } },
     );
   }
   const why =
     code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND'
-      ? 'this machine has no such address'
+      ? 'address not available on this host'
       : code === 'EACCES'
-        ? 'this user may not listen there (ports below 1024 often need privileges)'
+        ? 'permission denied (ports below 1024 often need privileges)'
         : message;
-  return nodeError('NETWORK_ADDRESS_UNUSABLE', `Cannot listen on ${address} as ${why}`, {
+  return nodeError('NETWORK_ADDRESS_UNUSABLE', `Cannot listen on ${address}: ${why}`, {
     cause: error,
     details: { address },
   });

@@ -16,7 +16,7 @@ export function readApiFile(name: string): string {
   if (directory === undefined) {
     throw nodeError(
       'API_FILE_MISSING',
-      `Cannot read the built-in types as they were not generated (npm run build): received ${name}`,
+      `Generated API file ${name} is missing: run \`npm run build\``,
     );
   }
   return readFileSync(join(directory, name), 'utf8');

@@ -120,16 +120,18 @@ export function certificateFault(
   try {
     const certificate = new X509Certificate(pair.certificate);
     const authority = new X509Certificate(demand.authority);
-    if (!certificate.checkPrivateKey(createPrivateKey(pair.key))) return 'its key is another one';
-    if (!certificate.verify(authority.publicKey)) return 'another authority signed it';
-    if (Date.parse(certificate.validTo) < demand.validUntilMs) return 'it is about to end';
+    if (!certificate.checkPrivateKey(createPrivateKey(pair.key))) return 'private key mismatch';
+    if (!certificate.verify(authority.publicKey)) return 'signed by a different CA';
+    if (Date.parse(certificate.validTo) < demand.validUntilMs) return 'expired or expiring soon';
     const missing = [
       ...demand.dnsNames.filter((name) => certificate.checkHost(name) === undefined),
       ...demand.ipAddresses.filter((ip) => certificate.checkIP(ip) === undefined),
     ];
-    return missing.length === 0 ? undefined : `it does not name ${missing.join(', ')}`;
+    return missing.length === 0
+      ? undefined
+      : `missing subject alternative names: ${missing.join(', ')}`;
   } catch (error) {
-    return `it cannot be read (${error instanceof Error ? error.message : String(error)})`;
+    return `invalid certificate or key (${error instanceof Error ? error.message : String(error)})`;
   }
 }
 

@@ -57,7 +57,7 @@ export class DiskWorker {
       (answer: { readonly code: string; readonly message: string } | null) => this.#finish(answer),
     );
     this.#worker.on('error', (error) => this.#fail(error));
-    this.#worker.on('exit', () => this.#fail(new Error('the thread that writes the log ended')));
+    this.#worker.on('exit', () => this.#fail(new Error('the WAL writer thread exited')));
     // The thread keeps the process alive only while somebody waits for it.
     this.#worker.unref();
   }

@@ -76,8 +76,8 @@ t.test('addresses are read and written', (t) => {
   const failed = (code: string): KeelsonError =>
     listenError('h:1', Object.assign(new Error('raw'), { code }));
   t.equal(failed('EADDRINUSE').code, 'NETWORK_ADDRESS_IN_USE');
-  t.match(failed('EADDRNOTAVAIL').message, /^Cannot listen on h:1 as this machine has no such/);
-  t.match(failed('EACCES').message, /may not listen/);
+  t.match(failed('EADDRNOTAVAIL').message, /^Cannot listen on h:1: address not available/);
+  t.match(failed('EACCES').message, /permission denied/);
   t.match(failed('EOTHER').message, /raw/);
   t.end();
 });
@@ -278,12 +278,12 @@ t.test('why a certificate has to be made again', async (t) => {
   };
   t.equal(certificateFault(pair, demand), undefined);
   const faults = [
-    [pair, { ...demand, validUntilMs: nowMs + 40 * DAY_MS }, /about to end/],
-    [pair, { ...demand, authority: other.certificate }, /another authority/],
-    [pair, { ...demand, dnsNames: ['localhost', 'example.com'] }, /does not name example.com/],
-    [pair, { ...demand, ipAddresses: ['10.0.0.1'] }, /does not name 10.0.0.1/],
-    [{ ...pair, key: other.key }, demand, /key is another/],
-    [{ ...pair, certificate: 'rubbish' }, demand, /cannot be read/],
+    [pair, { ...demand, validUntilMs: nowMs + 40 * DAY_MS }, /expiring soon/],
+    [pair, { ...demand, authority: other.certificate }, /different CA/],
+    [pair, { ...demand, dnsNames: ['localhost', 'example.com'] }, /alternative names: example.com/],
+    [pair, { ...demand, ipAddresses: ['10.0.0.1'] }, /missing subject alternative names: 10.0.0.1/],
+    [{ ...pair, key: other.key }, demand, /key mismatch/],
+    [{ ...pair, certificate: 'rubbish' }, demand, /invalid certificate/],
   ] as const;
   for (const [given, wanted, fault] of faults) t.match(certificateFault(given, wanted), fault);
 });

@@ -68,7 +68,7 @@ export class StderrLogger implements Logger {
 
 /** The line that stands for lines that were dropped, in either form. */
 export function droppedLine(format: LogFormat, count: number): string {
-  const message = 'log lines dropped as nobody read them';
+  const message = 'log lines dropped: output is blocked';
   return format === 'json'
     ? JSON.stringify({ level: 'warn', message, count })
     : `WARN  ${message} count=${count}`;

@@ -123,7 +123,7 @@ export class WsLink implements Link {
         const frame = data as Buffer;
         if (this.#traffic !== undefined) this.#traffic.receivedBytes += frame.length;
         handler.onFrame(frame);
-      } else this.close(CLOSE.wrongData, 'only binary frames are understood');
+      } else this.close(CLOSE.wrongData, 'only binary frames are supported');
     });
     if (this.#isPaused) this.#webSocket.pause();
   }
@@ -142,7 +142,7 @@ export class WsLink implements Link {
       return true;
     }
     if (waiting > this.#limits.bufferedBytesMax) {
-      this.close(CLOSE.overload, `more than ${this.#limits.bufferedBytesMax} bytes wait unsent`);
+      this.close(CLOSE.overload, `send buffer exceeded ${this.#limits.bufferedBytesMax} bytes`);
       return false;
     }
     this.#drainBelow = drainMark(waiting);
@@ -198,7 +198,7 @@ export class WsLink implements Link {
     this.#look = { atMs: nowMs, bytes: this.receivedBytes, silentMs };
     // Timers may be a moment early, which must not cost a whole further interval.
     if (silentMs > deadAfterMs - pingIntervalMs / 2) {
-      this.close(1001, `nothing was heard for ${Math.round(silentMs)} ms`);
+      this.close(1001, `no data received for ${Math.round(silentMs)} ms`);
       this.#webSocket.terminate();
     } else if ((nowMs - this.#heardMs) * 2 >= pingIntervalMs) {
       this.#webSocket.ping();

@@ -190,7 +190,7 @@ t.test('an end that has gone silent is noticed (T8)', async (t) => {
   // A paused end reads nothing, so it answers no ping: as good as dead.
   far?.pause();
   await until('the client gives up', () => reason !== undefined);
-  t.match(reason?.message, /nothing was heard/);
+  t.match(reason?.message, /no data received/);
   await listener.close();
 });
 
@@ -221,7 +221,7 @@ t.test(
     t.same(ends, [], 'three looks, however far apart');
     look(1_000_000);
     await until('it is given up at the fourth', () => ends.length > 0);
-    t.match(ends[0]?.message, 'nothing was heard for 4000000 ms');
+    t.match(ends[0]?.message, 'no data received for 4000000 ms');
     await listener.close();
   },
 );

@@ -104,7 +104,7 @@ export class WsNetwork implements Network {
       address: bound,
       close: () => {
         this.#servers.delete(server);
-        for (const link of links) link.close(1001, 'the listener closes');
+        for (const link of links) link.close(1001, 'listener closed');
         return closeServer();
       },
     };
@@ -222,7 +222,7 @@ function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
   request.once('socket', (socket) => {
     const timer = setTimeout(() => {
       const isConnecting = socket.connecting;
-      if (isConnecting) request.destroy(new Error(`no connection within ${timeoutMs} ms`));
+      if (isConnecting) request.destroy(new Error(`connection timed out after ${timeoutMs} ms`));
     }, timeoutMs);
     socket.once('connect', () => clearTimeout(timer));
     socket.once('close', () => clearTimeout(timer));

@@ -38,11 +38,11 @@ export function stopSignal(): AbortSignal {
 function withHint(error: unknown): unknown {
   const hints = [
     ['STORE_UNREACHABLE', 'Is `keelson up` running?'],
-    ['STORE_COMPACTED', 'Leave --revision out, or name a later one.'],
-    ['STORE_CONNECTION_LOST', 'Whether the write happened is unknown: look with `kv get`.'],
-    ['STORE_LEASE_NOT_FOUND', '`keelson lease list` shows those that there are.'],
-    ['STORE_TIMEOUT', 'A majority of the replicas has to run: see `keelson status`.'],
-    ['RAFT_NO_LEADER', 'A majority of the replicas has to run: see `keelson status`.'],
+    ['STORE_COMPACTED', 'Omit --revision, or use a later one.'],
+    ['STORE_CONNECTION_LOST', 'The write may have been applied: check with `keelson kv get`.'],
+    ['STORE_LEASE_NOT_FOUND', 'See `keelson lease list`.'],
+    ['STORE_TIMEOUT', 'The cluster may have lost quorum: see `keelson status`.'],
+    ['RAFT_NO_LEADER', 'The cluster may have lost quorum: see `keelson status`.'],
   ] as const;
   const hint = hints.find(([code]) => hasCode(error, code));
   return hint === undefined ? error : new CommandError(`${describeFailure(error)}. ${hint[1]}`);

@@ -7,14 +7,14 @@ export function apiFileOptions(): readonly Option[] {
   return [
     new Option(
       '--encryption-provider-config <file>',
-      'which resources are encrypted in the store, and the keys; read again when it changes',
+      'EncryptionConfiguration for encryption at rest; reloaded on change',
     ),
-    new Option('--audit-log-path <file>', 'write down requests there; needs --audit-policy-file'),
-    new Option('--audit-policy-file <file>', 'which requests, and how much of each'),
-    new Option('--audit-log-maxsize <megabytes>', 'begin another file when it has this size')
+    new Option('--audit-log-path <file>', 'audit log file; requires --audit-policy-file'),
+    new Option('--audit-policy-file <file>', 'audit policy file'),
+    new Option('--audit-log-maxsize <megabytes>', 'rotate the audit log at this size')
       .argParser(wholeNumber(1, 1_000_000))
       .default(100),
-    new Option('--audit-log-maxbackup <n>', 'how many full files are kept; 0 for all')
+    new Option('--audit-log-maxbackup <n>', 'rotated audit logs to keep; 0 keeps all')
       .argParser(wholeNumber(0, 1_000_000))
       .default(0),
   ];

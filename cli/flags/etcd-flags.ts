@@ -5,9 +5,9 @@ import { parseAddress } from '../../base/node';
 /** What an etcd is reached by. */
 export function etcdOptions(): readonly Option[] {
   return [
-    new Option('--etcd-cafile <file>', "authority of the etcd's certificates (PEM)"),
-    new Option('--etcd-certfile <file>', 'certificate to show to the etcd (PEM)'),
-    new Option('--etcd-keyfile <file>', 'key of --etcd-certfile (PEM)'),
+    new Option('--etcd-cafile <file>', "CA that verifies etcd's certificates (PEM)"),
+    new Option('--etcd-certfile <file>', 'client certificate for etcd (PEM)'),
+    new Option('--etcd-keyfile <file>', 'private key for --etcd-certfile (PEM)'),
   ];
 }
 
@@ -16,12 +16,11 @@ export function storageOptions(): readonly Option[] {
   return [
     new Option(
       '--storage <storage>',
-      'where objects are kept: by replicas of keelson, or in an etcd of version 3.4 or newer ' +
-        '(default: keelson)',
+      'storage backend: keelson replicas, or an external etcd 3.4 or newer (default: keelson)',
     ).choices(['keelson', 'etcd']),
     new Option(
       '--etcd-servers <url,...>',
-      'members of the etcd, as http://host:port or https://host:port',
+      'etcd endpoints: http://host:port or https://host:port',
     ).argParser(etcdUrls),
     ...etcdOptions(),
   ];
@@ -32,7 +31,7 @@ export function etcdUrls(text: string): readonly string[] {
   return text.split(',').map((part) => {
     const [, address = ''] = /^https?:\/\/(.+)$/.exec(part.trim()) ?? [];
     if (parseAddress(address) === undefined) {
-      throw new InvalidArgumentError('It has to be http://host:port or https://host:port.');
+      throw new InvalidArgumentError('Must be http://host:port or https://host:port.');
     }
     return part.trim();
   });

@@ -13,12 +13,11 @@ export function retentionOptions(): readonly Option[] {
   return [
     new Option(
       '--quota-bytes <n>',
-      'size of a replica above which the store refuses writes that grow it, until there is room ' +
-        'again (default: 2 GiB)',
+      'storage quota per replica; above it, writes that add data are rejected (default: 2 GiB)',
     ).argParser(wholeNumber(1024 ** 2, Number.MAX_SAFE_INTEGER)),
     new Option(
       '--compaction-keep-revisions <n>',
-      'keep the history of so many revisions (default: that of the last 5 minutes)',
+      'revisions of history that compaction keeps (default: the last 5 minutes)',
     ).argParser(wholeNumber(0, Number.MAX_SAFE_INTEGER)),
   ];
 }
@@ -26,51 +25,46 @@ export function retentionOptions(): readonly Option[] {
 /** What {@link AccessOptions} are set by. */
 export function accessOptions(): readonly Option[] {
   return [
-    new Option('--authorization-mode <mode>', 'RBAC, or AlwaysAllow: everybody may do everything')
+    new Option('--authorization-mode <mode>', 'AlwaysAllow disables permission checks')
       .choices(['RBAC', 'AlwaysAllow'])
       .default('RBAC'),
-    new Option(
-      '--anonymous-auth <bool>',
-      'whether requests without a credential are served, as system:anonymous',
-    )
+    new Option('--anonymous-auth <bool>', 'serve unauthenticated requests as system:anonymous')
       .argParser(trueOrFalse)
       .default(true),
   ];
 }
 
 /** The directory of a cluster. */
-export function dataDirOption(what = 'directory of the cluster'): Option {
+export function dataDirOption(what = 'cluster data directory'): Option {
   return new Option('--data-dir <dir>', what).default(DEFAULT_DATA_DIR);
 }
 
 /** The flags of {@link LogOptions}. */
 export function logOptions(): readonly Option[] {
   return [
-    new Option('--log-level <level>', 'how much to log').choices([...LOG_LEVELS]).default('info'),
-    new Option('--log-format <format>', 'form of log lines')
-      .choices(['human', 'json'])
-      .default('human'),
+    new Option('--log-level <level>', 'minimum log level').choices([...LOG_LEVELS]).default('info'),
+    new Option('--log-format <format>', 'log format').choices(['human', 'json']).default('human'),
   ];
 }
 
 /** The flags of {@link StoreOptions}. */
 export function storeOptions(): readonly Option[] {
   return [
-    dataDirOption('find the store, and the certificates for it, in this cluster directory'),
+    dataDirOption('cluster data directory to read endpoints and certificates from'),
     new Option(
       '--endpoints <host:port,...>',
-      'ask these replicas instead of those of --data-dir; needs --ca, --cert, --key and --peer-name',
+      'replica endpoints, instead of --data-dir; requires --ca, --cert, --key and --peer-name',
     ).argParser(addressList),
-    new Option('--ca <file>', "the store's authority (PEM)"),
-    new Option('--cert <file>', 'certificate to show to the store (PEM)'),
-    new Option('--key <file>', 'key of --cert (PEM)'),
+    new Option('--ca <file>', "the store's CA certificate (PEM)"),
+    new Option('--cert <file>', 'client certificate for the store (PEM)'),
+    new Option('--key <file>', 'private key for --cert (PEM)'),
     new Option(
       '--peer-name <name>',
-      "DNS name that every replica's certificate has: peer.<cluster id>",
+      'DNS name to verify in replica certificates: peer.<cluster id>',
     ),
     new Option(
       '--insecure-plaintext',
-      'speak to the store without TLS: anyone who reaches its port can read and write everything',
+      'connect to the store without TLS: anyone who can reach its port has full access',
     ),
   ];
 }

@@ -10,7 +10,7 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   return (text) => {
     const value = Number(text);
     if (!/^\d+$/.test(text) || value < min || value > max) {
-      throw new InvalidArgumentError(`It has to be a whole number from ${min} to ${max}.`);
+      throw new InvalidArgumentError(`Must be an integer from ${min} to ${max}.`);
     }
     return value;
   };
@@ -19,7 +19,7 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
 /** One of the words of a table, in any case: etcdctl has them in capitals. */
 function wordOf<T>(words: Readonly<Record<string, T>>): (text: string) => T {
   const names = Object.keys(words);
-  const sentence = `It has to be ${names.slice(0, -1).join(', ')} or ${String(names.at(-1))}.`;
+  const sentence = `Must be ${names.slice(0, -1).join(', ')} or ${String(names.at(-1))}.`;
   return (text) => {
     const name = text.toLowerCase();
     if (!Object.hasOwn(words, name)) throw new InvalidArgumentError(sentence);
@@ -46,7 +46,7 @@ export const port = wholeNumber(0, 65_535);
 export function replicaCount(text: string): number {
   const value = Number(text);
   if (![1, 3, 5, 7].includes(value)) {
-    throw new InvalidArgumentError('It has to be 1, 3, 5 or 7.');
+    throw new InvalidArgumentError('Must be 1, 3, 5 or 7.');
   }
   return value;
 }
@@ -54,7 +54,7 @@ export function replicaCount(text: string): number {
 /** `host:port`. */
 export function address(text: string): string {
   if (parseAddress(text) === undefined) {
-    throw new InvalidArgumentError('It has to be host:port, with IPv6 hosts in brackets.');
+    throw new InvalidArgumentError('Must be host:port, with IPv6 hosts in brackets.');
   }
   return text;
 }
@@ -67,7 +67,7 @@ export function addressList(text: string): readonly string[] {
 /** A host name or IP address to listen on. */
 export function host(text: string): string {
   if (!/^[A-Za-z0-9.:_-]+$/.test(text)) {
-    throw new InvalidArgumentError('It has to be an IP address or a host name.');
+    throw new InvalidArgumentError('Must be an IP address or a host name.');
   }
   return text;
 }
@@ -79,14 +79,14 @@ export function nameList(text: string, before: readonly string[] = []): readonly
 
 /** 16 hex digits. */
 export function hexId(text: string): string {
-  if (!isHexId(text)) throw new InvalidArgumentError('It has to be 16 lower-case hex digits.');
+  if (!isHexId(text)) throw new InvalidArgumentError('Must be 16 lower-case hex digits.');
   return text;
 }
 
 /** A member's name; it becomes part of paths and certificates. */
 export function memberName(text: string): string {
   if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) {
-    throw new InvalidArgumentError('It has to be lower-case letters, digits and dashes.');
+    throw new InvalidArgumentError('Must be lower-case letters, digits and dashes.');
   }
   return text;
 }
@@ -100,7 +100,7 @@ export function memberList(text: string): readonly NamedMember[] {
     return id === undefined ? member : { ...member, memberId: hexId(id) };
   });
   if (new Set(members.map((member) => member.name)).size < members.length) {
-    throw new InvalidArgumentError('A name stands for two members.');
+    throw new InvalidArgumentError('Member names must be unique.');
   }
   return members;
 }
@@ -108,7 +108,7 @@ export function memberList(text: string): readonly NamedMember[] {
 /** `true` or `false`, as flags of Kubernetes have it. */
 export function trueOrFalse(text: string): boolean {
   if (text !== 'true' && text !== 'false') {
-    throw new InvalidArgumentError('It has to be true or false.');
+    throw new InvalidArgumentError('Must be true or false.');
   }
   return text === 'true';
 }
@@ -117,7 +117,7 @@ export function trueOrFalse(text: string): boolean {
 export function issuerUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== 'https:' || url.search !== '' || url.hash !== '') {
-    throw new InvalidArgumentError('It has to be an https URL without query and fragment.');
+    throw new InvalidArgumentError('Must be an https URL without a query or fragment.');
   }
   return text;
 }

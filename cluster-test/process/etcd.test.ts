@@ -28,13 +28,16 @@ t.test('there and back again', { skip: whyUnusable('etcd') ?? false }, async (t)
   await cluster.kubectl().ok(['create', '-f', '-'], configMap('old'));
   const [first = 0] = await versions(cluster, 'old');
   const move = ['migrate', '--from', `keelson:${cluster.dataDir}`, '--to', etcd.url];
-  t.match((await keelson(move)).stderr, /runs apiserver-1: start it with .*--apiservers 0/);
+  t.match(
+    (await keelson(move)).stderr,
+    /is running apiserver-1\. To migrate, start it with .*--apiservers 0/,
+  );
   await cluster.stop();
 
   await cluster.up(['--apiservers', '0']);
   const there = await keelson(move);
-  t.match(there.stdout, /^Copied and compared \d+ keys/, there.stderr);
-  t.match((await keelson(move)).stderr, /target has \d+ keys below \/registry/);
+  t.match(there.stdout, /^Copied and verified \d+ keys/, there.stderr);
+  t.match((await keelson(move)).stderr, /target has \d+ keys under \/registry/);
   await cluster.stop();
 
   await cluster.up(inEtcd);
@@ -49,13 +52,13 @@ t.test('there and back again', { skip: whyUnusable('etcd') ?? false }, async (t)
   await cluster.kubectl().ok(['create', '-f', '-'], configMap('new'));
   await cluster.stop();
   const forgotten = await keelson(['up', '--data-dir', cluster.dataDir, '--port', '0']);
-  t.match(forgotten.stderr, /objects of .* are in an etcd: give --storage=etcd/);
+  t.match(forgotten.stderr, /uses an external etcd\. Pass --storage=etcd/);
 
   const back = await ProcessCluster.start(['--replicas', '1', '--apiservers', '0']);
   t.teardown(() => back.destroy());
   const return_ = ['migrate', '--from', etcd.url, '--to', `keelson:${back.dataDir}`];
   const home = await keelson(return_);
-  t.match(home.stdout, /^Copied and compared \d+ keys/, home.stderr);
+  t.match(home.stdout, /^Copied and verified \d+ keys/, home.stderr);
   await back.stop();
   await back.up();
   const [third = 0, fresh = 0] = await versions(back, 'old', 'new');

@@ -69,12 +69,12 @@ t.test(
     t.match(await etcdctl(`snapshot save ${file}`, endpoints[0]), /Snapshot saved/);
     t.match(
       (await keelson(['snapshot', 'inspect', file])).stdout,
-      /is whole: revision \d+, \d+ keys/,
+      /is valid: revision \d+, \d+ keys/,
     );
     const restored = `${cluster.dataDir}-restored`;
     t.teardown(() => rmSync(restored, { recursive: true, force: true }));
     const args = ['snapshot', 'restore', file, '--data-dir', restored, '--replicas', '1'];
-    t.match((await keelson(args)).stdout, /holds a new cluster/);
+    t.match((await keelson(args)).stdout, /Restored cluster/);
     t.ok(existsSync(join(restored, 'cluster.json')));
     const without = await run('etcdctl', ['--endpoints', etcd.endpoints, 'get', 'hello'], {
       env: { ETCDCTL_API: '3' },

@@ -33,25 +33,25 @@ t.test('a member is replaced, and the leader removed, under load (R54, R56, R66)
   await eventually('it is refused', () => cluster.output.includes('is gone') || undefined);
 
   const removed = await member('remove', lost.name);
-  t.match(removed.stdout, new RegExp(`${lost.name} was removed: 2 voters left`), removed.stderr);
+  t.match(removed.stdout, new RegExp(`Removed ${lost.name}: 2 voters left`), removed.stderr);
   const added = await member('add', 'replica-4');
-  t.match(added.stdout, /replica-4 is a learner now/, added.stderr);
+  t.match(added.stdout, /Added replica-4 as a learner/, added.stderr);
   const promoted = await member('promote', 'replica-4', '--wait');
-  t.match(promoted.stdout, /replica-4 is a voter now, one of 3/, promoted.stderr);
+  t.match(promoted.stdout, /Promoted replica-4 to voter \(3 in total\)/, promoted.stderr);
   t.same(
     (await list()).filter(({ role }) => role === 'voter').map(({ name }) => name),
     ['replica-1', 'replica-2', 'replica-3', 'replica-4'].filter((name) => name !== lost.name),
   );
 
   const unknown = await member('promote', 'replica-9');
-  t.match(unknown.stderr, /There is no member replica-9: the members are/);
+  t.match(unknown.stderr, /Member replica-9 not found\. Members:/);
   const twice = await member('add', 'replica-4');
   t.match(twice.stderr, /Cannot add replica-4 as a member has that name/);
 
   const before = load.acknowledged;
   const old = await cluster.leader();
   const gone = await member('remove', old.name);
-  t.match(gone.stdout, new RegExp(`${old.name} was removed: 2 voters left`), gone.stderr);
+  t.match(gone.stdout, new RegExp(`Removed ${old.name}: 2 voters left`), gone.stderr);
   await eventually('its process has ended', () => !isAlive(old.pid) || undefined);
   const kept = await eventually('what it has left is kept', () =>
     readdirSync(dataDir).find((name) => name.startsWith(`removed-${old.name}-`)),

@@ -40,10 +40,10 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
   const { revision, keys } = JSON.parse(saved.stdout) as SnapshotSummary;
   t.ok(revision > 200);
   const inspected = await keelson(['snapshot', 'inspect', backup]);
-  t.match(inspected.stdout, new RegExp(`is whole: revision ${revision}, ${keys} keys`));
+  t.match(inspected.stdout, new RegExp(`is valid: revision ${revision}, ${keys} keys`));
   t.match(
     (await keelson(['verify', dataDir])).stdout,
-    /replica-1: Cannot verify .* while a replica/,
+    /replica-1: Cannot verify .* locked by a running replica/,
   );
   await load.stop();
 
@@ -54,8 +54,8 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
     damage(join(dataDir, name, 'state', '1'));
     const damaged = await keelson(['verify', dataDir]);
     t.equal(damaged.exitCode, 1);
-    t.match(damaged.stdout, new RegExp(`${name}: DAMAGED STATE: .*start it, and it takes a new`));
-    t.match(damaged.stdout, new RegExp(`${leader.name}: sound, revision`));
+    t.match(damaged.stdout, new RegExp(`${name}: CORRUPT STATE: .*start the member to rebuild`));
+    t.match(damaged.stdout, new RegExp(`${leader.name}: ok, revision`));
     await cluster.up();
     await eventually('it was rebuilt, and takes part', async () =>
       (await cluster.status()).find(
@@ -75,7 +75,7 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
     const restored = await keelson(['snapshot', 'restore', backup, '--data-dir', fresh]);
     t.equal(restored.exitCode, 0, restored.stderr);
     const again = await keelson(['snapshot', 'restore', backup, '--data-dir', fresh]);
-    t.match(again.stderr, /as it is not empty: nothing was changed/);
+    t.match(again.stderr, /is not empty; nothing was changed/);
     const second = await ProcessCluster.start([], { dataDir: fresh });
     t.teardown(() => second.destroy());
     const namespaces = await second.kubectl().run(['get', 'namespaces', '-o', 'name']);

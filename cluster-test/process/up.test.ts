@@ -145,7 +145,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
       cluster.upFile().processes.find(({ role }) => role === 'apiserver')!.pid;
     const before = pidOf();
     process.kill(before, 'SIGKILL');
-    await eventually('it is said', () => /cannot note what runs: EISDIR/.test(cluster.output));
+    await eventually('it is said', () => /failed to update up.json.*: EISDIR/.test(cluster.output));
     await eventually('the API server is back', () => /apiserver-1 is running/.test(cluster.output));
     t.equal(pidOf(), before, 'nothing was written');
     rmSync(obstacle, { recursive: true });

@@ -113,7 +113,7 @@ async function newMember(
   }
   const { random } = systemRandom();
   if (options.address === undefined && options.endpoints !== undefined) {
-    throw new CommandError(`Cannot add ${name} without --address: where will it listen?`);
+    throw new CommandError(`Adding ${name} with --endpoints requires --address.`);
   }
   const taken = new Set(members.map((member) => member.address));
   const address = options.address ?? (await freeAddress(LOOPBACK, random, taken));
@@ -157,7 +157,7 @@ export function memberOf({ members }: Pick<MemberList, 'members'>, name: string)
   const member = members.find((each) => each.name === name);
   if (member !== undefined) return member;
   const names = members.map((each) => each.name).join(', ');
-  throw new CommandError(`There is no member ${name}: the members are ${names}.`);
+  throw new CommandError(`Member ${name} not found. Members: ${names}.`);
 }
 
 /** Through refusals that pass by themselves: another change, or a leader that is new. */

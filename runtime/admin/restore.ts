@@ -70,13 +70,12 @@ export async function restoreCluster(
 function checkTarget(root: string, building: string): void {
   if (existsSync(building)) {
     throw new CommandError(
-      `Cannot restore into ${root} as ${building} is there: another restore runs, or one was ` +
-        'interrupted. Delete that directory if none runs.',
+      `Cannot restore into ${root}: ${building} exists, so another restore is running or was ` +
+        'interrupted. If none is running, delete that directory.',
     );
   }
   if (!existsSync(root) || readdirSync(root).length === 0) return;
   throw new CommandError(
-    `Cannot restore into ${root} as it is not empty: nothing was changed. Name a new directory ` +
-      'with --data-dir.',
+    `Data directory ${root} is not empty; nothing was changed. Restore into a new --data-dir.`,
   );
 }

@@ -73,10 +73,8 @@ export function chooseTransfer(
   if (leader === undefined) {
     const lost = answers.length - reachable.length;
     throw new CommandError(
-      `Cannot transfer leadership as none of ${reachable.length} reachable members leads` +
-        (lost === 0
-          ? ': try again in a moment.'
-          : `; ${lost} cannot be reached: see keelson status.`),
+      `Leadership transfer failed: no leader among ${reachable.length} reachable members` +
+        (lost === 0 ? '; try again shortly.' : `; ${lost} unreachable. See \`keelson status\`.`),
     );
   }
   const target = to === undefined ? undefined : findTarget(answers, to, nameAt);
@@ -97,42 +95,38 @@ function findTarget(
     names.push(name ?? answer.address);
     if (name !== to) continue;
     if (answer.reachable) return answer.status;
-    throw new CommandError(
-      `Cannot transfer leadership to ${to} as it cannot be reached: ${answer.reason}`,
-    );
+    throw new CommandError(`Leadership transfer failed: ${to} is unreachable: ${answer.reason}`);
   }
-  throw new CommandError(
-    `Cannot transfer leadership as there is no member ${to}: the members are ${names.join(', ')}.`,
-  );
+  throw new CommandError(`Member ${to} not found. Members: ${names.join(', ')}.`);
 }
 
 /** The sentence for a transfer that did not happen. */
 export function describeRefusal(
   reason: TransferReason,
   leader: string,
-  target = 'another member',
+  target = 'the target',
 ): string {
-  const still = `${leader} leads on, and takes writes again`;
+  const still = `${leader} is still the leader and accepts writes again`;
   switch (reason) {
     case 'notLeader':
-      return `Cannot transfer leadership as ${leader} lost it meanwhile: see keelson status.`;
+      return `Leadership transfer failed: ${leader} is no longer the leader. See \`keelson status\`.`;
     case 'alreadyLeader':
-      return `${leader} leads already.`;
+      return `${leader} is already the leader.`;
     case 'notVoter':
-      return `Cannot transfer leadership to ${target} as it has no vote.`;
+      return `Leadership transfer failed: ${target} is not a voter.`;
     case 'noTarget':
-      return `Cannot transfer leadership as ${leader} is the only voter.`;
+      return `Leadership transfer failed: ${leader} is the only voter.`;
     case 'busy':
-      return `Cannot transfer leadership to ${target} as a transfer to another member is under way.`;
+      return `Leadership transfer to ${target} failed: another transfer is in progress.`;
     case 'timeout':
       return (
-        `Cannot transfer leadership as ${target} did not take over within an election timeout: ` +
+        `Leadership transfer failed: ${target} did not take over within an election timeout. ` +
         `${still}.`
       );
     case 'noLeader':
-      return `${leader} stepped down, and no other leader is known yet: see keelson status.`;
+      return `${leader} stepped down, but no new leader is known yet. See \`keelson status\`.`;
     case 'stopped':
-      return `Cannot transfer leadership as ${leader} is stopping.`;
+      return `Leadership transfer failed: ${leader} is shutting down.`;
   }
 }
 

@@ -49,11 +49,11 @@ t.test('a full audit log gets the time into its name; the oldest go', async (t) 
   );
 
   t.equal(openAuditLog(limits, parts), undefined);
-  t.throws(() => openAuditLog({ auditLogPath, ...limits }, parts), /need each other/);
+  t.throws(() => openAuditLog({ auditLogPath, ...limits }, parts), /must be set together/);
   writeFileSync(auditPolicyFile, 'kind: Policy');
   t.throws(
     () => openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts),
-    new RegExp(`Cannot use the audit policy ${auditPolicyFile}: apiVersion: Required value`),
+    new RegExp(`Cannot load the audit policy ${auditPolicyFile}: apiVersion: Required value`),
   );
 });
 
@@ -69,7 +69,7 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
   const clock = new ManualClock();
   const errors: string[] = [];
   const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
-  t.throws(() => openEncryption(file, { clock, logger }), /Cannot use the encryption.*ENOENT/);
+  t.throws(() => openEncryption(file, { clock, logger }), /Cannot load the encryption.*ENOENT/);
   write('one');
   const transformer = openEncryption(file, { clock, logger })?.transformerOf({
     group: '',
@@ -84,7 +84,7 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
   writeFileSync(file, 'kind: Nothing');
   clock.advance(5_000);
   t.equal(prefix(), 'k8s:enc:aesgcm:v1:two:');
-  t.same(errors, ['the encryption configuration stays as it was']);
+  t.same(errors, ['failed to reload the encryption configuration; keeping the previous one']);
   t.end();
 });
 
@@ -98,10 +98,13 @@ t.test('keelson up gives each of several API servers an audit log of its own', (
 t.test('flags of an etcd that do not go together are refused by name', (t) => {
   const [plain, tls] = [['http://a:1'], ['https://a:1']];
   const cases: readonly (readonly [StorageOptions, RegExp])[] = [
-    [{ storage: 'etcd' }, /--storage=etcd needs --etcd-servers/],
-    [{ etcdServers: plain }, /--etcd-servers needs --storage=etcd/],
-    [{ storage: 'etcd', etcdServers: tls, etcdCertfile: 'c' }, /--etcd-keyfile need each other/],
-    [{ storage: 'etcd', etcdServers: plain, etcdCafile: 'c' }, /for http:\/\/a:1: say https/],
+    [{ storage: 'etcd' }, /--storage=etcd requires --etcd-servers/],
+    [{ etcdServers: plain }, /--etcd-servers requires --storage=etcd/],
+    [
+      { storage: 'etcd', etcdServers: tls, etcdCertfile: 'c' },
+      /--etcd-keyfile must be set together/,
+    ],
+    [{ storage: 'etcd', etcdServers: plain, etcdCafile: 'c' }, /require https.*http:\/\/a:1/],
   ];
   for (const [flags, expected] of cases) t.throws(() => etcdServersOf(flags), expected);
   t.equal(etcdServersOf({}), undefined);
@@ -110,6 +113,6 @@ t.test('flags of an etcd that do not go together are refused by name', (t) => {
   const { random } = systemRandom();
   const parts = { clock: new RealClock(), random, logger: nullLogger };
   const wrong = { etcdServers: tls, etcdCafile: __filename };
-  t.throws(() => openEtcd(wrong, parts), /Cannot use --etcd-cafile .*test.js: /);
+  t.throws(() => openEtcd(wrong, parts), /Invalid --etcd-cafile .*test.js: /);
   t.end();
 });

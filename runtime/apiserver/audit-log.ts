@@ -42,9 +42,9 @@ export function openAuditLog(
   const { auditLogPath: path, auditPolicyFile: policyFile } = options;
   if (path === undefined && policyFile === undefined) return undefined;
   if (path === undefined || policyFile === undefined) {
-    throw new CommandError('--audit-log-path and --audit-policy-file need each other.');
+    throw new CommandError('--audit-log-path and --audit-policy-file must be set together.');
   }
-  const policy = attempt(`use the audit policy ${policyFile}`, () =>
+  const policy = attempt(`load the audit policy ${policyFile}`, () =>
     parseAuditPolicy(readFileSync(policyFile, 'utf8')),
   );
   const file = attempt(`write the audit log ${path}`, () => new AuditFile(path, options, context));
@@ -110,7 +110,7 @@ class AuditFile {
     } catch (error) {
       // A request must not fail for it: the log goes on where it can.
       const { message } = error as Error;
-      this.#context.logger.error('the audit log could not be replaced', {
+      this.#context.logger.error('audit log rotation failed', {
         path: this.#path,
         message,
       });

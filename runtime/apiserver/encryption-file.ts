@@ -25,7 +25,7 @@ export function openEncryption(
     known = readFileSync(file, 'utf8');
     encryption = new Encryption(aesGcm, parseEncryptionConfig(known));
   } catch (error) {
-    throw new CommandError(`Cannot use the encryption configuration ${file}: ${textOf(error)}`);
+    throw new CommandError(`Cannot load the encryption configuration ${file}: ${textOf(error)}`);
   }
   const readAgain = (): void => {
     try {
@@ -33,10 +33,13 @@ export function openEncryption(
       if (text !== known) {
         known = text;
         encryption.use(parseEncryptionConfig(text));
-        logger.info('the encryption configuration was read again', { file });
+        logger.info('reloaded the encryption configuration', { file });
       }
     } catch (error) {
-      logger.error('the encryption configuration stays as it was', { file, error: textOf(error) });
+      logger.error('failed to reload the encryption configuration; keeping the previous one', {
+        file,
+        error: textOf(error),
+      });
     }
     cancel = clock.after(READ_AGAIN_MS, readAgain);
   };

@@ -147,7 +147,7 @@ async function listen(server: ApiHttpServer, address: string): Promise<string> {
 function readServing(options: StartApiServerOptions): ServingCertificates {
   const { tlsCert, tlsKey, clientCa } = options;
   if (options.endpoints !== undefined && (tlsCert === undefined || tlsKey === undefined)) {
-    throw new CommandError('--endpoints needs --tls-cert, --tls-key and --client-ca too.');
+    throw new CommandError('--endpoints requires --tls-cert, --tls-key and --client-ca.');
   }
   const pki = pkiPaths(dataPaths(options.dataDir).pki);
   return {
@@ -162,7 +162,7 @@ function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccoun
   const own = pkiPaths(dataPaths(options.dataDir).pki).serviceAccounts;
   const signing = options.serviceAccountSigningKeyFile;
   if (options.endpoints !== undefined && signing === undefined) {
-    throw new CommandError('--endpoints needs --service-account-signing-key-file too.');
+    throw new CommandError('--endpoints requires --service-account-signing-key-file.');
   }
   const accepted = [...(signing === undefined ? [own.publicKeys] : []), ...serviceAccountKeyFile];
   try {
@@ -175,7 +175,7 @@ function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccoun
     if (error instanceof CommandError) throw error;
     const files = [signing ?? own.signingKey, ...accepted].join(', ');
     const why = (error as Error).message;
-    throw new CommandError(`Cannot use the service-account keys in ${files}: ${why}`);
+    throw new CommandError(`Invalid service account keys in ${files}: ${why}`);
   }
 }
 

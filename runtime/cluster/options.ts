@@ -27,10 +27,10 @@ export function etcdOf(options: ClusterOptions): EtcdServers | undefined {
   const servers = etcdServersOf(options);
   if (servers === undefined) return undefined;
   if (options.replicas !== undefined) {
-    throw new CommandError('--replicas is of no use with --storage=etcd: leave one of them out.');
+    throw new CommandError('--replicas cannot be combined with --storage=etcd.');
   }
   if (options.apiservers === 0) {
-    throw new CommandError('--apiservers 0 leaves nothing to run with --storage=etcd.');
+    throw new CommandError('--apiservers 0 cannot be combined with --storage=etcd.');
   }
   return servers;
 }

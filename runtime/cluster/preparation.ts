@@ -29,9 +29,8 @@ export async function takeDirectory(paths: DataPaths): Promise<DirectoryLock> {
   const lock = await new RealDisk(paths.root).lock('');
   if ('release' in lock) return lock;
   throw new CommandError(
-    `Cannot use the data directory ${paths.root} as another keelson up holds it ` +
-      `(${lock.heldBy ?? 'its process is unknown'}): stop that one, or choose another directory ` +
-      'with --data-dir.',
+    `Data directory ${paths.root} is locked by another keelson up ` +
+      `(${lock.heldBy ?? 'unknown process'}). Stop it, or use a different --data-dir.`,
   );
 }
 
@@ -48,8 +47,7 @@ export async function awaitFormer(
   for (let look = 0; clock.monotonicMs() < untilMs; look++) {
     const held = await Promise.all(former.map(holdsPort));
     if (!held.includes(true)) return;
-    if (look === 0)
-      say('waits for the processes of an earlier keelson up, which end by themselves');
+    if (look === 0) say('waiting for the processes of a previous keelson up to exit');
     await delay(clock, FORMER_LOOK_MS);
   }
 }
@@ -87,22 +85,22 @@ export async function ensureClusterFile(
   }
   if (existing.storage === 'etcd' && options.storage === undefined) {
     throw new CommandError(
-      `Cannot start replicas as the objects of ${paths.root} are in an etcd: give --storage=etcd ` +
-        'and --etcd-servers, or --storage=keelson for what its replicas had before.',
+      `The cluster in ${paths.root} uses an external etcd. Pass --storage=etcd and ` +
+        "--etcd-servers, or --storage=keelson to return to the replicas' old data.",
     );
   }
   if (isInEtcd) return kept(paths, existing, true);
   if (existing.members.length === 0) {
     throw new CommandError(
-      `Cannot start replicas as ${paths.root} never had any: choose another directory with ` +
-        '--data-dir, and copy the objects there with keelson migrate.',
+      `The cluster in ${paths.root} was created without replicas. Use a new --data-dir, and ` +
+        'copy the objects with `keelson migrate`.',
     );
   }
   const count = existing.members.length;
   if (options.replicas !== undefined && options.replicas !== count) {
     throw new CommandError(
-      `Cannot start ${options.replicas} replicas as ${paths.root} holds a cluster of ${count}: ` +
-        `leave --replicas out, or choose another directory with --data-dir.`,
+      `--replicas ${options.replicas} does not match the cluster in ${paths.root}, which has ` +
+        `${count}. Omit --replicas, or use a different --data-dir.`,
     );
   }
   return existing.storage === 'etcd' ? kept(paths, existing, false) : existing;
@@ -125,7 +123,7 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
   if (apiservers === 0) return;
   const count = port === 0 ? 1 : apiservers > 1 ? apiservers + 1 : 1;
   if (port + count - 1 > 65_535) {
-    throw new CommandError(`Cannot use ports up to ${port + count - 1}: choose a lower --port.`);
+    throw new CommandError(`Port ${port + count - 1} is out of range: choose a lower --port.`);
   }
   for (let wanted = port; wanted < port + count; wanted++) {
     const found = await probePort(bindAddress, wanted);
@@ -133,9 +131,9 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
     const at = formatAddress({ host: bindAddress, port: wanted });
     throw new CommandError(
       found === 'EADDRINUSE'
-        ? `Cannot listen on ${at} as that port is in use: stop the process that listens there, ` +
-            'or choose another with --port (0 takes any free one).'
-        : `Cannot listen on ${at} (${found}): choose another with --bind-address and --port.`,
+        ? `Cannot listen on ${at}: address already in use. Stop the process that uses it, or ` +
+            'choose another --port (0 picks a free one).'
+        : `Cannot listen on ${at} (${found}): choose another --bind-address or --port.`,
     );
   }
 }

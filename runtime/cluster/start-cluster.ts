@@ -130,14 +130,14 @@ class SupervisedCluster implements Cluster {
     if (this.#isStopping()) return undefined;
     this.#changed();
     const slow = this.#clock.after(SLOW_START_MS, () =>
-      this.#log(`not ready yet; what the processes say is in ${this.#paths.logs}`),
+      this.#log(`not ready yet; see the logs in ${this.#paths.logs}`),
     );
     this.#stop.signal.addEventListener('abort', slow, { once: true });
     const failures = await this.#startProcesses();
     if (this.#isStopping()) return undefined;
     const problem = failures.find((failure) => failure !== undefined);
     if (problem !== undefined && !this.#options.restart) {
-      throw new CommandError(`Cannot start an API server: ${problem}`);
+      throw new CommandError(`API server failed to start: ${problem}`);
     }
     await this.#apiServersReady();
     slow();
@@ -192,7 +192,7 @@ class SupervisedCluster implements Cluster {
       clock: this.#clock,
       cluster,
       start: (member) => {
-        this.#log(`${member.name} joins the cluster at ${member.address}`);
+        this.#log(`${member.name} is joining the cluster at ${member.address}`);
         void this.#startReplica(member);
       },
       stop: ({ name }) => this.#supervisor.remove(name, REPLICA_GRACE_MS),
@@ -220,7 +220,8 @@ class SupervisedCluster implements Cluster {
     } catch (error) {
       // A full disk, most likely: what runs goes on, and the next change is noted with this one.
       const { message } = error as Error;
-      if (message !== this.#notNoted) this.#log(`cannot note what runs: ${message}`);
+      if (message !== this.#notNoted)
+        this.#log(`failed to update up.json or cluster.json: ${message}`);
       this.#notNoted = message;
     }
     for (const wake of this.#waiters.splice(0)) wake();
@@ -253,7 +254,7 @@ class SupervisedCluster implements Cluster {
     const cancel = this.#clock.after(RENEWAL_CHECK_MS, () => {
       void this.#renewCertificates()
         .catch((error: unknown) => {
-          this.#log(`certificates could not be renewed: ${String(error)}`);
+          this.#log(`certificate renewal failed: ${String(error)}`);
         })
         .then(() => this.#watchCertificates());
     });

@@ -95,7 +95,9 @@ export class UpMembers {
     try {
       return readClusterFile(this.#options.paths);
     } catch (error) {
-      this.#options.say(`the members are left as they are: ${(error as Error).message}`);
+      this.#options.say(
+        `failed to reload cluster.json; keeping the current members: ${(error as Error).message}`,
+      );
       this.#seen = stampOf(this.#options.paths.cluster);
       return undefined;
     }
@@ -121,7 +123,7 @@ export class UpMembers {
   /** A member may have the name of one that still ends: it begins when that one is gone. */
   #inTurn({ name }: ClusterMember, run: () => void | Promise<void>): void {
     const turn = (this.#turns.get(name) ?? Promise.resolve()).then(run).catch((error: unknown) => {
-      this.#options.say(`${name} could not be replaced: ${String(error)}`);
+      this.#options.say(`failed to apply the membership change for ${name}: ${String(error)}`);
     });
     this.#turns.set(name, turn);
   }

@@ -42,10 +42,7 @@ const cluster = (): Promise<ClusterFile> => newCluster(3, '127.0.0.1', new Seede
 t.test('a cluster is written once and read back; members keep their ports', async (t) => {
   const paths = temporaryPaths(t);
   t.equal(readClusterFile(paths), undefined);
-  t.throws(
-    () => requireClusterFile(paths),
-    /there is no cluster.json.*run `keelson up` there first/,
-  );
+  t.throws(() => requireClusterFile(paths), /no cluster.json.*Run `keelson up` first/);
   const made = await cluster();
   writeClusterFile(paths, made);
   t.same(requireClusterFile(paths), made);
@@ -67,7 +64,7 @@ t.test('a cluster is written once and read back; members keep their ports', asyn
     JSON.stringify({ ...made, members: [{}] }),
   ]) {
     writeFileSync(paths.cluster, text);
-    t.throws(() => readClusterFile(paths), /is not what keelson wrote.*--data-dir/, text);
+    t.throws(() => readClusterFile(paths), /is corrupt.*--data-dir/, text);
   }
 });
 
@@ -172,7 +169,7 @@ t.test('the authorities of API and store do not vouch for each other', async (t)
   const admin = { certificate: read(pki.admin.certificate), key: read(pki.admin.key) };
   t.match(
     certificateFault(admin, { ...demand, authority: read(pki.storeAuthority.certificate) }),
-    /another authority/,
+    /different CA/,
   );
   t.equal(
     certificateFault(admin, { ...demand, authority: read(pki.apiAuthority.certificate) }),
@@ -243,8 +240,11 @@ t.test('a kubeconfig is what clients read, and never goes over another file', (t
   checkKubeconfigPath(paths.kubeconfig);
   const other = join(paths.root, 'mine');
   writeFileSync(other, 'apiVersion: v1\n');
-  t.throws(() => checkKubeconfigPath(other), /did not write what is there.*--kubeconfig/);
-  t.throws(() => checkKubeconfigPath(join(homedir(), '.kube', 'config')), /that is your own/);
+  t.throws(() => checkKubeconfigPath(other), /did not write.*--kubeconfig/);
+  t.throws(
+    () => checkKubeconfigPath(join(homedir(), '.kube', 'config')),
+    /your default kubeconfig/,
+  );
   t.end();
 });
 
@@ -343,7 +343,7 @@ t.test('no member is added under a name that keelson up uses itself', async (t) 
   const { root } = temporaryPaths(t);
   for (const name of ['pki', 'logs', 'kubeconfig', 'lock', 'apiserver-1']) {
     const added = addMember(name, { dataDir: root });
-    await t.rejects(added, /keelson up uses that name itself: choose another/, name);
+    await t.rejects(added, /is reserved: choose another/, name);
   }
   await t.rejects(addMember('replica-4', { dataDir: root }), /no cluster.json/);
 });
@@ -365,7 +365,10 @@ t.test('the store is found by directory, or by endpoints with certificates', asy
     made.members.map((member) => member.address),
   );
   const endpoints = ['127.0.0.1:1'];
-  t.throws(() => openStoreAccess({ ...flags, endpoints }), /--endpoints needs --ca, --cert, --key/);
+  t.throws(
+    () => openStoreAccess({ ...flags, endpoints }),
+    /--endpoints requires --ca, --cert, --key/,
+  );
   t.same(openStoreAccess({ ...flags, endpoints, insecurePlaintext: true }).endpoints, endpoints);
   const pki = pkiPaths(paths.pki);
   const identity = {

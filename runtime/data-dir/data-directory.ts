@@ -78,9 +78,7 @@ export function dataPaths(directory: string): DataPaths {
 /** Fails if a member cannot have a name, as other files or other processes of a cluster have it. */
 export function checkMemberName(name: string): void {
   if (!/^(pki|logs|kubeconfig|lock|apiserver-\d+)$/.test(name)) return;
-  throw new CommandError(
-    `Cannot add a member ${name} as keelson up uses that name itself: choose another one.`,
-  );
+  throw new CommandError(`Member name ${name} is reserved: choose another.`);
 }
 
 /** Makes a directory that only its owner can enter. */
@@ -89,8 +87,7 @@ export function makePrivateDirectory(path: string): void {
     mkdirSync(path, { recursive: true, mode: 0o700 });
   } catch (error) {
     throw new CommandError(
-      `Cannot make the directory ${path}: ${(error as Error).message}. ` +
-        'Choose another with --data-dir.',
+      `Cannot create directory ${path}: ${(error as Error).message}. Use a different --data-dir.`,
     );
   }
 }
@@ -121,8 +118,7 @@ export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
   const cluster = parseClusterFile(text);
   if (cluster === undefined) {
     throw new CommandError(
-      `Cannot use ${paths.cluster} as it is not what keelson wrote: restore it from a backup, ` +
-        'or choose another directory with --data-dir.',
+      `${paths.cluster} is corrupt: restore it from a backup, or use a different --data-dir.`,
     );
   }
   return cluster;
@@ -133,8 +129,8 @@ export function requireClusterFile(paths: DataPaths): ClusterFile {
   const cluster = readClusterFile(paths);
   if (cluster !== undefined) return cluster;
   throw new CommandError(
-    `Cannot find a cluster in ${paths.root} (there is no cluster.json): ` +
-      'run `keelson up` there first, or name its directory with --data-dir.',
+    `No cluster found in ${paths.root} (no cluster.json). Run \`keelson up\` first, or set ` +
+      '--data-dir.',
   );
 }
 

@@ -37,8 +37,8 @@ export function requireMemberFile(directory: string): MemberFile {
   const found = readMemberFile(directory);
   if (typeof found === 'object') return found;
   throw new CommandError(
-    `Cannot find a member in ${directory} (there is no readable member.json): ` +
-      'name its own directory, like .keelson/replica-1.',
+    `No member found in ${directory} (no readable member.json). Specify a member directory, ` +
+      'such as .keelson/replica-1.',
   );
 }
 
@@ -51,8 +51,8 @@ export async function lockMemberDirectory(
   const lock = await disk.lock('');
   if ('release' in lock) return lock;
   throw new CommandError(
-    `Cannot ${verb} ${directory} while a replica uses it ` +
-      `(${lock.heldBy ?? 'its process is unknown'}): stop that one first.`,
+    `Cannot ${verb} ${directory}: it is locked by a running replica ` +
+      `(${lock.heldBy ?? 'unknown process'}). Stop the replica first.`,
   );
 }
 

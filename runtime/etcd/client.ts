@@ -44,14 +44,14 @@ function checkTls(servers: EtcdServers): void {
     try {
       use();
     } catch (error) {
-      throw new CommandError(`Cannot use ${name}: ${(error as Error).message}`);
+      throw new CommandError(`Invalid ${name}: ${(error as Error).message}`);
     }
   };
   if (authority !== undefined) {
     // A secure context would take any text for authorities, and trust none.
     check(`--etcd-cafile ${servers.etcdCafile}`, () => new X509Certificate(authority));
   }
-  check(`--etcd-certfile ${servers.etcdCertfile} with its key`, () =>
+  check(`--etcd-certfile ${servers.etcdCertfile} or its key`, () =>
     createSecureContext({ cert: certificate, key }),
   );
 }

@@ -21,9 +21,9 @@ export function etcdServersOf(options: StorageOptions): EtcdServers | undefined 
   const { storage, etcdServers, etcdCafile, etcdCertfile, etcdKeyfile } = options;
   if (storage !== 'etcd') {
     if (etcdServers === undefined) return undefined;
-    throw new CommandError('--etcd-servers needs --storage=etcd too.');
+    throw new CommandError('--etcd-servers requires --storage=etcd.');
   }
-  if (etcdServers === undefined) throw new CommandError('--storage=etcd needs --etcd-servers too.');
+  if (etcdServers === undefined) throw new CommandError('--storage=etcd requires --etcd-servers.');
   return checkedServers({
     etcdServers,
     ...(etcdCafile === undefined ? {} : { etcdCafile }),
@@ -36,13 +36,13 @@ export function etcdServersOf(options: StorageOptions): EtcdServers | undefined 
 export function checkedServers(servers: EtcdServers): EtcdServers {
   const { etcdServers, etcdCafile, etcdCertfile, etcdKeyfile } = servers;
   if ((etcdCertfile === undefined) !== (etcdKeyfile === undefined)) {
-    throw new CommandError('--etcd-certfile and --etcd-keyfile need each other.');
+    throw new CommandError('--etcd-certfile and --etcd-keyfile must be set together.');
   }
   const isTls = etcdCafile !== undefined || etcdCertfile !== undefined;
   const plain = etcdServers.find((url) => url.startsWith('http:'));
   if (isTls && plain !== undefined) {
     throw new CommandError(
-      `Cannot use --etcd-cafile or --etcd-certfile for ${plain}: say https in --etcd-servers.`,
+      `--etcd-cafile and --etcd-certfile require https endpoints, got ${plain}.`,
     );
   }
   return servers;

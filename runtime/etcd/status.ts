@@ -18,7 +18,7 @@ async function ask(server: EtcdServers): Promise<EndpointStatus> {
   const [clock, { random }] = [new RealClock(), systemRandom()];
   const kv = openEtcd(server, { clock, random, logger: nullLogger });
   const answered = new AbortController();
-  const silent = delay(clock, TIMEOUT_MS, answered.signal).then(() => 'no answer');
+  const silent = delay(clock, TIMEOUT_MS, answered.signal).then(() => 'no response');
   try {
     const status = await Promise.race([kv.status(), silent]);
     if (typeof status === 'string') return { address, reachable: false, reason: status };

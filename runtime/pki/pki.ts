@@ -145,8 +145,8 @@ export async function ensureMemberCertificate(options: {
   const authority = readPair(paths.storeAuthority);
   if (authority === undefined) {
     throw new CommandError(
-      `Cannot make a certificate for ${member.name} as the authority ` +
-        `${paths.storeAuthority.certificate} or its key is missing: restore it from a backup.`,
+      `Cannot issue a certificate for ${member.name}: the CA certificate ` +
+        `${paths.storeAuthority.certificate} or its key is missing. Restore it from a backup.`,
     );
   }
   const request = memberRequest(clusterId, member.name, member.address);

@@ -55,8 +55,8 @@ t.test('health has named checks; only what a restart mends is asked by /livez', 
   t.equal(await ask('/readyz/nonsense'), '404 not found');
   const cases = [
     ['leader', { hasLeader: false }, 'no leader is known'],
-    ['disk', { disk: 'stuck' }, 'the disk of the log is in state stuck'],
-    ['state', { hasState: false }, 'the first snapshot has not come yet'],
+    ['disk', { disk: 'stuck' }, 'WAL disk state is stuck'],
+    ['state', { hasState: false }, 'waiting for the initial snapshot'],
   ] as const;
   for (const [name, change, problem] of cases) {
     figures = { ...HEALTHY, ...change };

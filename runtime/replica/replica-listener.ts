@@ -25,12 +25,12 @@ const CHECKS: readonly Check[] = [
   {
     name: 'disk',
     paths: ['healthz', 'readyz'],
-    problem: ({ disk }) => (disk === 'ok' ? undefined : `the disk of the log is in state ${disk}`),
+    problem: ({ disk }) => (disk === 'ok' ? undefined : `WAL disk state is ${disk}`),
   },
   {
     name: 'state',
     paths: ['healthz', 'readyz'],
-    problem: ({ hasState }) => (hasState ? undefined : 'the first snapshot has not come yet'),
+    problem: ({ hasState }) => (hasState ? undefined : 'waiting for the initial snapshot'),
   },
 ];
 

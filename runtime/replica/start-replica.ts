@@ -136,8 +136,7 @@ async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise
   } catch (error) {
     if (!hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
     throw new CommandError(
-      `${error.message}. Other members know this one by that address: stop the process that ` +
-        'has it.',
+      `${error.message}. Peers expect this member at that address: stop the process that uses it.`,
     );
   }
 }
@@ -151,7 +150,7 @@ function membershipOf(options: StartReplicaOptions): Membership {
   if (own === undefined) {
     const names = cluster.members.map((member) => member.name).join(', ');
     throw new CommandError(
-      `Cannot start ${options.name} as ${paths.cluster} names only ${names}: choose one with --name.`,
+      `Member ${options.name} not found in ${paths.cluster}. Set --name to one of: ${names}.`,
     );
   }
   const pki = pkiPaths(paths.pki);
@@ -173,7 +172,7 @@ function membershipOf(options: StartReplicaOptions): Membership {
 function membershipByFlags(options: StartReplicaOptions): Membership {
   const { members, clusterId, memberDir, ca, cert, key } = options;
   if (members === undefined || clusterId === undefined || memberDir === undefined) {
-    throw new CommandError('--members, --cluster-id and --member-dir are given together.');
+    throw new CommandError('--members, --cluster-id and --member-dir must be set together.');
   }
   const peers = members.map(({ name, address, memberId }) => ({
     memberId: memberId ?? memberIdOf(clusterId, name),
@@ -182,11 +181,11 @@ function membershipByFlags(options: StartReplicaOptions): Membership {
   }));
   const own = peers.find((peer) => peer.name === options.name);
   if (own === undefined) {
-    throw new CommandError(`Cannot start ${options.name} as --members does not name it.`);
+    throw new CommandError(`Member ${options.name} is not listed in --members.`);
   }
   const isPlain = options.insecurePlaintext === true;
   if (!isPlain && (ca === undefined || cert === undefined || key === undefined)) {
-    throw new CommandError('--members needs --ca, --cert and --key, or --insecure-plaintext.');
+    throw new CommandError('--members requires --ca, --cert and --key, or --insecure-plaintext.');
   }
   return {
     config: {
@@ -215,8 +214,8 @@ async function takeMemberDirectory(
     if ('release' in lock) return lock;
     if (clock.monotonicMs() >= deadlineMs) {
       throw new CommandError(
-        `Cannot use the data directory ${directory} as another replica holds it ` +
-          `(${lock.heldBy ?? 'its process is unknown'}): stop that one first.`,
+        `Data directory ${directory} is locked by another replica ` +
+          `(${lock.heldBy ?? 'unknown process'}). Stop it first.`,
       );
     }
     await delay(clock, LOCK_RETRY_MS);
@@ -233,11 +232,10 @@ function checkMemberFile(directory: string, config: ReplicaConfig, mustExist: bo
     if (!isEmpty || mustExist) {
       throw new CommandError(
         isEmpty
-          ? `Cannot start ${name} as its data in ${directory} is gone: a member that lost its log ` +
-              'may have voted and must not vote again. Restore the directory, or replace the member: ' +
+          ? `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
+              'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
               `keelson member remove ${name}, then keelson member add with a new name.`
-          : `Cannot use ${directory} as it is not empty and has no member.json: ` +
-              'it is not the directory of a replica.',
+          : `${directory} is not a member directory: it is not empty and has no member.json.`,
       );
     }
     writeMemberFile(directory, { clusterId, memberId, name });
@@ -246,9 +244,8 @@ function checkMemberFile(directory: string, config: ReplicaConfig, mustExist: bo
   if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;
   throw new CommandError(
     found === 'damaged'
-      ? `Cannot use ${join(directory, 'member.json')} as it is not what keelson wrote: restore it ` +
-          'from a backup.'
-      : `Cannot use the data directory ${directory} as it belongs to ${found.name} of cluster ` +
-          `${found.clusterId}, and this is ${name} of cluster ${clusterId}: choose another one.`,
+      ? `${join(directory, 'member.json')} is corrupt: restore it from a backup.`
+      : `Data directory ${directory} belongs to ${found.name} of cluster ${found.clusterId}, ` +
+          `not ${name} of cluster ${clusterId}. Use a different directory.`,
   );
 }

@@ -93,7 +93,7 @@ t.test('a child that dies is restarted at once, which is said in one line', asyn
       (supervisor.processes[0]?.pid ?? first.pid) !== first.pid && supervisor.isReady('replica-1'),
   );
   t.same(watched.lines, [
-    `replica-1 (process ${first.pid}) ended, killed by SIGKILL; restarting it`,
+    `replica-1 (process ${first.pid}) exited, killed by SIGKILL; restarting it`,
     'replica-1 is running again',
   ]);
   await supervisor.stop('replica', 30_000);
@@ -104,17 +104,17 @@ t.test('a child that cannot start is reported with its own last message', async 
   const cases = [
     [
       `channel.tell({ kind: 'failed', message: 'the port is taken' }); process.on('disconnect', () => undefined); setTimeout(() => process.exit(1), 50);`,
-      /exit code 1: the port is taken; next try in/,
+      /exit code 1: the port is taken; retrying in/,
     ],
     [
       `console.error('first'); console.error('no such thing'); process.exit(3);`,
-      /exit code 3: no such thing; next/,
+      /exit code 3: no such thing; retrying/,
     ],
     [
       `console.error('2026-01-01T00:00:00Z INFO  fine so far'); process.exit(3);`,
-      /exit code 3; next/,
+      /exit code 3; retrying/,
     ],
-    [`throw new Error('a bug');`, /exit code 1: .*; next/],
+    [`throw new Error('a bug');`, /exit code 1: .*; retrying/],
   ] as const;
   for (const [body, expected] of cases) {
     const watched = new Watched({ restart: true });
@@ -131,7 +131,7 @@ t.test('the process of a removed member is not started again, and can be forgott
   const body = `channel.tell({ kind: 'failed', message: 'it was removed' }); setTimeout(() => process.exit(${REMOVED_EXIT_CODE}), 50);`;
   const { failure } = await supervisor.start(specOf(childScript(t, body)), []);
   t.ok(failure);
-  t.same(watched.lines, ['replica-1 ended for good: it was removed']);
+  t.same(watched.lines, ['replica-1 exited and will not be restarted: it was removed']);
   t.same(supervisor.processes, []);
   await supervisor.remove('replica-1', 30_000);
   t.same(await supervisor.start(specOf(childScript(t, READY)), []), {}, 'its name is free');
@@ -213,7 +213,7 @@ t.test('back-off doubles up to its limit, and the noise halves', (t) => {
   t.same(delays.slice(0, 6), [10, 20, 40, 80, 80, 80]);
   t.equal(watched.lines.length, 3, 'tries 1, 8 and 16 are reported');
   fail('another reason');
-  t.match(watched.lines.at(-1), /try 21.*another reason/);
+  t.match(watched.lines.at(-1), /attempt 21.*another reason/);
   t.equal(watched.lines.length, 4);
   // Once it ran for long enough, its next death is a first one again.
   events.at(-1)?.onReady({ addresses: [] });
@@ -261,7 +261,7 @@ t.test('--no-restart leaves the dead dead', async (t) => {
   await watched.supervisor.start(specOf(childScript(t, READY)), []);
   process.kill(watched.supervisor.processes[0]!.pid, 'SIGKILL');
   await watched.until(() => watched.lines.length > 0);
-  t.match(watched.lines[0], /killed by SIGKILL; not restarted, as --no-restart says$/);
+  t.match(watched.lines[0], /killed by SIGKILL; not restarted \(--no-restart\)$/);
   t.same(watched.supervisor.processes, []);
 });
 

@@ -190,7 +190,7 @@ export class Supervisor {
     } else if (end.isFinal === true) {
       child.state = { kind: 'ended' };
       const words = end.lastMessage === undefined ? end.how : end.lastMessage.replace(/\.$/, '');
-      this.#options.say(`${child.spec.name} ended for good: ${words}`);
+      this.#options.say(`${child.spec.name} exited and will not be restarted: ${words}`);
     } else {
       const wasStable =
         state.kind === 'running' &&
@@ -226,15 +226,15 @@ export class Supervisor {
     if (what === child.lastSaid && !isReminder && !wasRunning) return;
     child.lastSaid = what;
     const plan = this.#planText(child);
-    const verb = wasRunning ? 'ended' : 'did not start';
-    const tries = child.failures > 1 && !wasRunning ? `, try ${child.failures}` : '';
+    const verb = wasRunning ? 'exited' : 'failed to start';
+    const tries = child.failures > 1 && !wasRunning ? `, attempt ${child.failures}` : '';
     this.#options.say(`${name} (process ${pid}${tries}) ${verb}, ${what}; ${plan}`);
   }
 
   #planText(child: Child): string {
-    if (!this.#options.restart) return 'not restarted, as --no-restart says';
+    if (!this.#options.restart) return 'not restarted (--no-restart)';
     const delayMs = this.#delayMs(child);
-    return delayMs === 0 ? 'restarting it' : `next try in ${delayMs / 1000} s`;
+    return delayMs === 0 ? 'restarting it' : `retrying in ${delayMs / 1000} s`;
   }
 
   #settle(child: Child): void {

@@ -9,10 +9,10 @@ export async function repairWal(member: OfflineMember): ReturnType<typeof repair
   const { disk, location } = member;
   const report = await inspectLog(disk, 'wal');
   if (report.segments.length === 0) {
-    throw new CommandError(`Cannot repair ${location}/wal as it holds no log at all.`);
+    throw new CommandError(`No WAL segments found in ${location}/wal: nothing to repair.`);
   }
   if (report.damage === undefined) {
-    throw new CommandError(`Cannot find damage in ${location}/wal: nothing was changed.`);
+    throw new CommandError(`No corruption found in ${location}/wal: nothing was changed.`);
   }
   return repairLog({ ...walOptions(member), applied: await readApplied(member) });
 }
@@ -22,13 +22,13 @@ async function readApplied(member: OfflineMember): Promise<SnapshotMeta> {
   const { disk, engines, location, clusterId } = member;
   if (!(await disk.list('')).includes('state')) {
     throw new CommandError(
-      `Cannot repair ${location} as its store (state/) is gone too: it does not know its members.`,
+      `Cannot repair ${location}: state/ is missing, so the cluster membership is unknown.`,
     );
   }
   const state = await StateStore.open({ engine: await engines.open(), clusterId });
   const { index, term, confState } = state.applied();
   if (confState.voters.length === 0) {
-    throw new CommandError(`Cannot repair ${location} as its store does not know its members.`);
+    throw new CommandError(`Cannot repair ${location}: its state records no cluster membership.`);
   }
   return { index: index as Index, term: term as Term, confState } as SnapshotMeta;
 }

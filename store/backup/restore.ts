@@ -20,8 +20,8 @@ export async function planRestore(path: string, bumpRevision: number): Promise<R
   const revision = header.applied.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) {
     throw new CommandError(
-      `Cannot move revision ${header.applied.revision} forward by ${bumpRevision} as no ` +
-        'revision is that high: choose a lower --bump-revision.',
+      `Revision ${header.applied.revision} plus ${bumpRevision} exceeds the maximum revision: ` +
+        'choose a lower --bump-revision.',
     );
   }
   return { file, keys, revision: revision as Revision };

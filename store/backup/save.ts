@@ -41,10 +41,11 @@ export async function downloadSnapshot(
     }
   }
   throw new CommandError(
-    `Cannot save a snapshot as no replica gave one. ${reasons.join('; ')}` +
+    `No replica provided a snapshot. ${reasons.join('; ')}` +
       (options.serializable
         ? ''
-        : '. Without a majority --serializable saves what one replica has, perhaps old.'),
+        : ". If the cluster has lost quorum, --serializable saves one replica's possibly " +
+          'stale state.'),
   );
 }
 

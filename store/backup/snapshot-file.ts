@@ -103,14 +103,14 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
     const { size } = await file.stat();
     const fixed = await read(file, 0, FIXED_BYTES);
     if (fixed.length < FIXED_BYTES || !equalBytes(fixed.subarray(0, MAGIC.length), MAGIC)) {
-      throw new CommandError(`Cannot read ${path} as it is no snapshot of keelson.`);
+      throw new CommandError(`${path} is not a keelson snapshot.`);
     }
     const view = new DataView(fixed.buffer, fixed.byteOffset);
     const version = view.getUint32(8);
     if (version !== VERSION && version !== PADDED_VERSION) {
       throw new CommandError(
-        `Cannot read ${path} as its format is none of ${VERSION} and ${PADDED_VERSION}: received version ` +
-          `${version}. Use the keelson that wrote it, or a newer one.`,
+        `Snapshot ${path} has unsupported format version ${version} (supported: ${VERSION} and ` +
+          `${PADDED_VERSION}). Use the keelson version that wrote it, or a newer one.`,
       );
     }
     const length = view.getUint32(12);
@@ -118,7 +118,7 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
     const end = head.length - 4;
     const stored = new DataView(head.buffer, head.byteOffset).getUint32(Math.max(end, 0));
     if (end !== FIXED_BYTES + length || crc32(head.subarray(0, end)) >>> 0 !== stored) {
-      throw damaged(path, 0, 'its header does not match its checksum');
+      throw damaged(path, 0, 'header checksum mismatch');
     }
     const header = head.subarray(FIXED_BYTES, end);
     const paddingBytes = version === VERSION ? 0 : await readPaddingLength(file, size);
@@ -170,7 +170,7 @@ export async function checkSnapshotFile(file: SnapshotFile): Promise<SnapshotChe
   );
   hash.update(rest.subarray(0, paddingBytes));
   if (!hash.digest().equals(rest.subarray(paddingBytes))) {
-    throw damaged(path, bytes - TRAILER_BYTES, 'the SHA-256 there is not that of what is before');
+    throw damaged(path, bytes - TRAILER_BYTES, 'SHA-256 checksum mismatch');
   }
   return check;
 }
@@ -204,8 +204,7 @@ function stateOffset(header: Uint8Array): number {
 
 function damaged(path: string, at: number, what: string): CommandError {
   return new CommandError(
-    `Cannot trust the snapshot ${path} as it is damaged at byte ${at}: ${what}. Use another copy ` +
-      'of it, or an older snapshot.',
+    `Snapshot ${path} is corrupt at byte ${at}: ${what}. Use another copy, or an older snapshot.`,
   );
 }
 

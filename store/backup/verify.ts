@@ -15,18 +15,18 @@ export interface VerifiedMember {
 }
 
 const LOG_REMEDY =
-  'its votes cannot be trusted. Replace it: keelson member remove, then keelson member add; the ' +
-  'only member of a cluster goes on with what is left by keelson wal repair --accept-loss';
+  'the member cannot vote safely. Replace it: keelson member remove, then keelson member add. ' +
+  'In a single-member cluster, run keelson wal repair --accept-loss';
 const STATE_REMEDY =
-  'start it, and it takes a new state from the others; the only member of a cluster begins anew ' +
-  'with its last snapshot (keelson snapshot restore)';
+  'start the member to rebuild its state from a peer. In a single-member cluster, restore the ' +
+  'latest backup (keelson snapshot restore)';
 
 /** Reads every record; throws a `CommandError` that names the corruption and its remedy. */
 export async function verifyMember(member: OfflineMember): Promise<VerifiedMember> {
   const log = await inspectLog(member.disk, 'wal');
   if (log.damage !== undefined) {
     const { name, at, what } = log.damage;
-    throw new CommandError(`DAMAGED LOG, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
+    throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
   }
   const state = await verifyState(member);
   checkBothFit(log, state);
@@ -44,11 +44,12 @@ interface SoundState {
 async function verifyState({ disk, engines, clusterId }: OfflineMember): Promise<SoundState> {
   // Opening would make a new one.
   if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) {
-    throw damagedState('it is gone');
+    throw damagedState('the database is missing');
   }
   try {
     const engine = await engines.open();
-    if (engine.getSync(META_KEYS.applied) === undefined) throw damagedState('it is empty');
+    if (engine.getSync(META_KEYS.applied) === undefined)
+      throw damagedState('the database is empty');
     const store = await StateStore.open({ engine, clusterId });
     const { keys } = await readAll(store);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
@@ -81,14 +82,16 @@ function checkBothFit(
   // A snapshot may be ahead of the log: a crash came before its mark there, and a start adds that.
   if (appliedIndex > log.lastIndex() && appliedIndex > installedIndex) {
     throw new CommandError(
-      `DAMAGED LOG: it ends at entry ${log.lastIndex()}, and ${appliedIndex} are applied; ` +
+      `CORRUPT WAL: last index ${log.lastIndex()} is below applied index ${appliedIndex}; ` +
         `${LOG_REMEDY}.`,
     );
   }
   if (appliedIndex >= log.firstIndex() - 1) return;
-  throw damagedState(`it ends at entry ${appliedIndex}, the log begins at ${log.firstIndex()}`);
+  throw damagedState(
+    `the applied index is ${appliedIndex}, but the WAL starts at ${log.firstIndex()}`,
+  );
 }
 
 function damagedState(what: string): CommandError {
-  return new CommandError(`DAMAGED STATE: ${what}; ${STATE_REMEDY}.`);
+  return new CommandError(`CORRUPT STATE: ${what}; ${STATE_REMEDY}.`);
 }

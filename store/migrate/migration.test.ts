@@ -68,12 +68,12 @@ t.test('a target with objects is refused; one of an interrupted copy, unless tol
     if (name === 'copying' && done > 0) throw new Error('interrupted');
   };
   await t.rejects(run(source, target, { onStep: interrupt }), /interrupted/);
-  await t.rejects(run(source, target), /interrupted, and has left 1000 keys.*--begin-anew/);
+  await t.rejects(run(source, target), /interrupted migration left 1000 keys.*--begin-anew/);
   target.compact = () => Promise.reject(new Error('no answer at the very end'));
   await t.rejects(run(source, target, { isAnew: true }), /no answer/);
   delete (target as Partial<TxnKv>).compact;
   t.equal((await run(source, target, { isAnew: true })).keys, 1_951);
-  await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys below \/registry/);
+  await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys under \/registry/);
 });
 
 t.test('a source that is written to is refused, one whose leases end is not', async (t) => {

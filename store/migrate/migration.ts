@@ -90,13 +90,13 @@ async function claim({ target, isAnew }: MigrationOptions): Promise<void> {
   const [{ count }, { keyValue }] = [await target.count(REGISTRY), await target.get(MARK)];
   if (count > 0 && keyValue === undefined) {
     throw new CommandError(
-      `Cannot copy as the target has ${count} keys below /registry: choose an empty one.`,
+      `The migration target has ${count} keys under /registry: it must be empty.`,
     );
   }
   if (count > 0 && !isAnew) {
     throw new CommandError(
-      `Cannot go on with a migration that was interrupted, and has left ${count} keys in the ` +
-        'target: --begin-anew deletes them first.',
+      `An interrupted migration left ${count} keys in the target. Pass --begin-anew to delete ` +
+        'them and start over.',
     );
   }
   await mark(target);
@@ -112,8 +112,8 @@ async function raise({ target, onStep }: MigrationOptions, revision: Revision): 
   const total = Math.max(0, revision - first);
   if (total > RAISED_MAX) {
     throw new CommandError(
-      `Cannot raise the revision of the target from ${first} to ${revision}, which takes as many ` +
-        'writes: begin it with a snapshot of an empty store, restored with --bump-revision.',
+      `Raising the target's revision from ${first} to ${revision} would take too many writes. ` +
+        'Create the target by restoring a snapshot of an empty store with --bump-revision.',
     );
   }
   for (let current = first; current < revision;) {
@@ -151,7 +151,7 @@ async function create(target: TxnKv, { key, value }: KeyValue, leaseId: string):
   // An attempt of unknown outcome may have done it.
   if (result.succeeded || equalBytes(result.keyValue?.value ?? new Uint8Array(), value)) return;
   throw new CommandError(
-    `Cannot copy ${fromUtf8(key)} as somebody else writes to the target: stop its API servers.`,
+    `Migration failed: another client wrote ${fromUtf8(key)} in the target. Stop its API servers.`,
   );
 }
 
@@ -175,15 +175,15 @@ async function expire(
       const { key } = keyValue;
       if (kind === 'put' || previous?.leaseId === NO_ID) {
         throw new CommandError(
-          `Cannot copy as ${fromUtf8(key)} was changed in the source at revision ` +
-            `${keyValue.modRevision}: stop its API servers, and begin again with --begin-anew.`,
+          `Migration failed: ${fromUtf8(key)} was changed in the source at revision ` +
+            `${keyValue.modRevision}. Stop its API servers and retry with --begin-anew.`,
         );
       }
       await remove(target, { key });
     }
     if (batch.revision >= wanted) return batch.revision;
   }
-  throw new CommandError('Cannot copy as the source ended the watch of its changes: try again.');
+  throw new CommandError('Migration failed: the source closed the watch. Retry with --begin-anew.');
 }
 
 async function compare({ source, target }: MigrationOptions, read: Revision): Promise<void> {
@@ -191,7 +191,7 @@ async function compare({ source, target }: MigrationOptions, read: Revision): Pr
   const different = differences(await digestOf(source, REGISTRY, read), copied);
   if (different.length === 0) return;
   throw new CommandError(
-    `Cannot trust the copy as source and target differ in ${different.join(', ')}: try again ` +
+    `Migration verification failed: source and target differ in ${different.join(', ')}. Retry ` +
       'with --begin-anew.',
   );
 }

@@ -69,7 +69,7 @@ export function differences(
   return resources.flatMap((resource) => {
     const [ours, theirs] = [source.get(resource), target.get(resource)];
     if (ours?.count === theirs?.count && ours?.hash === theirs?.hash) return [];
-    return `${resource} (${ours?.count ?? 0} keys, and ${theirs?.count ?? 0} in the copy)`;
+    return `${resource} (${ours?.count ?? 0} keys in the source, ${theirs?.count ?? 0} in the target)`;
   });
 }
 

@@ -15,29 +15,35 @@ export function registerApiServer(program: Command): void {
   const command = program
     .command('apiserver')
     .description(
-      'Run one API server by hand. `keelson up` does this for you.\n\n' +
-        'Finds store and certificates in --data-dir, or takes them from the flags. Any number ' +
-        'may run over one store.',
+      'Run a single API server.\n\n' +
+        "`keelson up` normally does this. The store's endpoints and certificates come from " +
+        '--data-dir or from flags. Any number of API servers can share one store.',
     )
-    .option('--name <name>', 'its name in logs', memberName, 'apiserver')
-    .option('--listen <host:port>', 'where to listen', address, `127.0.0.1:${DEFAULT_API_PORT}`)
+    .option('--name <name>', 'server name in logs', memberName, 'apiserver')
+    .option('--listen <host:port>', 'listen address', address, `127.0.0.1:${DEFAULT_API_PORT}`)
     .option('--tls-cert <file>', 'serving certificate (PEM)')
-    .option('--tls-key <file>', 'key of --tls-cert (PEM)')
-    .option('--client-ca <file>', "authority of Kubernetes users' certificates (PEM)")
-    .option('--token-file <file>', 'static bearer tokens: lines of token,user,uid[,"group,..."]')
+    .option('--tls-key <file>', 'private key for --tls-cert (PEM)')
+    .option('--client-ca <file>', 'CA that verifies client certificates (PEM)')
+    .option(
+      '--token-file <file>',
+      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
+    )
     .option(
       '--service-account-issuer <url>',
-      'names this cluster in service-account tokens',
+      'issuer (iss claim) of service account tokens',
       issuerUrl,
       DEFAULT_ISSUER,
     )
-    .option('--service-account-signing-key-file <file>', 'private key of these tokens (PEM)')
+    .option(
+      '--service-account-signing-key-file <file>',
+      'private key that signs service account tokens (PEM)',
+    )
     .option(
       '--service-account-key-file <file>',
-      'further keys that tokens may be signed with (PEM); may be repeated',
+      'additional key that verifies service account tokens (PEM); repeatable',
       fileList,
     )
-    .option('--no-cache', 'read from the store only, without a watch cache')
+    .option('--no-cache', 'disable the watch cache')
     .action(async (flags: StartApiServerOptions & LogOptions) => {
       const { runApiServer } = require('./apiserver') as typeof import('./apiserver');
       await runApiServer(flags);

@@ -41,5 +41,5 @@ t.test('a single replica is not tested: it has no majority to bear a fault', asy
     profile: 'up',
     directory: '',
   } as const;
-  await t.rejects(runClusterTestCommand(flags), { message: /^--replicas has to be 3, 5 or 7/ });
+  await t.rejects(runClusterTestCommand(flags), { message: /^--replicas must be 3, 5 or 7/ });
 });

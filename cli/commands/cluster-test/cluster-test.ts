@@ -23,19 +23,18 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
   const { replicas, profile, minutes, load, apiservers, scenario, directory } = flags;
   const seed = flags.seed ?? randomInt(2 ** 40).toString(36);
   if (!/^[\w.-]+$/.test(seed)) {
-    throw new CommandError(`--seed has to be letters, digits, dots and dashes: received ${seed}`);
+    throw new CommandError(`Invalid --seed "${seed}": use only letters, digits, dots and dashes.`);
   }
   if (replicas < 3) {
     throw new CommandError(
-      `--replicas has to be 3, 5 or 7: received ${replicas}. Most faults leave a majority alone, ` +
-        'and a single replica has none.',
+      `--replicas must be 3, 5 or 7, got ${replicas}: a single replica loses quorum on any fault.`,
     );
   }
   const faults = scenario === undefined ? CATALOGUE : faultsOf(scenario);
   if (faults === undefined) {
     throw new CommandError(
-      `--scenario names something that is no fault and no group: received ${scenario ?? ''}. ` +
-        'keelson cluster-test --help lists them.',
+      `Unknown fault or group in --scenario "${scenario ?? ''}". See \`keelson cluster-test ` +
+        '--help`.',
     );
   }
   const run = runClusterTest({
@@ -59,8 +58,10 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
 export function describeCatalogue(): string {
   const rows = CATALOGUE.map(({ group, name, summary }) => [`  ${group}`, name, summary]);
   return (
-    `Faults, each in its group:\n${renderTable(rows)}\n` +
-    'The exit code is 1 if a promise was broken. Control-C ends the run and judges what there is.'
+    'Faults by group:\n' +
+    `${renderTable(rows)}\n` +
+    'Exits with 1 if a guarantee was violated. Ctrl-C stops early and checks the history so ' +
+    'far.'
   );
 }
 
@@ -70,7 +71,7 @@ function interruption(): AbortSignal {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       if (stop.signal.aborted) process.exit(130);
-      process.stdout.write('\nending: faults are healed, and what there is will be judged\n');
+      process.stdout.write('\nstopping: healing faults, then checking the history so far\n');
       stop.abort();
     });
   }

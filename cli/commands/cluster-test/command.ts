@@ -11,27 +11,22 @@ export function registerClusterTest(program: Command): void {
   program
     .command('cluster-test')
     .description(
-      'Hurt a cluster of its own in many ways while clients work on it, and judge what they saw.\n\n' +
-        'Real processes on this machine, on the disk of --directory. The report says when what ' +
-        'was broken, how long no write succeeded, and which promise was not kept, if any.',
+      'Inject faults into a test cluster and check it.\n\n' +
+        'Runs real processes under client load, with their data in --directory. The report lists ' +
+        'each fault, how long writes were unavailable, and any violated guarantee.',
     )
-    .option('--minutes <n>', 'how long', wholeNumber(1, 100_000), 10)
-    .option('--seed <text>', 'the same faults and operations again (default: new ones)')
-    .option('--scenario <names>', 'only these faults or groups of faults, with commas between')
-    .option('--replicas <n>', 'how many replicas: 3, 5 or 7', replicaCount, 3)
-    .option('--apiservers <n>', 'how many API servers', wholeNumber(1, 16), 2)
-    .option(
-      '--load <percent>',
-      'clients rest longer (below 100) or shorter',
-      wholeNumber(1, 1000),
-      100,
-    )
+    .option('--minutes <n>', 'duration of the run', wholeNumber(1, 100_000), 10)
+    .option('--seed <text>', 'seed that reproduces the faults and operations (default: random)')
+    .option('--scenario <names>', 'comma-separated faults or fault groups to inject')
+    .option('--replicas <n>', 'number of replicas: 3, 5 or 7', replicaCount, 3)
+    .option('--apiservers <n>', 'number of API servers', wholeNumber(1, 16), 2)
+    .option('--load <percent>', 'client load, relative to the default', wholeNumber(1, 1000), 100)
     .addOption(
-      new Option('--profile <profile>', 'times of Raft, as of `keelson replica`')
+      new Option('--profile <profile>', 'Raft timing profile (see `keelson replica`)')
         .choices(['up', 'default', 'fast'])
         .default('up'),
     )
-    .option('--directory <dir>', 'where the report goes', 'keelson-cluster-test')
+    .option('--directory <dir>', 'directory for data and the report', 'keelson-cluster-test')
     .addHelpText('after', () => `\n${test().describeCatalogue()}`)
     .action(async (flags: ClusterTestFlags) => test().runClusterTestCommand(flags));
 }

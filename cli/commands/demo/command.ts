@@ -8,10 +8,11 @@ export function registerDemo(program: Command): void {
   program
     .command('demo')
     .description(
-      'Watch a small cluster work, and kill, pause and cut off its members by keys.\n\n' +
-        'It has a directory of its own, which goes with it.',
+      'Run an interactive failover demo.\n\n' +
+        'Kill, pause and partition the members of a temporary cluster from the keyboard. Its ' +
+        'data is deleted on exit.',
     )
-    .option('--replicas <n>', 'how many replicas: 1, 3, 5 or 7', replicaCount, 3)
+    .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .action(async (flags: DemoFlags) => {
       const { runDemo } =
         require('../../../cluster-test/demo/demo') as typeof import('../../../cluster-test/demo/demo');

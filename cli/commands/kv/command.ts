@@ -12,15 +12,15 @@ const revision = wholeNumber(1, REVISION_MAX);
 export function registerKv(program: Command): void {
   const kv = program
     .command('kv')
-    .description('Read and write the store below Kubernetes: keys, values, revisions.')
+    .description('Read, write and watch raw keys in the store.')
     .addHelpText(
       'after',
       '\nExamples:\n' +
         '  keelson kv put /hello world\n' +
         '  keelson kv get /hello -o json\n' +
         '  keelson kv list --prefix /registry/pods --keys-only\n' +
-        '  keelson kv list --sort-by modify --order descend --limit 5     the latest changes\n' +
-        '  keelson kv watch --prefix /registry --revision 100     from revision 100 on, included',
+        '  keelson kv list --sort-by modify --order descend --limit 5\n' +
+        '  keelson kv watch --prefix /registry --revision 100',
     );
   const commands = (): typeof import('./kv') => require('./kv') as typeof import('./kv');
   const add = (usage: string, description: string): Command => {
@@ -31,50 +31,48 @@ export function registerKv(program: Command): void {
   addReadOptions(add('get [key]', 'Print the value of a key.')).action(
     async (key: string | undefined, flags: KvFlags) => commands().runKvGet(key, flags),
   );
-  add('put <key> <value>', 'Write a value, whatever was there.')
-    .option('--lease <id>', 'delete the key when this lease ends (see `keelson lease`)', hexId)
+  add('put <key> <value>', 'Create or overwrite a key.')
+    .option('--lease <id>', 'attach the key to this lease (see `keelson lease`)', hexId)
     .action(async (key: string, value: string, flags: KvFlags) =>
       commands().runKvPut(key, value, flags),
     );
   add('delete [key]', 'Delete a key, or all keys with a prefix.')
     .addOption(prefixOption())
     .action(async (key: string | undefined, flags: KvFlags) => commands().runKvDelete(key, flags));
-  addReadOptions(
-    add('list [prefix]', 'Print keys and values in key order; everything without a prefix.'),
-  )
+  addReadOptions(add('list [prefix]', 'List keys and values, optionally by prefix.'))
     .option(
       '--sort-by <what>',
-      'key, version, create, modify (their revisions) or value; equal ones are in key order',
+      'key, version, create (revision), modify (revision) or value; ties are sorted by key',
       sortTarget,
     )
-    .option('--order <order>', 'ascend or descend; --limit takes the first of it', sortOrder)
-    .option('--count-only', 'print how many keys there are, whatever the limit')
+    .option('--order <order>', 'ascend or descend; applied before --limit', sortOrder)
+    .option('--count-only', 'print only the number of keys, ignoring --limit')
     .action(async (key: string | undefined, flags: KvFlags) => commands().runKvList(key, flags));
-  add('watch [key]', 'Print each change as it happens, until it is stopped.')
+  add('watch [key]', 'Stream changes until interrupted.')
     .addOption(prefixOption())
-    .option('--keys-only', 'leave the values out')
-    .option('--previous', 'print what was there before, too')
-    .option('--no-put', 'leave out what is written')
-    .option('--no-delete', 'leave out what is deleted')
-    .option('--revision <n>', 'begin with the changes of this revision', revision)
-    .option('--limit <n>', 'stop after so many changes', wholeNumber(1, REVISION_MAX))
+    .option('--keys-only', 'omit values')
+    .option('--previous', 'also print the previous value')
+    .option('--no-put', 'omit put events')
+    .option('--no-delete', 'omit delete events')
+    .option('--revision <n>', 'start at this revision, inclusive', revision)
+    .option('--limit <n>', 'exit after this many events', wholeNumber(1, REVISION_MAX))
     .action(async (key: string | undefined, flags: KvFlags) => commands().runKvWatch(key, flags));
-  add('compact', 'Forget history now; the store does it by itself a few minutes later.')
-    .argument('[revision]', 'the first that is kept (default: the current one)', revision)
+  add('compact', 'Compact history now, ahead of automatic compaction.')
+    .argument('[revision]', 'oldest revision to keep (default: the current revision)', revision)
     .action(async (first: number | undefined, flags: KvFlags) =>
       commands().runKvCompact(first, flags),
     );
 }
 
 function prefixOption(): Option {
-  return new Option('--prefix [prefix]', 'all keys that begin with it, or with the key given');
+  return new Option('--prefix [prefix]', 'match by prefix: this value, or the key argument');
 }
 
 function addReadOptions(command: Command): Command {
   return command
     .addOption(prefixOption())
-    .option('--keys-only', 'leave the values out')
-    .option('--revision <n>', 'the state as of this revision', revision)
-    .option('--limit <n>', 'at most so many keys', wholeNumber(1, REVISION_MAX))
-    .option('--serializable', 'what one replica has, perhaps old, without asking the leader');
+    .option('--keys-only', 'omit values')
+    .option('--revision <n>', 'read at this revision', revision)
+    .option('--limit <n>', 'maximum number of keys', wholeNumber(1, REVISION_MAX))
+    .option('--serializable', 'read from one replica without quorum; may be stale');
 }

@@ -45,12 +45,12 @@ t.test('kv list sorts, counts, limits and reads the past', async (t) => {
 
   for (const key of ['d', 'e', 'f', 'g']) await put(key, new Uint8Array(1_500_000));
   const refused = printed({ order: 'descending' });
-  await t.rejects(refused, /Only the first 3 keys.*--limit of at most 3.*--keys-only/);
+  await t.rejects(refused, /only 3 keys.*--limit of at most 3.*--keys-only/);
   t.equal(await printed({ keysOnly, order: 'descending' }), 'g f e d c b a');
 });
 
 t.test('get requires exactly one key or prefix', async (t) => {
   const flags = { dataDir: t.testdir(), output: 'text' } as const;
-  await t.rejects(runKvGet(undefined, flags), /Name a key/);
-  await t.rejects(runKvGet('a', { ...flags, prefix: 'b' }), /Name the prefix once/);
+  await t.rejects(runKvGet(undefined, flags), /Specify a key/);
+  await t.rejects(runKvGet('a', { ...flags, prefix: 'b' }), /not both/);
 });

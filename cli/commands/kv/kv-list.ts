@@ -62,8 +62,8 @@ async function readSorted(
   const { revision, keyValues, more } = await source.list(range, options);
   if (more && (limit === 0 || keyValues.length < limit)) {
     throw new CommandError(
-      `Only the first ${keyValues.length} keys and values fit into a sorted answer. Name a ` +
-        `--limit of at most ${keyValues.length}, a longer prefix, or --keys-only.`,
+      `Sorted response too large: only ${keyValues.length} keys fit. Use a --limit of at most ` +
+        `${keyValues.length}, a longer prefix, or --keys-only.`,
     );
   }
   keyValues.forEach(take);

@@ -42,7 +42,7 @@ export async function runKvGet(key: string | undefined, flags: KvFlags): Promise
     }
     if (keyValue === undefined) {
       throw new CommandError(
-        `There is no key ${target.text} at revision ${flags.revision ?? revision}.`,
+        `Key ${target.text} not found at revision ${flags.revision ?? revision}.`,
       );
     }
   });
@@ -129,7 +129,7 @@ export async function runKvCompact(revision: number | undefined, flags: KvFlags)
 
 function targetOf(key: string | undefined, flags: KvFlags): Target {
   if (flags.prefix !== undefined && flags.prefix !== false) return rangeOf(key, flags);
-  if (key === undefined) throw new CommandError('Name a key, or a prefix with --prefix.');
+  if (key === undefined) throw new CommandError('Specify a key or --prefix.');
   return { kind: 'key', key: utf8(key), text: key };
 }
 
@@ -138,7 +138,7 @@ function rangeOf(
   flags: KvFlags,
 ): { readonly kind: 'range'; readonly range: KeyRange } {
   if (typeof flags.prefix === 'string' && key !== undefined) {
-    throw new CommandError('Name the prefix once: as an argument, or after --prefix.');
+    throw new CommandError('Specify the prefix either as an argument or after --prefix, not both.');
   }
   const start = utf8(typeof flags.prefix === 'string' ? flags.prefix : (key ?? ''));
   return { kind: 'range', range: { start, end: prefixRangeEnd(start) } };

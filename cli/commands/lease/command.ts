@@ -9,13 +9,16 @@ import type { LeaseFlags } from './lease';
 export function registerLease(program: Command): void {
   const lease = program
     .command('lease')
-    .description('Grant, renew and end leases of the store: keys that go when nobody renews them.')
+    .description(
+      'Grant, renew and revoke store leases.\n\n' +
+        'Keys attached to a lease are deleted when it expires.',
+    )
     .addHelpText(
       'after',
       '\nExamples:\n' +
         '  ID=$(keelson lease grant 60)\n' +
         '  keelson kv put /here yes --lease $ID\n' +
-        '  keelson lease keep-alive $ID           renews it until it is stopped',
+        '  keelson lease keep-alive $ID',
     );
   const commands = (): typeof import('./lease') => require('./lease') as typeof import('./lease');
   const add = (name: string, description: string): Command => {
@@ -23,31 +26,27 @@ export function registerLease(program: Command): void {
     for (const option of storeOptions()) command.addOption(option);
     return command;
   };
-  add('grant', 'Grant a lease and print its id.')
-    .argument(
-      '<seconds>',
-      'how long it lives without renewal',
-      wholeNumber(1, STORE_LIMITS.leaseTtlSecondsMax),
-    )
-    .option('--id <id>', 'its id: 16 hex digits (default: the store draws one)', hexId)
+  add('grant', 'Grant a lease and print its ID.')
+    .argument('<seconds>', 'time to live (TTL)', wholeNumber(1, STORE_LIMITS.leaseTtlSecondsMax))
+    .option('--id <id>', 'lease ID: 16 hex digits (default: random)', hexId)
     .action(async (ttlSeconds: number, flags: LeaseFlags & { id?: string }) =>
       commands().runLeaseGrant(ttlSeconds, flags),
     );
-  add('revoke', 'End a lease and delete its keys.')
-    .argument('<id>', 'the lease', hexId)
+  add('revoke', 'Revoke a lease and delete its keys.')
+    .argument('<id>', 'lease ID', hexId)
     .action(async (id: string, flags: LeaseFlags) => commands().runLeaseRevoke(id, flags));
-  add('keep-alive', 'Renew a lease, again and again until it is stopped.')
-    .argument('<id>', 'the lease', hexId)
-    .option('--once', 'renew it once')
+  add('keep-alive', 'Keep renewing a lease until interrupted.')
+    .argument('<id>', 'lease ID', hexId)
+    .option('--once', 'renew once and exit')
     .action(async (id: string, flags: LeaseFlags & { once?: boolean }) =>
       commands().runLeaseKeepAlive(id, flags),
     );
-  add('list', 'Print the ids of all leases, the first to end first.').action(
-    async (flags: LeaseFlags) => commands().runLeaseList(flags),
+  add('list', 'List lease IDs in order of expiry.').action(async (flags: LeaseFlags) =>
+    commands().runLeaseList(flags),
   );
-  add('time-to-live', 'Print how long a lease has left.')
-    .argument('<id>', 'the lease', hexId)
-    .option('--keys', 'print its keys, too')
+  add('time-to-live', 'Print the remaining TTL of a lease.')
+    .argument('<id>', 'lease ID', hexId)
+    .option('--keys', 'also print the attached keys')
     .action(async (id: string, flags: LeaseFlags & { keys?: boolean }) =>
       commands().runLeaseTimeToLive(id, flags),
     );

@@ -76,5 +76,5 @@ export async function runLeaseTimeToLive(
 }
 
 function noLease(leaseId: string): CommandError {
-  return new CommandError(`There is no lease ${leaseId}: it has ended, or never was.`);
+  return new CommandError(`Lease ${leaseId} not found: it may have expired or been revoked.`);
 }

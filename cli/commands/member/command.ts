@@ -8,42 +8,42 @@ import type { MemberFlags } from './member';
 export function registerMember(program: Command): void {
   const member = program
     .command('member')
-    .description('Show, add, promote and remove the members of the store.')
+    .description('List, add, promote and remove members.')
     .addHelpText(
       'after',
-      '\nTo replace a member that is lost for good:\n' +
+      '\nTo replace a permanently failed member:\n' +
         '  keelson member remove replica-2\n' +
         '  keelson member add replica-4\n' +
         '  keelson member promote replica-4 --wait\n' +
-        'A running `keelson up` starts and stops the processes by itself.',
+        'A running `keelson up` starts and stops the processes automatically.',
     );
   const commands = (): typeof import('./member') =>
     require('./member') as typeof import('./member');
   const add = (usage: string, description: string, format?: 'table'): Command => {
     const [name = '', argument] = usage.split(' ');
     const command = member.command(name).description(description).addOption(outputOption(format));
-    if (argument !== undefined) command.argument(argument, 'name of the member', memberName);
+    if (argument !== undefined) command.argument(argument, 'member name', memberName);
     for (const option of storeOptions()) command.addOption(option);
     return command;
   };
-  add('list', 'Show the members: role, who leads, how many entries each lacks.', 'table').action(
+  add('list', 'List members with role, status and replication lag.', 'table').action(
     async (flags: MemberFlags) => commands().runMemberList(flags),
   );
-  add('add <name>', 'Add a member. It has no vote until it is promoted.')
-    .option('--address <host:port>', 'where it listens (default: a free port here)', address)
+  add('add <name>', 'Add a member as a non-voting learner.')
+    .option('--address <host:port>', 'listen address (default: a free local port)', address)
     .action(async (name: string, flags: MemberFlags & { address?: string }) =>
       commands().runMemberAdd(name, flags),
     );
-  add('promote <name>', 'Give a member its vote, once it is caught up.')
-    .option('--wait', 'wait until it is caught up')
+  add('promote <name>', 'Promote a caught-up learner to a voter.')
+    .option('--wait', 'wait for the learner to catch up')
     .action(async (name: string, flags: MemberFlags & { wait?: boolean }) =>
       commands().runMemberPromote(name, flags),
     );
-  add('remove <name>', 'Remove a member for good: its id is never used again.').action(
+  add('remove <name>', 'Remove a member permanently; its ID cannot be reused.').action(
     async (name: string, flags: MemberFlags) => commands().runMemberRemove(name, flags),
   );
-  add('move <name>', 'Say that a member is found at another address; nothing else.')
-    .requiredOption('--address <host:port>', 'where it listens', address)
+  add('move <name>', "Update a member's address; moves no data.")
+    .requiredOption('--address <host:port>', 'new address', address)
     .action(async (name: string, flags: MemberFlags & { address: string }) =>
       commands().runMemberMove(name, flags),
     );

@@ -33,7 +33,7 @@ export async function runMemberAdd(
 ): Promise<void> {
   const list = await addMember(name, flags);
   const { memberId, address } = memberOf(list, name);
-  printResult(flags, list, `${name} is a learner now: id ${memberId}, address ${address}`);
+  printResult(flags, list, `Added ${name} as a learner: id ${memberId}, address ${address}`);
   if (flags.endpoints === undefined || flags.output === 'json') return;
   const members = list.members.map((each) => `${each.name}/${each.memberId}=${each.address}`);
   print(`Start it with: keelson replica --name ${name} --join --members ${members.join(',')}`);
@@ -45,14 +45,14 @@ export async function runMemberPromote(
   flags: MemberFlags & { readonly wait?: boolean },
 ): Promise<void> {
   const list = await promoteMember(name, flags);
-  printResult(flags, list, `${name} is a voter now, one of ${votersOf(list).length}`);
+  printResult(flags, list, `Promoted ${name} to voter (${votersOf(list).length} in total)`);
 }
 
 /** Removes a member permanently. */
 export async function runMemberRemove(name: string, flags: MemberFlags): Promise<void> {
   const list = await removeMember(name, flags);
   const count = votersOf(list).length;
-  printResult(flags, list, `${name} was removed: ${count} voter${count === 1 ? '' : 's'} left`);
+  printResult(flags, list, `Removed ${name}: ${count} voter${count === 1 ? '' : 's'} left`);
 }
 
 /** Updates a member's address. */
@@ -60,7 +60,11 @@ export async function runMemberMove(
   name: string,
   flags: MemberFlags & { readonly address: string },
 ): Promise<void> {
-  printResult(flags, await moveMember(name, flags), `${name} is found at ${flags.address} now`);
+  printResult(
+    flags,
+    await moveMember(name, flags),
+    `Updated the address of ${name} to ${flags.address}`,
+  );
 }
 
 function printResult(flags: MemberFlags, list: MemberList, text: string): void {

@@ -8,21 +8,21 @@ export function registerMigrate(program: Command): void {
   const command = program
     .command('migrate')
     .description(
-      'Copy the objects of a cluster between replicas of keelson and an etcd, either way.\n\n' +
-        'No API server may run on either side meanwhile. Every object gets a revision above all ' +
-        'that clients have seen, so they read anew and never go back.',
+      "Copy a cluster's objects to or from etcd.\n\n" +
+        'Stop all API servers on both sides first. Every object gets a higher revision than any ' +
+        'client has seen, so clients relist and resourceVersions never go backwards.',
     )
-    .requiredOption('--from <store>', 'keelson:DIR, or http://host:port,... of an etcd')
-    .requiredOption('--to <store>', 'the same, without objects')
-    .option('--begin-anew', 'delete first what an interrupted migration has left there')
+    .requiredOption('--from <store>', 'source: keelson:DIR, or etcd URLs (http://host:port,...)')
+    .requiredOption('--to <store>', 'target, in the same format; must contain no objects')
+    .option('--begin-anew', 'first delete what an interrupted migration left in the target')
     .addHelpText(
       'after',
-      '\nDIR is the directory of a cluster that runs without API servers:\n' +
+      '\nDIR is the data directory of a cluster running without API servers:\n' +
         '  keelson up --apiservers 0 &\n' +
         '  keelson migrate --from keelson:.keelson --to http://127.0.0.1:2379\n' +
-        'Then stop it, and go on with the same certificates and users:\n' +
-        '  keelson up --storage=etcd --etcd-servers=http://127.0.0.1:2379\n' +
-        '\nThe --etcd flags are for whichever side is an etcd.',
+        'Then stop it and restart on etcd, keeping its certificates and users:\n' +
+        '  keelson up --storage=etcd --etcd-servers=http://127.0.0.1:2379\n\n' +
+        'The --etcd-* flags apply to whichever side is etcd.',
     )
     .action(async (flags: MigrateFlags) => {
       await (require('./migrate') as typeof import('./migrate')).runMigrate(flags);

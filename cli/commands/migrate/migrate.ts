@@ -37,8 +37,8 @@ export async function runMigrate({ from, to, ...flags }: MigrateFlags): Promise<
     });
     progress.clear();
     process.stdout.write(
-      `Copied and compared ${keys} keys. The source was at revision ${sourceRevision}, the copy ` +
-        `is at ${targetRevision}: start API servers on it, and none on the source.\n`,
+      `Copied and verified ${keys} keys (source revision ${sourceRevision}, target revision ` +
+        `${targetRevision}). Start API servers on the target only.\n`,
     );
   } finally {
     progress.clear();
@@ -65,7 +65,7 @@ function openStore(
   } catch (error) {
     if (error instanceof CommandError) throw error;
     throw new CommandError(
-      `Cannot open ${flag} as it is neither keelson:DIR nor http://host:port,...: received ${store}`,
+      `Invalid ${flag} "${store}": expected keelson:DIR or http://host:port,...`,
     );
   }
 }
@@ -77,7 +77,8 @@ function checkRunsAlone(dataDir: string): void {
   const server = processes?.find(({ role }) => role === 'apiserver');
   if (processes !== undefined && server === undefined) return;
   throw new CommandError(
-    `Cannot copy as ${paths.root} ${server === undefined ? 'does not run' : `runs ${server.name}`}: ` +
-      'start it with keelson up --apiservers 0.',
+    `The cluster in ${paths.root} ` +
+      `${server === undefined ? 'is not running' : `is running ${server.name}`}. To migrate, ` +
+      'start it with `keelson up --apiservers 0`.',
   );
 }

@@ -10,33 +10,36 @@ export function registerReplica(program: Command): void {
   const command = program
     .command('replica')
     .description(
-      'Run one replica by hand. `keelson up` does this for you.\n\n' +
-        'Either a member of the cluster in --data-dir, or, on machines of their own, one of ' +
-        '--members with its own --member-dir and certificates.',
+      'Run a single store replica.\n\n' +
+        '`keelson up` normally does this. Runs a member of the cluster in --data-dir or, for a ' +
+        'multi-host cluster, one of --members with its own --member-dir and certificates.',
     )
-    .requiredOption('--name <name>', 'which member this is', memberName)
+    .requiredOption('--name <name>', 'member name', memberName)
     .addOption(dataDirOption())
-    .option('--existing', 'refuse to start on an empty directory')
+    .option('--existing', 'fail if the member directory is empty')
     .option(
       '--members <name=host:port,...>',
-      'all members of the cluster; name/id=host:port for those that were added later',
+      'all cluster members; use name/id=host:port for members added later',
       memberList,
     )
-    .option('--join', 'this member was added to a running cluster, and starts empty')
-    .option('--cluster-id <id>', 'id of the cluster: 16 hex digits, the same everywhere', hexId)
-    .option('--member-dir <dir>', "this member's own directory")
-    .option('--ca <file>', "the store's authority (PEM)")
+    .option('--join', 'join a running cluster after `keelson member add`')
+    .option('--cluster-id <id>', 'cluster ID: 16 hex digits, the same on all members', hexId)
+    .option('--member-dir <dir>', "this member's data directory")
+    .option('--ca <file>', "the store's CA certificate (PEM)")
     .option('--cert <file>', 'certificate with the DNS names NAME and peer.<cluster id> (PEM)')
-    .option('--key <file>', 'key of --cert (PEM)')
-    .option('--insecure-plaintext', 'no TLS: anyone who reaches the port can do everything')
+    .option('--key <file>', 'private key for --cert (PEM)')
+    .option('--insecure-plaintext', 'disable TLS: anyone who can reach the port has full access')
     .addOption(
-      new Option('--profile <profile>', 'times of Raft: one machine, any network, or one rack')
+      new Option(
+        '--profile <profile>',
+        'Raft timing: up (one host), default (any network), fast (one rack)',
+      )
         .choices(['up', 'default', 'fast'])
         .default('default'),
     )
     .option(
       '--metrics-listen <host:port>',
-      'serve /livez, /readyz, /healthz, /metrics and /version there, plain HTTP',
+      'serve /livez, /readyz, /healthz, /metrics and /version over plain HTTP',
       address,
     )
     .action(async (flags: StartReplicaOptions & LogOptions) => {

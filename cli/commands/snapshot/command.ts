@@ -10,19 +10,17 @@ const BUMP_REVISION = 1_000_000_000;
 
 /** Adds `keelson snapshot`. */
 export function registerSnapshot(program: Command): void {
-  const snapshot = program
-    .command('snapshot')
-    .description('Back up the store while it runs, and begin a new cluster with a backup.');
+  const snapshot = program.command('snapshot').description('Back up and restore the store.');
   const online = (): typeof import('./snapshot') =>
     require('./snapshot') as typeof import('./snapshot');
   const save = snapshot
     .command('save <file>')
     .description(
-      'Save the state of the store as one file, while it serves.\n\n' +
-        'Every write that was answered before is in it. The file gets its name when it is whole ' +
-        'and checked.',
+      'Save a snapshot of a running store.\n\n' +
+        'It includes every write acknowledged before the command started. The file appears only ' +
+        'once it is complete and verified.',
     )
-    .option('--serializable', 'what one replica has, perhaps old, without asking the leader')
+    .option('--serializable', 'read from one replica without quorum; may be stale')
     .addOption(outputOption())
     .action(async (file: string, flags: SnapshotSaveFlags) =>
       online().runSnapshotSave(file, flags),
@@ -30,24 +28,24 @@ export function registerSnapshot(program: Command): void {
   for (const option of storeOptions()) save.addOption(option);
   snapshot
     .command('inspect <file>')
-    .description('Check a whole snapshot and print what it holds.')
+    .description('Verify a snapshot and print its metadata.')
     .addOption(outputOption())
-    .addHelpText('after', '\nThe exit code is 1 if the file is damaged; the place is named.')
+    .addHelpText('after', '\nExits with 1 and prints the byte offset if the file is corrupt.')
     .action(async (file: string, flags: SnapshotOutputFlags) =>
       online().runSnapshotInspect(file, flags),
     );
   snapshot
     .command('restore <file>')
     .description(
-      'Make a new cluster of a snapshot, which `keelson up` then starts.\n\n' +
-        'It has ids, certificates and revisions of its own: whoever kept something of the old ' +
-        'cluster is told to read anew, and never takes an old revision for a new one.',
+      'Create a new cluster from a snapshot.\n\n' +
+        'Start it with `keelson up`. It gets new IDs and certificates and a higher revision, so ' +
+        'clients of the old cluster relist instead of trusting stale caches.',
     )
-    .requiredOption('--data-dir <dir>', 'where it is to be: a directory that is empty or not there')
-    .option('--replicas <n>', 'how many replicas: 1, 3, 5 or 7', replicaCount, 3)
+    .requiredOption('--data-dir <dir>', 'new data directory; must be empty or not exist')
+    .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .option(
       '--bump-revision <n>',
-      'how far the revision moves on: more than the old cluster wrote after the snapshot',
+      'amount to add to the revision; must exceed the number of writes since the snapshot',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
       BUMP_REVISION,
     )

@@ -5,7 +5,8 @@ import { restoreCluster, type RestoreOptions } from '../../../runtime/admin/rest
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
   const { root, clusterId, keys, revision } = await restoreCluster(path, flags);
   process.stdout.write(
-    `${root} holds a new cluster (${clusterId}) of ${flags.replicas} with ${keys} keys at ` +
-      `revision ${revision}.\nStart it: keelson up --data-dir ${flags.dataDir}\n`,
+    `Restored cluster ${clusterId} to ${root} (replicas: ${flags.replicas}) with ${keys} keys ` +
+      `at revision ${revision}.\n` +
+      `Start it: keelson up --data-dir ${flags.dataDir}\n`,
   );
 }

@@ -82,14 +82,14 @@ t.test('one flipped bit anywhere in a snapshot is found, and its place is named'
     bytes[at]! ^= 1 << random.below(8);
     writeFileSync(path, bytes);
     const said = await check(path);
-    const place = Number(/damaged at byte (\d+)/.exec(said)?.[1] ?? 0);
-    const isNamed = /damaged at byte|no snapshot of keelson|is none of 1 and 2/.test(said);
+    const place = Number(/corrupt at byte (\d+)/.exec(said)?.[1] ?? 0);
+    const isNamed = /corrupt at byte|not a keelson snapshot|unsupported format/.test(said);
     if (!isNamed || place > at) t.fail(`byte ${at}: ${said}`);
   }
   writeFileSync(path, whole);
   for (let length = whole.length - 1; length > 0; length -= 97) {
     truncateSync(path, length);
-    t.match(await check(path), /damaged at byte \d+|no snapshot of keelson/, `${length} bytes`);
+    t.match(await check(path), /corrupt at byte \d+|not a keelson snapshot/, `${length} bytes`);
   }
 });
 
@@ -107,7 +107,7 @@ t.test('a snapshot with padding, as clients of etcd want it, is as good', async 
     const damaged = Buffer.from(bytes);
     damaged.writeUInt8(damaged.at(at)! ^ 1, bytes.length + at);
     writeFileSync(path, damaged);
-    t.match(await check(path), /damaged at byte/, `bit at ${at}`);
+    t.match(await check(path), /corrupt at byte/, `bit at ${at}`);
   }
 });
 
@@ -154,12 +154,12 @@ t.test('a restore refuses what is there, and a damaged file before it begins', a
   const flags = { dataDir, replicas: 1, bumpRevision: 5 };
   mkdirSync(dataDir);
   writeFileSync(join(dataDir, 'precious'), '');
-  await t.rejects(runSnapshotRestore(path, flags), /data as it is not empty: nothing was changed/);
+  await t.rejects(runSnapshotRestore(path, flags), /data is not empty; nothing was changed/);
   rmSync(join(dataDir, 'precious'));
   const bytes = readFileSync(path);
   bytes[bytes.length - 100]! ^= 1;
   writeFileSync(path, bytes);
-  await t.rejects(runSnapshotRestore(path, flags), /damaged at byte/);
+  await t.rejects(runSnapshotRestore(path, flags), /corrupt at byte/);
   t.same(readdirSync(dataDir), []);
   t.notOk(existsSync(`${dataDir}.restoring`));
 });
@@ -203,13 +203,16 @@ t.test(
     await sink.finish();
     await home.close();
     const said = await verified(directory);
-    t.match(said, /^member: sound, revision 4, 1 keys, log to entry 1/);
+    t.match(said, /^member: ok, revision 4, 1 keys, last log index 1/);
     // What was applied after the snapshot has to be in the log.
     const later = new LevelHome({ disk, root: directory });
     const store = await StateStore.open({ engine: await later.open(), clusterId });
     await store.apply(bench.entries([put('a', '4')]), CONF);
     await later.close();
-    t.match(await verified(directory), /^member: DAMAGED LOG: it ends at entry 1, and 4 are/);
+    t.match(
+      await verified(directory),
+      /^member: CORRUPT WAL: last index 1 is below applied index 4/,
+    );
     await disk.close();
   },
 );

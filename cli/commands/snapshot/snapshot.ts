@@ -23,7 +23,7 @@ export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): P
 
 /** Verifies a snapshot and prints its summary. */
 export async function runSnapshotInspect(path: string, flags: SnapshotOutputFlags): Promise<void> {
-  printSummary(await inspectSnapshot(path), flags, 'is whole');
+  printSummary(await inspectSnapshot(path), flags, 'is valid');
 }
 
 function printSummary(
@@ -35,7 +35,7 @@ function printSummary(
   process.stdout.write(
     output === 'json'
       ? `${JSON.stringify(summary, undefined, 2)}\n`
-      : `${file} ${what}: revision ${revision}, ${keys} keys, ${bytes} bytes, ` +
-          `made ${made}, of cluster ${clusterId}\n`,
+      : `${file} ${what}: revision ${revision}, ${keys} keys, ${bytes} bytes, created ${made}, ` +
+          `cluster ${clusterId}\n`,
   );
 }

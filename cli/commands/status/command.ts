@@ -7,11 +7,11 @@ import type { StatusFlags } from './status';
 export function registerStatus(program: Command): void {
   const command = program
     .command('status')
-    .description('Show each replica: its role, term, indexes, revision and size.')
+    .description("Show each replica's role, revision and size.")
     .addOption(outputOption('table'))
     .addHelpText(
       'after',
-      '\nThe exit code is 1 when so many replicas cannot be reached that the store stands still.',
+      '\nExits with 1 if the cluster has no leader, for example because it lost quorum.',
     )
     .action(async (flags: StatusFlags) => {
       const { runStatus } = require('./status') as typeof import('./status');

@@ -40,7 +40,11 @@ t.test('each alarm is one sentence, by the name of its member', (t) => {
   const unreachable = { address: 'c:1', reachable: false, reason: 'gone' } as const;
   const lines = alarmLines([answer('r1', one, alarms), answer('r2', two, alarms), unreachable]);
   t.equal(lines.length, 3);
-  t.match(lines, [/^ALARM: r2 is over its quota/, new RegExp(lost), /replicas disagree/]);
+  t.match(lines, [
+    /^ALARM: NOSPACE: r2 exceeded its quota/,
+    new RegExp(lost),
+    /state hashes differ/,
+  ]);
   t.same(alarmLines([answer('r1', one, []), unreachable]), []);
   t.end();
 });

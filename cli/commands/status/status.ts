@@ -49,21 +49,21 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   if (flags.output === 'json') {
     printJson(rows);
   } else {
-    if (storage === 'etcd') print('Objects are in an etcd. Its members:');
+    if (storage === 'etcd') print('Storage is an external etcd. Its members:');
     printTable(COLUMNS, rows);
     for (const { name, rebuilt } of rows) {
       if (rebuilt === null) continue;
-      print(`${name} was damaged, and took a new state from another at ${rebuilt}`);
+      print(`${name} had corrupt state and was rebuilt from a peer at ${rebuilt}`);
     }
     for (const { name, address, reason = '' } of lost) {
-      print(`${name} (${address}) cannot be reached: ${reason}`);
+      print(`${name} (${address}) is unreachable: ${reason}`);
     }
     for (const line of alarmLines(responses)) print(line);
   }
   if (!isServed(responses)) {
     throw new CommandError(
-      `No member leads, and ${lost.length} of ${rows.length} cannot be reached: the store serves ` +
-        'nothing. Is `keelson up` running?',
+      `No leader, and ${lost.length} of ${rows.length} members are unreachable: the cluster ` +
+        'has lost quorum or is holding an election. Is `keelson up` running?',
     );
   }
 }
@@ -73,10 +73,13 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
   const statuses = responses.flatMap((each) => (each.reachable ? [each.status] : []));
   const lineOf = ({ kind, memberId }: Alarm): string => {
     if (kind === 'corrupt') {
-      return 'ALARM: the replicas disagree about the state: writes are refused until a majority agrees';
+      return (
+        'ALARM: CORRUPT: state hashes differ between replicas; writes are rejected until a ' +
+        'majority agrees'
+      );
     }
     const name = statuses.find((status) => status.memberId === memberId)?.name ?? memberId;
-    return `ALARM: ${name} is over its quota: delete something, then run keelson kv compact`;
+    return `ALARM: NOSPACE: ${name} exceeded its quota; delete keys, then run keelson kv compact`;
   };
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }

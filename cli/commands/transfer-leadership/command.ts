@@ -9,15 +9,16 @@ export function registerTransfer(program: Command): void {
   const command = program
     .command('transfer-leadership')
     .description(
-      'Let another replica lead, without a failed request: writes wait for a few milliseconds.\n\n' +
-        'A replica that is stopped does this by itself.',
+      'Transfer leadership to another replica.\n\n' +
+        'Writes pause for a few milliseconds but do not fail. A leader does this automatically ' +
+        'on graceful shutdown.',
     )
-    .option('--to <name>', 'the replica that is to lead (default: the leader chooses)', memberName)
+    .option('--to <name>', 'target replica (default: chosen by the leader)', memberName)
     .addOption(outputOption())
     .addHelpText(
       'after',
-      '\nIf the other replica does not take over within an election timeout, the old leader ' +
-        'goes on\nand the exit code is 1.',
+      '\nExits with 1, and keeps the current leader, if the target does not take over\n' +
+        'within an election timeout.',
     )
     .action(async (flags: TransferFlags) => {
       const { runTransfer } = require('./transfer') as typeof import('./transfer');

@@ -24,18 +24,18 @@ t.test('a transfer is asked of the leader, or refused in a sentence (R12)', asyn
   t.match(choose(), { ...ask, target: undefined }, 'the later term is the one that counts');
   t.match(choose('r1'), { ...ask, target: { memberId: 'id of r1' } });
   t.match(choose('r2'), { kind: 'leadsAlready', leader: { name: 'r2' } });
-  t.throws(() => choose('r3'), /to r3 as it cannot be reached: refused/);
-  t.throws(() => choose('r9'), /no member r9: the members are r1, r2, r3\./);
+  t.throws(() => choose('r3'), /r3 is unreachable: refused/);
+  t.throws(() => choose('r9'), /Member r9 not found\. Members: r1, r2, r3\./);
   const followers = [memberAnswer('r1', 'follower'), memberAnswer('r2', 'candidate')];
-  t.throws(() => choose(undefined, followers), /none of 2 reachable members leads: try again/);
-  t.throws(() => choose(undefined, [r3]), /none of 0 reachable .*; 1 cannot be reached/);
+  t.throws(() => choose(undefined, followers), /no leader among 2 reachable members; try again/);
+  t.throws(() => choose(undefined, [r3]), /among 0 reachable .*; 1 unreachable/);
   const reasons: readonly TransferReason[] = [
     ...(['notLeader', 'alreadyLeader', 'notVoter', 'noTarget', 'busy', 'timeout'] as const),
     ...(['noLeader', 'stopped'] as const),
   ];
   const sentences = reasons.map((reason) => describeRefusal(reason, 'r1', 'r2'));
   t.equal(new Set(sentences).size, reasons.length);
-  t.match(describeRefusal('timeout', 'r1', 'r2'), /r2 did not take over.*r1 leads on/);
+  t.match(describeRefusal('timeout', 'r1', 'r2'), /r2 did not take over.*r1 is still the leader/);
   const flags = { dataDir: 'none', endpoints: ['127.0.0.1:1'], output: 'text' } as const;
-  await t.rejects(runTransfer({ ...flags, insecurePlaintext: true }), /1 cannot be reached/);
+  await t.rejects(runTransfer({ ...flags, insecurePlaintext: true }), /1 unreachable/);
 });

@@ -13,8 +13,8 @@ export async function runTransfer(flags: TransferFlags): Promise<void> {
   const report = await transferLeadership(flags);
   const { from, to, term, isMoved, ms } = report;
   if (flags.output === 'json') printJson(report);
-  else if (isMoved) print(`${to} leads now, after ${from}: term ${term}, ${ms} ms`);
-  else print(`${to} leads already`);
+  else if (isMoved) print(`Transferred leadership from ${from} to ${to}: term ${term}, ${ms} ms`);
+  else print(`${to} is already the leader`);
   if (flags.to !== undefined && flags.to !== to) {
     throw new CommandError(`${to} was elected instead of ${flags.to}: try again.`);
   }

@@ -17,31 +17,31 @@ export function registerUp(program: Command): void {
   const command = program
     .command('up')
     .description(
-      'Run a cluster on this machine until it is stopped; its data stays for the next time.\n\n' +
-        'Starts replica processes and API servers, restarts those that die, and prints the ' +
-        'line that points kubectl at them. Stop it with Control-C or SIGTERM.',
+      'Run a local cluster.\n\n' +
+        'Starts replicas and API servers, restarts any that exit, and writes a kubeconfig. Stop ' +
+        'it with Ctrl-C or SIGTERM; data persists across runs.',
     )
     .option(
       '--replicas <n>',
-      'how many replicas of the store: 1, 3, 5 or 7; chosen once for a directory (default: 3)',
+      'number of store replicas in a new cluster: 1, 3, 5 or 7 (default: 3)',
       replicaCount,
     )
     .option(
       '--apiservers <n>',
-      'how many API servers; 0 runs the store alone, for keelson migrate',
+      'number of API servers; 0 runs only the store, for keelson migrate',
       wholeNumber(0, 16),
       1,
     )
-    .addOption(dataDirOption('where everything is kept'))
+    .addOption(dataDirOption('directory for data, certificates and logs'))
     .option(
       '--port <port>',
-      'port of the first API server; the others follow, and after them, if there are several, ' +
-        'a front port for all; 0 takes any free ones',
+      'port of the first API server; further servers and their load balancer use the next ' +
+        'ports; 0 picks free ports',
       port,
       DEFAULT_API_PORT,
     )
-    .option('--kubeconfig <file>', 'where to write the kubeconfig (default: in the data directory)')
-    .option('--no-restart', 'leave a process that dies dead')
+    .option('--kubeconfig <file>', 'kubeconfig file to write (default: in the data directory)')
+    .option('--no-restart', 'do not restart processes that exit')
     .option(
       '--bind-address <host>',
       'address the API servers listen on; replicas stay on loopback',
@@ -50,15 +50,18 @@ export function registerUp(program: Command): void {
     )
     .option(
       '--tls-san <name>',
-      "further host name or IP for the API servers' certificate; may be repeated",
+      'additional host name or IP for the serving certificate; repeatable',
       nameList,
     )
-    .option('--token-file <file>', 'static bearer tokens: lines of token,user,uid[,"group,..."]')
+    .option(
+      '--token-file <file>',
+      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
+    )
     .addHelpText(
       'after',
-      '\nWhile it runs, DIR/up.json tells what runs: names, roles, process ids, addresses.\n' +
-        'What the processes say is in DIR/logs/. Two clusters at once need two directories and\n' +
-        'two ports:  keelson up --data-dir other --port 0',
+      '\nDIR/up.json lists the running processes with their roles, PIDs and addresses.\n' +
+        'Logs are in DIR/logs/. A second cluster needs its own directory and port:\n' +
+        '  keelson up --data-dir other --port 0',
     )
     .action(async (flags: ClusterOptions) => {
       const { runUp } = require('./up') as typeof import('./up');

@@ -11,7 +11,10 @@ const FLUSH_TIMEOUT_MS = 1_000;
 /** Runs the cluster. The first signal stops it gracefully; a second one kills its processes. */
 export async function runUp(flags: ClusterOptions): Promise<void> {
   const startMs = performance.now();
-  const out = new LineWriter({ fd: 1, describeDropped: (n) => `(${n} lines were not read)` });
+  const out = new LineWriter({
+    fd: 1,
+    describeDropped: (n) => `(${n} lines dropped: stdout is blocked)`,
+  });
   const nodeArgs = [...process.execArgv, process.argv[1] as string];
   const cluster = await prepareCluster(flags, { log: (line) => out.write(line), nodeArgs });
   let signals = 0;
@@ -49,14 +52,14 @@ function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): G
   for (const { name, addresses, pid } of info.processes) {
     yield `  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`;
   }
-  if (flags.etcdServers !== undefined) yield `  objects in ${flags.etcdServers.join(' ')}`;
+  if (flags.etcdServers !== undefined) yield `  storage: etcd at ${flags.etcdServers.join(' ')}`;
   if (info.api === undefined) {
-    yield `Ready in ${seconds} s, without an API server. Control-C stops it.`;
+    yield `Ready in ${seconds} s, without an API server. Press Ctrl-C to stop.`;
     return;
   }
-  const front = flags.apiservers > 1 ? ' (front port of all API servers)' : '';
+  const front = flags.apiservers > 1 ? ' (load balancer for all API servers)' : '';
   yield `Ready in ${seconds} s. Kubernetes API: ${info.api.url}${front}`;
-  yield 'Control-C stops it; the data stays. For kubectl:';
+  yield 'Press Ctrl-C to stop; data is kept. For kubectl:';
   yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
 }
 

@@ -6,10 +6,10 @@ export function registerVerify(program: Command): void {
   program
     .command('verify <dir>')
     .description(
-      'Read all that a stopped member has stored, and say whether it is sound.\n\n' +
-        "DIR is a member's own directory, or that of a cluster, whose members are checked in turn.",
+      "Check stopped members' data for corruption.\n\n" +
+        "DIR is a member's directory, or a cluster's data directory to check all its members.",
     )
-    .addHelpText('after', '\nThe exit code is 1 if a member is damaged, or runs.')
+    .addHelpText('after', '\nExits with 1 if a member is corrupt or still running.')
     .action(async (directory: string) => {
       await (require('./verify') as typeof import('./verify')).runVerify(directory);
     });

@@ -15,7 +15,7 @@ export async function runVerify(directory: string): Promise<void> {
     const name = basename(root);
     try {
       const { revision, keys, lastIndex } = await withStoppedMember(root, 'verify', verifyMember);
-      print(`${name}: sound, revision ${revision}, ${keys} keys, log to entry ${lastIndex}`);
+      print(`${name}: ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       print(`${name}: ${error.message}`);

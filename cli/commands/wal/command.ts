@@ -4,26 +4,24 @@ import type { WalRepairFlags } from './wal';
 
 /** Adds `keelson wal`. */
 export function registerWal(program: Command): void {
-  const wal = program
-    .command('wal')
-    .description("Look into a member's log, or go on without a damaged part of it.");
+  const wal = program.command('wal').description('Inspect or repair a write-ahead log (WAL).');
   const tool = (): typeof import('./wal') => require('./wal') as typeof import('./wal');
   wal
     .command('inspect <dir>')
     .description(
-      'Print the segments, batches and the first damage of a log; nothing is changed.\n\n' +
-        'DIR is the directory of a member that does not run, like .keelson/replica-1.',
+      "Print a WAL's segments, batches and corruption.\n\n" +
+        'Read-only. DIR is the directory of a stopped member, such as .keelson/replica-1.',
     )
-    .addHelpText('after', '\nThe exit code is 1 if the log is damaged.')
+    .addHelpText('after', '\nExits with 1 if the WAL is corrupt.')
     .action(async (directory: string) => tool().runWalInspect(directory));
   wal
     .command('repair <dir>')
     .description(
-      'Go on with what is left of a damaged log. Only for the only member of a cluster:\n' +
-        'a member of a larger one is replaced (keelson member remove, keelson member add),\n' +
-        'since the others have what it lost.',
+      'Discard the corrupt part of a WAL.\n\n' +
+        'For single-member clusters only. In a larger cluster the peers still have the data: ' +
+        'replace the member with `keelson member remove` and `keelson member add`.',
     )
-    .option('--accept-loss', 'acknowledged writes may be lost: yes')
+    .option('--accept-loss', 'confirm that acknowledged writes may be lost')
     .action(async (directory: string, flags: WalRepairFlags) =>
       tool().runWalRepair(directory, flags),
     );

@@ -98,16 +98,16 @@ t.test('inspect names segments, batches and the first damage (R63)', async (t) =
   const { root, disk } = await memberDirectory(t);
   const good = await run(() => runWalInspect(root));
   t.match(good, /readable: entries 1 to 10; term 1, vote 00000000000000a1, commit index 9/);
-  t.match(good, /batch 5, 1 records, log to 4/);
-  t.match(good, /no damage/);
+  t.match(good, /batch 5, 1 records, last index 4/);
+  t.match(good, /no corruption/);
   await damageEntry(root, disk, 6);
   const bad = await run(() => runWalInspect(join(root, 'wal')));
   t.equal(process.exitCode, 1);
   process.exitCode = 0;
   t.match(bad, /readable: entries 1 to 5/);
-  t.match(bad, /DAMAGED: .*\.wal, byte \d+: no valid record, and a later batch follows/);
-  t.match(bad, /up to entry 10/);
-  t.match(await run(() => runWalInspect(tmpdir())), /Cannot find a log in .*member/);
+  t.match(bad, /CORRUPT: .*\.wal, byte \d+: no valid record, and a later batch follows/);
+  t.match(bad, /past the corruption: index 10/);
+  t.match(await run(() => runWalInspect(tmpdir())), /No WAL found in .*member/);
 });
 
 t.test('repair keeps what is readable, and what the store has (4.5 step 7)', async (t) => {
@@ -151,15 +151,15 @@ t.test('a member of a larger cluster is never repaired, but replaced (R66)', asy
 t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
   const { root, disk } = await memberDirectory(t);
   const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));
-  t.match(await run(() => runWalRepair(root, {})), /without --accept-loss/);
+  t.match(await run(() => runWalRepair(root, {})), /requires --accept-loss/);
   t.match(await repair(), /no readable member.json/);
   writeFileSync(
     join(root, 'member.json'),
     JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
   );
-  t.match(await repair(), /Cannot find damage/);
+  t.match(await repair(), /No corruption found/);
   await damageEntry(root, disk, 6);
-  t.match(await repair(), /its store \(state\/\) is gone too/);
+  t.match(await repair(), /state\/ is missing/);
   const home = new LevelHome({ disk, root });
   const engine = await home.open();
   const state = await StateStore.open({ engine, clusterId: CLUSTER });
@@ -168,8 +168,8 @@ t.test('the command asks for consent, a member, damage and a store that knows it
   await state.close();
   await home.close();
   const lock = await disk.lock('');
-  t.match(await repair(), /while a replica uses it/);
+  t.match(await repair(), /locked by a running replica/);
   if ('release' in lock) await lock.release();
-  t.match(await repair(), /goes on after index 5.*At least 5 entries are lost/s);
-  t.match(await run(() => runWalInspect(root)), /no damage/);
+  t.match(await repair(), /last index is 5.*At least 5 entries are lost/s);
+  t.match(await run(() => runWalInspect(root)), /no corruption/);
 });

@@ -23,7 +23,7 @@ export async function runWalInspect(directory: string): Promise<void> {
   const report = await inspectLog(disk, name);
   if (report.segments.length === 0) {
     throw new CommandError(
-      `Cannot find a log in ${join(root, name)}: name the directory of a member (it has wal/ in it).`,
+      `No WAL found in ${join(root, name)}: specify a member directory, which contains wal/.`,
     );
   }
   process.stdout.write(describeLog(report));
@@ -35,18 +35,18 @@ export async function runWalRepair(directory: string, flags: WalRepairFlags): Pr
   const root = resolve(directory);
   if (flags.acceptLoss !== true) {
     throw new CommandError(
-      'Cannot repair without --accept-loss: entries that were acknowledged may be lost. ' +
-        '`keelson wal inspect` shows what is damaged and changes nothing.',
+      'Repair requires --accept-loss, because acknowledged entries may be lost. Use `keelson ' +
+        'wal inspect` for a read-only report.',
     );
   }
   const result = await withStoppedMember(root, 'repair', repairWal);
   process.stdout.write(
-    `The log goes on after index ${result.lastIndex}; the old files are in ` +
+    `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
       `${join(root, result.keptAt)}.\n` +
       (result.lostEntries === 0
-        ? 'No lost entry is known: the store holds all that can still be read.\n'
-        : `At least ${result.lostEntries} entries are lost. Their revisions will be given again: ` +
-          'restart all clients, the API servers among them, so that none keeps what it saw.\n'),
+        ? 'No lost entries detected: the store has applied every readable entry.\n'
+        : `At least ${result.lostEntries} entries are lost and their revisions will be reused. ` +
+          'Restart all clients, including API servers, to clear their caches.\n'),
   );
 }
 
@@ -64,12 +64,13 @@ function describeLog({ segments, damage, log, hardState, highest }: LogReport): 
       `vote ${hardState?.vote ?? 'none'}, commit index ${hardState?.commitIndex ?? 0}`,
   );
   if (damage === undefined) {
-    lines.push('no damage');
+    lines.push('no corruption found');
   } else {
     lines.push(
-      `DAMAGED: ${damage.name}, byte ${damage.at}: ${damage.what}`,
-      `behind it up to entry ${highest.index}, term ${highest.term}, can be seen`,
-      'remedy: keelson member remove and add; for the only member of a cluster ' +
+      `CORRUPT: ${damage.name}, byte ${damage.at}: ${damage.what}`,
+      `highest entry found, including past the corruption: index ${highest.index}, term ` +
+        `${highest.term}`,
+      'to recover: keelson member remove, then keelson member add; in a single-member cluster, ' +
         'keelson wal repair --accept-loss',
     );
   }
@@ -79,17 +80,17 @@ function describeLog({ segments, damage, log, hardState, highest }: LogReport): 
 function describeSegment({ name, bytes, header, batches, end, isTorn }: SegmentReport): string[] {
   if (header === undefined) return [`${name}  ${bytes} bytes, no readable header`];
   const lines = [
-    `${name}  ${bytes} bytes, start ${header.incarnation}, log ${header.logId}, ` +
-      `after segment ${header.previousSequence} byte ${header.prevEnd}`,
+    `${name}  ${bytes} bytes, incarnation ${header.incarnation}, log ${header.logId}, after ` +
+      `segment ${header.previousSequence} byte ${header.prevEnd}`,
   ];
   for (const { start, records, seal } of batches) {
     const { term, vote, commitIndex } = seal.hardState;
     lines.push(
-      `  byte ${start}: batch ${seal.batch}, ${records.length} records, log to ` +
-        `${seal.lastIndex} (term ${seal.lastTerm}), term ${term}, vote ${vote ?? 'none'}, ` +
-        `commit ${commitIndex}`,
+      `  byte ${start}: batch ${seal.batch}, ${records.length} records, last index ` +
+        `${seal.lastIndex} (term ${seal.lastTerm}), term ${term}, vote ${vote ?? 'none'}, commit ` +
+        `${commitIndex}`,
     );
   }
-  if (isTorn) lines.push(`  byte ${end}: a write that was cut short; the next start drops it`);
+  if (isTorn) lines.push(`  byte ${end}: torn write; the next start discards it`);
   return lines;
 }

@@ -215,7 +215,7 @@ export class ClientSession implements ClientConnectionOwner {
     const { connectTimeoutMs, connectMaxMs } = SESSION_TIMES;
     const rounds = Math.floor(this.#failures / endpoints.length);
     const timeoutMs = Math.min(connectMaxMs, connectTimeoutMs * 2 ** rounds);
-    this.#cancelDial = clock.after(timeoutMs, () => connection.close('no answer'));
+    this.#cancelDial = clock.after(timeoutMs, () => connection.close('no response'));
   }
 
   #endDial(): void {
