@@ -225,7 +225,12 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
   const { clock, random, logger, kv } = options;
   const authorizer = options.authorizer(parts);
   const readParameters = parameterReader(assembly.loopback, assembly.resources);
-  const plugins = options.admissionPlugins({ ...parts, authorizer, readParameters });
+  const plugins = options.admissionPlugins({
+    ...parts,
+    authorizer,
+    readParameters,
+    resourceOfKind: (apiVersion, kind) => assembly.resources.ofKind(apiVersion, kind),
+  });
   const admission = new AdmissionChain(plugins, parts);
   const forStores = { admission, clock, random, limits, typeOf: mergeTypesOf(types) };
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];

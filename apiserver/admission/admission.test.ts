@@ -100,18 +100,16 @@ t.test('K42: nothing is created in an absent or terminating namespace', async (t
       'going',
     ]),
   );
-  await t.resolves(plugin.validate(attributes()));
-  await t.resolves(plugin.validate(attributes({ namespace: 'fresh' })), 'not in the cache yet');
-  await t.resolves(plugin.validate(attributes({ namespace: '' })), 'cluster scope');
-  await t.resolves(plugin.validate(attributes({ operation: 'update', namespace: 'going' })));
+  await t.resolves(plugin.mutate(attributes()));
+  await t.resolves(plugin.mutate(attributes({ namespace: 'fresh' })), 'not in the cache yet');
+  await t.resolves(plugin.mutate(attributes({ namespace: '' })), 'cluster scope');
+  await t.resolves(plugin.mutate(attributes({ operation: 'update', namespace: 'going' })));
 
-  const absent = await plugin
-    .validate(attributes({ namespace: 'nowhere' }))
-    .catch((e: unknown) => e);
+  const absent = await plugin.mutate(attributes({ namespace: 'nowhere' })).catch((e: unknown) => e);
   t.ok(isApiError(absent, 'NotFound'));
   t.equal((absent as Error).message, 'namespaces "nowhere" not found');
 
-  const going = await plugin.validate(attributes({ namespace: 'going' })).catch((e: unknown) => e);
+  const going = await plugin.mutate(attributes({ namespace: 'going' })).catch((e: unknown) => e);
   t.ok(isApiError(going, 'Forbidden'));
   t.equal(
     (going as Error).message,
@@ -124,7 +122,7 @@ t.test('K42: nothing is created in an absent or terminating namespace', async (t
 t.test('K74: default, kube-system and kube-public cannot be deleted', async (t) => {
   const plugin = new NamespaceLifecycle(namespaces({}));
   const remove = (name: string) =>
-    plugin.validate(
+    plugin.mutate(
       attributes({
         operation: 'delete',
         resource: { group: '', version: 'v1', resource: 'namespaces' },

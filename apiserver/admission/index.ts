@@ -4,4 +4,7 @@ export { isInScope, usageOf, usersOf } from './limits';
 export { policyErrors } from './policy';
 export type { AdmissionAttributes, AdmissionPlugin } from './plugin';
 export { NamespaceLifecycle, type NamespaceReader } from './plugins/namespace-lifecycle';
+export { isNotReadyTaint } from './plugins/node-taint';
+export { PROTECTION_FINALIZERS } from './plugins/storage-protection';
+export { selectPlugins, type PluginSelection } from './plugin-names';
 export { standardPlugins, type AdmissionParts } from './standard-plugins';

@@ -1,11 +1,17 @@
-/** The plugins of a server in Kubernetes' order (K74); webhooks will come last. */
+/** Builds the admission plugins of a server (K74). */
 import type { Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import type { Authorizer } from '../auth';
 import type { GroupResource } from '../machinery/object';
 import type { Storage } from '../storage';
 import type { AdmissionPlugin } from './plugin';
+import { selectPlugins, type PluginName, type PluginSelection } from './plugin-names';
 import { AdmissionPolicies, type ParameterReader } from './plugins/admission-policies';
-import { certificateContent, type CertificateReader } from './plugins/certificate-content';
+import {
+  certificateContent,
+  certificateSubjectRestriction,
+  type CertificateReader,
+} from './plugins/certificate-content';
 import { certificateSigners } from './plugins/certificate-signers';
 import { ClaimResize } from './plugins/claim-resize';
 import {
@@ -16,53 +22,82 @@ import {
 import { defaultTolerationSeconds } from './plugins/default-toleration-seconds';
 import { LimitRanger } from './plugins/limit-ranger';
 import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
+import { taintNodesByCondition } from './plugins/node-taint';
+import { OwnerPermissions, type KindResolver } from './plugins/owner-permissions';
+import { podResizeValidator } from './plugins/pod-resize';
 import { PodSecurity } from './plugins/pod-security';
+import { podTopologyLabels } from './plugins/pod-topology-labels';
 import { Priority } from './plugins/priority';
 import { RbacEscalation } from './plugins/rbac-escalation';
 import { ResourceQuota } from './plugins/resource-quota';
 import { RuntimeClass } from './plugins/runtime-class';
 import { ServiceAccount } from './plugins/service-account';
+import { storageObjectInUseProtection } from './plugins/storage-protection';
 
 /** What the plugins use of the server they are part of. */
 export interface AdmissionParts {
   readonly storageOf: (resource: GroupResource) => Storage;
   readonly authorizer: Authorizer;
   readonly clock: Clock;
+  readonly random: Random;
   readonly readParameters: ParameterReader;
+  readonly resourceOfKind: KindResolver;
 }
 
-/** What they need of outside beside. */
+/** The server's dependencies, plus those that need Node. */
 export interface StandardPluginsParts extends AdmissionParts {
   readonly certificates: CertificateReader;
 }
 
-/** All plugins that are on by default. */
-export function standardPlugins(parts: StandardPluginsParts): readonly AdmissionPlugin[] {
-  const { storageOf, clock } = parts;
-  const core = (resource: string): Storage => storageOf({ group: '', resource });
-  const [namespaces, pods] = [core('namespaces'), core('pods')];
-  const storageClasses = storageOf({ group: 'storage.k8s.io', resource: 'storageclasses' });
-  const ingressClasses = storageOf({ group: 'networking.k8s.io', resource: 'ingressclasses' });
-  const policies = (kind: string): Storage =>
-    storageOf({ group: 'admissionregistration.k8s.io', resource: `validatingadmission${kind}` });
+/** Returns Kubernetes' default plugins, changed by `selection`, in Kubernetes' order. */
+export function standardPlugins(
+  parts: StandardPluginsParts,
+  selection: PluginSelection = {},
+): readonly AdmissionPlugin[] {
+  const plugins = pluginsByName(parts);
   return [
-    new NamespaceLifecycle(namespaces),
-    new LimitRanger(core('limitranges')),
-    new ServiceAccount({ accounts: core('serviceaccounts'), clock }),
-    new PodSecurity({ namespaces, pods }),
-    new Priority(storageOf({ group: 'scheduling.k8s.io', resource: 'priorityclasses' })),
-    defaultTolerationSeconds,
-    new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),
-    new ClaimResize(storageClasses),
-    new RuntimeClass(storageOf({ group: 'node.k8s.io', resource: 'runtimeclasses' })),
-    ...certificateSigners(parts.authorizer),
+    // Kubernetes makes these two checks in its registry, so no flag turns them off.
     certificateContent(parts.certificates),
-    new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
     new RbacEscalation(parts),
-    new AdmissionPolicies({
-      ...{ policies: policies('policies'), bindings: policies('policybindings'), namespaces },
+    ...selectPlugins(selection).map((name) => plugins[name]),
+  ];
+}
+
+function pluginsByName(parts: StandardPluginsParts): Record<PluginName, AdmissionPlugin> {
+  const { clock, random } = parts;
+  const storage = (resource: string, group = ''): Storage => parts.storageOf({ group, resource });
+  const namespaces = storage('namespaces');
+  const storageClasses = storage('storageclasses', 'storage.k8s.io');
+  const ingressClasses = storage('ingressclasses', 'networking.k8s.io');
+  const signers = certificateSigners(parts.authorizer);
+  return {
+    NamespaceLifecycle: new NamespaceLifecycle(namespaces),
+    LimitRanger: new LimitRanger(storage('limitranges')),
+    ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
+    TaintNodesByCondition: taintNodesByCondition,
+    PodSecurity: new PodSecurity({ namespaces, pods: storage('pods') }),
+    Priority: new Priority(storage('priorityclasses', 'scheduling.k8s.io')),
+    DefaultTolerationSeconds: defaultTolerationSeconds,
+    DefaultStorageClass: new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),
+    StorageObjectInUseProtection: storageObjectInUseProtection,
+    OwnerReferencesPermissionEnforcement: new OwnerPermissions(
+      parts.authorizer,
+      parts.resourceOfKind,
+    ),
+    PersistentVolumeClaimResize: new ClaimResize(storageClasses),
+    RuntimeClass: new RuntimeClass(storage('runtimeclasses', 'node.k8s.io')),
+    CertificateApproval: signers.approval,
+    CertificateSigning: signers.signing,
+    CertificateSubjectRestriction: certificateSubjectRestriction(parts.certificates),
+    DefaultIngressClass: new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
+    PodTopologyLabels: podTopologyLabels(storage('nodes')),
+    PodResizeValidator: podResizeValidator(storage('nodes')),
+    ValidatingAdmissionPolicy: new AdmissionPolicies({
+      policies: storage('validatingadmissionpolicies', 'admissionregistration.k8s.io'),
+      bindings: storage('validatingadmissionpolicybindings', 'admissionregistration.k8s.io'),
+      namespaces,
       readParameters: parts.readParameters,
     }),
-    new ResourceQuota({ quotas: core('resourcequotas'), clock }),
-  ];
+    ResourceQuota: new ResourceQuota({ quotas: storage('resourcequotas'), clock }),
+  };
 }

@@ -1,5 +1,17 @@
 /** What all controllers have in common. */
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { Loopback } from '../loopback';
 import type { ObjectListener } from './informers';
+import type { ResourceTable } from './resource-table';
+
+/** The dependencies that every controller gets. */
+export interface ControllerContext {
+  readonly client: Loopback;
+  readonly resources: ResourceTable;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
 
 /** Hears of objects and does something about them, on one API server at a time. */
 export interface Controller extends ObjectListener {

@@ -4,31 +4,26 @@
  * store, and run on one API server at a time; each term begins from what is there.
  */
 import { childSignal } from '../../base/async/child-signal';
-import type { Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
-import type { Loopback } from '../loopback';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import { ApiServices } from './api-services';
 import { ClusterRoleAggregation } from './cluster-role-aggregation';
-import type { Controller } from './controller';
+import type { Controller, ControllerContext } from './controller';
 import { DefinitionNames } from './definition-names';
 import { DefinitionRemoval } from './definition-removal';
+import { DisruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
 import { GarbageCollector } from './garbage-collection/garbage-collector';
 import { Informers } from './informers';
 import { KeptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
+import { NodeTaints } from './node-taints';
 import { PodRemoval } from './pod-removal';
 import { QuotaUsage } from './quota-usage';
-import type { ResourceTable } from './resource-table';
+import { StorageProtection } from './storage-protection';
 import { TokenSecrets } from './token-secrets';
 
 /** What all controllers are made of. */
-interface ControllerParts {
-  readonly client: Loopback;
-  readonly resources: ResourceTable;
-  readonly clock: Clock;
-  readonly logger: Logger;
+interface ControllerParts extends ControllerContext {
   /** Objects that must be there, in one namespace or in each. */
   readonly keptObjects: readonly KeptObject[];
 }
@@ -45,6 +40,9 @@ const CONTROLLERS = {
   'definition-names': (parts) => new DefinitionNames(parts),
   'definition-removal': (parts) => new DefinitionRemoval(parts),
   'cluster-role-aggregation': (parts) => new ClusterRoleAggregation(parts),
+  'node-taints': (parts) => new NodeTaints(parts),
+  'storage-protection': (parts) => new StorageProtection(parts),
+  'disruption-budgets': (parts) => new DisruptionBudgets(parts),
 } as const satisfies Readonly<Record<string, (parts: ControllerParts) => Controller>>;
 
 /** Names a controller. */

@@ -7,3 +7,4 @@ export {
 } from './controllers';
 export { keepObject } from './kept-objects';
 export { collectionPath, ResourceTable } from './resource-table';
+export { selectControllers } from './selection';

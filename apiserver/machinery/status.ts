@@ -14,7 +14,7 @@ import {
 export interface StatusCause extends JsonObject {
   /** `FieldValueRequired`, `FieldValueInvalid`, `ResourceVersionTooLarge`, … */
   readonly reason?: string;
-  readonly message: string;
+  readonly message?: string;
   readonly field?: string;
 }
 

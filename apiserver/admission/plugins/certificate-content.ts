@@ -21,10 +21,10 @@ const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client';
 const MASTERS = 'system:masters';
 const BLOCK = /-----BEGIN CERTIFICATE-----[^]*?(-----END CERTIFICATE-----|$)/g;
 
-/** The guard of `certificatesigningrequests`. */
+/** Validates the PEM blocks of a CertificateSigningRequest. */
 export function certificateContent(reader: CertificateReader): AdmissionPlugin {
   return {
-    name: 'CertificateSubjectRestriction',
+    name: 'CertificateContent',
     resources: ['certificatesigningrequests.certificates.k8s.io'],
     async validate(attributes) {
       const { subresource, object, oldObject } = attributes;
@@ -35,8 +35,20 @@ export function certificateContent(reader: CertificateReader): AdmissionPlugin {
       if (organizations === undefined) {
         throw refused(attributes, 'spec.request', 'cannot be read as a signed PKCS #10 request');
       }
-      if (textAt(object, 'spec', 'signerName') !== CLIENT_SIGNER) return;
-      if (!organizations.includes(MASTERS)) return;
+    },
+  };
+}
+
+/** The CertificateSubjectRestriction plugin. */
+export function certificateSubjectRestriction(reader: CertificateReader): AdmissionPlugin {
+  return {
+    name: 'CertificateSubjectRestriction',
+    resources: ['certificatesigningrequests.certificates.k8s.io'],
+    async validate(attributes) {
+      const { operation, object } = attributes;
+      if (operation !== 'create' || textAt(object, 'spec', 'signerName') !== CLIENT_SIGNER) return;
+      const organizations = await reader.requestedOrganizations(pemAt(object, 'spec', 'request'));
+      if (organizations?.includes(MASTERS) !== true) return;
       const why = `use of ${CLIENT_SIGNER} signer with ${MASTERS} group is not allowed`;
       throw refusal(attributes, why);
     },

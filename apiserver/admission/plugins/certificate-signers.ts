@@ -13,7 +13,9 @@ import type { AdmissionPlugin } from '../plugin';
 const GROUP = 'certificates.k8s.io';
 
 /** The guards of `/approval` and `/status`. */
-export function certificateSigners(authorizer: Authorizer): readonly AdmissionPlugin[] {
+export function certificateSigners(
+  authorizer: Authorizer,
+): Record<'approval' | 'signing', AdmissionPlugin> {
   const guard = (name: string, subresource: string, verb: string): AdmissionPlugin => ({
     name,
     resources: ['certificatesigningrequests.certificates.k8s.io'],
@@ -28,10 +30,10 @@ export function certificateSigners(authorizer: Authorizer): readonly AdmissionPl
       throw forbidden(resource, write.name, `user not permitted to ${verb} ${which}`);
     },
   });
-  return [
-    guard('CertificateApproval', 'approval', 'approve'),
-    guard('CertificateSigning', 'status', 'sign'),
-  ];
+  return {
+    approval: guard('CertificateApproval', 'approval', 'approve'),
+    signing: guard('CertificateSigning', 'status', 'sign'),
+  };
 }
 
 function isSigned(

@@ -16,8 +16,8 @@ export interface ClassUse {
   readonly field: string;
   /** The annotation that did the same before. */
   readonly oldAnnotation: string;
-  /** The annotation of the default class. */
-  readonly isDefault: string;
+  /** Any of these annotations marks the default class. */
+  readonly defaultMarks: readonly string[];
 }
 
 /** Claims of storage. */
@@ -26,7 +26,10 @@ export const DEFAULT_STORAGE_CLASS: ClassUse = {
   resource: 'persistentvolumeclaims',
   field: 'storageClassName',
   oldAnnotation: 'volume.beta.kubernetes.io/storage-class',
-  isDefault: 'storageclass.kubernetes.io/is-default-class',
+  defaultMarks: [
+    'storageclass.kubernetes.io/is-default-class',
+    'storageclass.beta.kubernetes.io/is-default-class',
+  ],
 };
 
 /** Ingresses. */
@@ -35,7 +38,7 @@ export const DEFAULT_INGRESS_CLASS: ClassUse = {
   resource: 'ingresses.networking.k8s.io',
   field: 'ingressClassName',
   oldAnnotation: 'kubernetes.io/ingress.class',
-  isDefault: 'ingressclass.kubernetes.io/is-default-class',
+  defaultMarks: ['ingressclass.kubernetes.io/is-default-class'],
 };
 
 /** The plugin of one kind of class. */
@@ -74,7 +77,9 @@ export class DefaultClass implements AdmissionPlugin {
     const classes = await findAll(this.#classes);
     const defaults = classes
       .map(({ metadata }) => metadata)
-      .filter(({ annotations }) => annotations?.[this.#use.isDefault] === 'true');
+      .filter(({ annotations }) =>
+        this.#use.defaultMarks.some((mark) => annotations?.[mark] === 'true'),
+      );
     const newest = defaults.reduce(
       (latest, { creationTimestamp }) =>
         (creationTimestamp ?? '') > latest ? (creationTimestamp ?? '') : latest,

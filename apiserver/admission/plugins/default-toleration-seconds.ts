@@ -5,7 +5,7 @@
 import { objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
-import { isNewPod, withSpec } from './pods';
+import { withSpec } from './pods';
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 const EFFECT = 'NoExecute';
@@ -17,7 +17,7 @@ export const defaultTolerationSeconds: AdmissionPlugin = {
   resources: ['pods'],
   mutate: (attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> => {
     const { object: pod } = attributes;
-    if (pod === undefined || !isNewPod(attributes)) return Promise.resolve(pod);
+    if (pod === undefined || attributes.subresource !== '') return Promise.resolve(pod);
     const given = objectsAt(pod, 'spec', 'tolerations');
     const missing = TAINTS.filter((key) => !given.some((each) => tolerates(each, key)));
     if (missing.length === 0) return Promise.resolve(pod);

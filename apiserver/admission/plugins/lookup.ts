@@ -10,6 +10,7 @@ export async function find(
   storage: Pick<Storage, 'get'>,
   path: string,
 ): Promise<KubernetesObject | undefined> {
+  if (path === '') return undefined;
   const stored =
     (await storage.get(path, { kind: 'any' })) ?? (await storage.get(path, { kind: 'consistent' }));
   return stored?.object;

@@ -2,10 +2,12 @@
  * Guards namespaces (K42, K74): nothing is created in one that is absent or being deleted, and the
  * three that everybody relies on are never deleted.
  */
+import type { KubernetesObject } from '../../machinery/object';
 import { forbidden, forbiddenWithCauses, notFound } from '../../machinery/status';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { find } from './lookup';
+import { displayName } from './refusal';
 
 const NAMESPACES = { group: '', resource: 'namespaces' };
 const IMMORTAL: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
@@ -24,7 +26,13 @@ export class NamespaceLifecycle implements AdmissionPlugin {
     this.#namespaces = namespaces;
   }
 
-  async validate(attributes: AdmissionAttributes): Promise<void> {
+  /** Changes nothing, but runs in this phase so that a missing namespace is the first error. */
+  async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
+    await this.#check(attributes);
+    return attributes.object;
+  }
+
+  async #check(attributes: AdmissionAttributes): Promise<void> {
     const { resource, operation, name, namespace } = attributes;
     const isNamespace = resource.group === '' && resource.resource === 'namespaces';
     if (isNamespace) {
@@ -49,9 +57,9 @@ export class NamespaceLifecycle implements AdmissionPlugin {
 }
 
 function terminating(attributes: AdmissionAttributes): Error {
-  const { resource, name, namespace } = attributes;
+  const { resource, namespace } = attributes;
   const text = `unable to create new content in namespace ${namespace} because it is being terminated`;
-  return forbiddenWithCauses(resource, name, text, [
+  return forbiddenWithCauses(resource, displayName(attributes), text, [
     {
       reason: 'NamespaceTerminating',
       message: `namespace ${namespace} is being terminated`,

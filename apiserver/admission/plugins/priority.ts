@@ -2,13 +2,13 @@
  * Pods get the number that their PriorityClass stands for (K74); without a class that of the
  * cluster's default class, or 0. There is at most one default.
  */
-import { isTrueAt, numberAt, textAt } from '../../machinery/fields';
+import { isTrueAt, numberAt, textAt, valueAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
-import { forbidden } from '../../machinery/status';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { find, findAll } from './lookup';
-import { isNewPod, withSpec } from './pods';
+import { withSpec } from './pods';
+import { refusal } from './refusal';
 
 const PREEMPT = 'PreemptLowerPriority';
 
@@ -23,20 +23,31 @@ export class Priority implements AdmissionPlugin {
   }
 
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    const { object: pod, resource, name } = attributes;
-    if (pod === undefined || !isNewPod(attributes)) return pod;
+    const { object: pod, oldObject, resource, subresource } = attributes;
+    if (pod === undefined || resource.resource !== 'pods' || subresource !== '') return pod;
+    return oldObject === undefined ? this.#resolve(attributes, pod) : keepPriority(pod, oldObject);
+  }
+
+  async #resolve(
+    attributes: AdmissionAttributes,
+    pod: KubernetesObject,
+  ): Promise<KubernetesObject> {
     const asked = textAt(pod, 'spec', 'priorityClassName');
     const found = asked === '' ? await this.#default() : await find(this.#classes, asked);
     if (asked !== '' && found === undefined) {
-      throw forbidden(resource, name, `no PriorityClass with name ${asked} was found`);
+      throw refusal(attributes, `no PriorityClass with name ${asked} was found`);
     }
     const priority = numberAt(found, 'value') ?? 0;
     const preemptionPolicy = textAt(found, 'preemptionPolicy') || PREEMPT;
-    const given = numberAt(pod, 'spec', 'priority');
-    if (given !== undefined && given !== priority) {
-      const computed = `priority admission controller computed ${String(priority)}`;
-      const text = `the integer value of priority (${String(given)}) must not be provided in pod spec`;
-      throw forbidden(resource, name, `${text}; ${computed} from the given PriorityClass name`);
+    checkGiven(
+      attributes,
+      'integer value of priority',
+      numberAt(pod, 'spec', 'priority'),
+      priority,
+    );
+    const givenPolicy = valueAt(pod, 'spec', 'preemptionPolicy');
+    if (typeof givenPolicy === 'string') {
+      checkGiven(attributes, 'string value of PreemptionPolicy', givenPolicy, preemptionPolicy);
     }
     const className = found?.metadata.name;
     return withSpec(pod, {
@@ -52,7 +63,7 @@ export class Priority implements AdmissionPlugin {
     const other = (await this.#default())?.metadata.name;
     if (other === undefined || other === name) return;
     const text = `PriorityClass ${other} is already marked as default. Only one default can exist`;
-    throw forbidden(resource, name, text);
+    throw refusal(attributes, text);
   }
 
   /** Two that were made at the same time: the lower one counts. */
@@ -61,4 +72,29 @@ export class Priority implements AdmissionPlugin {
     const defaults = classes.filter((each) => isTrueAt(each, 'globalDefault'));
     return defaults.sort((a, b) => (numberAt(a, 'value') ?? 0) - (numberAt(b, 'value') ?? 0))[0];
   }
+}
+
+/** An update may leave out what this plugin filled in, as a replace from a manifest does. */
+function keepPriority(pod: KubernetesObject, old: KubernetesObject): KubernetesObject {
+  let kept = pod;
+  for (const field of ['priority', 'preemptionPolicy']) {
+    const value = valueAt(old, 'spec', field);
+    if (value === undefined || valueAt(pod, 'spec', field) !== undefined) continue;
+    kept = withSpec(kept, { [field]: value });
+  }
+  return kept;
+}
+
+function checkGiven(
+  attributes: AdmissionAttributes,
+  what: string,
+  given: string | number | undefined,
+  computed: string | number,
+): void {
+  if (given === undefined || given === computed) return;
+  throw refusal(
+    attributes,
+    `the ${what} (${String(given)}) must not be provided in pod spec; priority admission ` +
+      `controller computed ${String(computed)} from the given PriorityClass name`,
+  );
 }

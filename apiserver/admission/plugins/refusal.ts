@@ -2,9 +2,14 @@
 import { forbidden, type ApiError } from '../../machinery/status';
 import type { AdmissionAttributes } from '../plugin';
 
-/** `pods "a" is forbidden: …`; an object whose name is yet to be drawn goes by its beginning. */
-export function refusal({ resource, name, object }: AdmissionAttributes, why: string): ApiError {
-  return forbidden(resource, name || (object?.metadata.generateName ?? ''), why);
+/** `pods "a" is forbidden: …` */
+export function refusal(attributes: AdmissionAttributes, why: string): ApiError {
+  return forbidden(attributes.resource, displayName(attributes), why);
+}
+
+/** The object's name in a message. A name that is yet to be generated is shown by its prefix. */
+export function displayName({ name, object }: AdmissionAttributes): string {
+  return name || (object?.metadata.generateName ?? '') || 'Unknown';
 }
 
 /** Several reasons as one: `a`, or `[a, b]`. */

@@ -2,7 +2,7 @@
  * A pod that names a RuntimeClass costs what the class costs, and runs where the class can (K74).
  */
 import { amountsAt, type Amounts } from '../../machinery/amounts';
-import { listAt, objectAt, textAt } from '../../machinery/fields';
+import { listAt, objectAt, textAt, valueAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { Storage } from '../../storage';
@@ -27,24 +27,27 @@ export class RuntimeClass implements AdmissionPlugin {
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
     const { object: pod } = attributes;
     if (pod === undefined || !isNewPod(attributes)) return pod;
-    const name = textAt(pod, 'spec', 'runtimeClassName');
+    const name = valueAt(pod, 'spec', 'runtimeClassName');
+    if (typeof name !== 'string') return pod;
     const refuse = (why: string): Error => refusal(attributes, `pod rejected: ${why}`);
     const asked = amountsAt(pod, 'spec', 'overhead');
-    if (name === '') {
-      if (asked.size > 0) throw refuse(OWN_OVERHEAD);
-      return pod;
-    }
     const found = await find(this.#classes, name);
     if (found === undefined) throw refuse(`RuntimeClass ${JSON.stringify(name)} not found`);
     const overhead = objectAt(found, 'overhead', 'podFixed');
     const costs = amountsAt(overhead);
-    if (asked.size > 0 && !isSame(asked, costs)) {
-      throw refuse(costs.size === 0 ? OWN_OVERHEAD : OTHER_OVERHEAD);
-    }
+    if (asked.size > 0 && costs.size > 0 && !isSame(asked, costs)) throw refuse(OTHER_OVERHEAD);
     return withSpec(pod, {
       ...(costs.size === 0 ? {} : { overhead }),
       ...placement(attributes, pod, objectAt(found, 'scheduling')),
     });
+  }
+
+  async validate(attributes: AdmissionAttributes): Promise<void> {
+    const { object: pod } = attributes;
+    if (!isNewPod(attributes) || amountsAt(pod, 'spec', 'overhead').size === 0) return;
+    const found = await find(this.#classes, textAt(pod, 'spec', 'runtimeClassName'));
+    if (amountsAt(found, 'overhead', 'podFixed').size > 0) return;
+    throw refusal(attributes, `pod rejected: ${OWN_OVERHEAD}`);
   }
 }
 

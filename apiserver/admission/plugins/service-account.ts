@@ -3,25 +3,29 @@
  * namespace gets that account a moment after itself, so a pod that is faster waits for it.
  */
 import type { Clock } from '../../../base/ports/clock';
-import { listAt, textAt } from '../../machinery/fields';
+import type { Random } from '../../../base/ports/random';
+import { listAt, textAt, valueAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
 import { everything, type Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { find } from './lookup';
+import { mirrorPodProblem, unlistedSecretProblem } from './pod-secrets';
 import { isNewPod, withSpec } from './pods';
 import { refusal } from './refusal';
+import { withTokenVolume } from './token-volume';
 
 /** What the plugin is made of. */
 export interface ServiceAccountParts {
   readonly accounts: Pick<Storage, 'get' | 'watch'>;
   readonly clock: Clock;
+  readonly random: Random;
 }
 
 const DEFAULT_NAME = 'default';
 /** About as long as Kubernetes looks for it. */
 const DEFAULT_WAIT_MS = 1_500;
 
-/** The ServiceAccount plugin, without the volume that only a kubelet could fill. */
+/** The ServiceAccount plugin. */
 export class ServiceAccount implements AdmissionPlugin {
   readonly name = 'ServiceAccount';
   readonly resources = ['pods'];
@@ -32,33 +36,43 @@ export class ServiceAccount implements AdmissionPlugin {
   }
 
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    const { object: pod, namespace } = attributes;
+    const { object: pod } = attributes;
     if (pod === undefined || !isNewPod(attributes)) return pod;
-    const given = textAt(pod, 'spec', 'serviceAccountName');
     // A mirror pod shows what a kubelet runs by itself: it gets nothing from here.
     if (pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined) {
-      if (given === '') return pod;
-      throw refusal(attributes, 'a mirror pod may not reference service accounts');
+      rejectFor(attributes, mirrorPodProblem(pod));
+      return pod;
     }
-    const name = given === '' ? DEFAULT_NAME : given;
-    const account = await this.#find(namespace, name);
-    if (account === undefined) {
-      const text = `error looking up service account ${namespace}/${name}`;
-      throw refusal(attributes, `${text}: serviceaccount ${JSON.stringify(name)} not found`);
-    }
+    const account = await this.#accountOf(attributes);
+    rejectFor(attributes, unlistedSecretProblem(pod, account));
     const secrets = listAt(account, 'imagePullSecrets');
     const hasOwn = listAt(pod, 'spec', 'imagePullSecrets').length > 0;
-    return withSpec(pod, {
-      serviceAccount: name,
-      serviceAccountName: name,
+    const completed = withSpec(pod, {
+      serviceAccount: account.metadata.name,
+      serviceAccountName: account.metadata.name,
       ...(hasOwn || secrets.length === 0 ? {} : { imagePullSecrets: secrets }),
     });
+    const automount =
+      valueAt(pod, 'spec', 'automountServiceAccountToken') ??
+      valueAt(account, 'automountServiceAccountToken');
+    return automount === false ? completed : withTokenVolume(completed, this.#parts.random);
   }
 
-  async #find(namespace: string, name: string): Promise<KubernetesObject | undefined> {
-    const { accounts } = this.#parts;
-    const found = await find(accounts, `${namespace}/${name}`);
-    return found === undefined && name === DEFAULT_NAME ? this.#appearing(namespace) : found;
+  async validate(attributes: AdmissionAttributes): Promise<void> {
+    if (attributes.subresource !== 'ephemeralcontainers') return;
+    const ephemeralContainers = listAt(attributes.object, 'spec', 'ephemeralContainers');
+    const added = { metadata: {}, spec: { ephemeralContainers } };
+    rejectFor(attributes, unlistedSecretProblem(added, await this.#accountOf(attributes)));
+  }
+
+  async #accountOf(attributes: AdmissionAttributes): Promise<KubernetesObject> {
+    const { object: pod, namespace } = attributes;
+    const name = textAt(pod, 'spec', 'serviceAccountName') || DEFAULT_NAME;
+    let account = await find(this.#parts.accounts, `${namespace}/${name}`);
+    if (name === DEFAULT_NAME) account ??= await this.#appearing(namespace);
+    if (account !== undefined) return account;
+    const text = `error looking up service account ${namespace}/${name}`;
+    throw refusal(attributes, `${text}: serviceaccount ${JSON.stringify(name)} not found`);
   }
 
   async #appearing(namespace: string): Promise<KubernetesObject | undefined> {
@@ -81,4 +95,8 @@ export class ServiceAccount implements AdmissionPlugin {
       waiting.abort();
     }
   }
+}
+
+function rejectFor(attributes: AdmissionAttributes, problem: string | undefined): void {
+  if (problem !== undefined) throw refusal(attributes, problem);
 }
