@@ -141,7 +141,7 @@ export function sharedFields(
 
 function selectableOf(definition: ResourceDefinition): readonly SelectableField[] {
   const { isNamespaced, custom } = definition;
-  return selectableFieldsOf(definition, { isNamespaced, declared: custom?.selectableFields ?? [] });
+  return selectableFieldsOf(definition, { isNamespaced, declared: custom?.selectableFields });
 }
 
 /** What stores of resources share. */

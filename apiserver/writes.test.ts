@@ -51,8 +51,16 @@ t.test('create sets what the server owns and drops what the client claims (K42)'
   t.match(json.metadata.creationTimestamp, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/);
   t.same(
     Object.keys(json.metadata).sort(),
-    ['creationTimestamp', 'managedFields', 'name', 'namespace', 'resourceVersion', 'uid'],
-    'no generation (K45), no deletionTimestamp',
+    [
+      'creationTimestamp',
+      'generation',
+      'managedFields',
+      'name',
+      'namespace',
+      'resourceVersion',
+      'uid',
+    ],
+    'a kind that counts no generations keeps the one sent; no deletionTimestamp',
   );
   t.equal((await api.post(DEPLOYMENTS, deployment('d'))).json.metadata.generation, 1);
   t.same((await api.get(`${CM}/a`)).json, json, 'a read returns what the write returned');

@@ -156,6 +156,7 @@ const EVENT_FIELDS: readonly SelectableField[] = [
 const BUILT_IN: Readonly<Record<string, readonly SelectableField[]>> = {
   pods: [
     pathField('spec.nodeName', indexed),
+    pathField('spec.host', { path: 'spec.nodeName' }),
     pathField('spec.restartPolicy'),
     pathField('spec.schedulerName'),
     pathField('spec.serviceAccountName'),
@@ -172,7 +173,8 @@ const BUILT_IN: Readonly<Record<string, readonly SelectableField[]>> = {
       pathField(`regarding.${part}`, { path: `involvedObject.${part}` }),
     ),
     pathField('reportingController', { path: 'reportingComponent' }),
-    ...EVENT_FIELDS,
+    pathField('reason'),
+    pathField('type'),
   ],
   nodes: [pathField('spec.unschedulable', { absent: 'false' })],
   namespaces: [pathField('status.phase')],
@@ -181,19 +183,23 @@ const BUILT_IN: Readonly<Record<string, readonly SelectableField[]>> = {
   replicationcontrollers: [pathField('status.replicas', { absent: '0' })],
   'replicasets.apps': [pathField('status.replicas', { absent: '0' })],
   'jobs.batch': [pathField('status.successful', { path: 'status.succeeded', absent: '0' })],
+  'resourceslices.resource.k8s.io': [pathField('spec.nodeName'), pathField('spec.driver')],
   'certificatesigningrequests.certificates.k8s.io': [pathField('spec.signerName')],
 };
 
 /** All selectable fields of a resource; `declared` are a custom resource's `selectableFields`. */
 export function selectableFieldsOf(
   resource: GroupResource,
-  options: { readonly isNamespaced: boolean; readonly declared?: readonly string[] },
+  options: { readonly isNamespaced: boolean; readonly declared?: readonly string[] | undefined },
 ): readonly SelectableField[] {
   const { group, resource: plural } = resource;
   const builtIn = BUILT_IN[group === '' ? plural : `${plural}.${group}`] ?? [];
+  // Built-in kinds without fields of their own accept it even if they are cluster-scoped.
+  const hasNamespace =
+    options.isNamespaced || (builtIn.length === 0 && options.declared === undefined);
   return [
     pathField('metadata.name'),
-    ...(options.isNamespaced ? [pathField('metadata.namespace')] : []),
+    ...(hasNamespace ? [pathField('metadata.namespace')] : []),
     ...builtIn,
     ...(options.declared ?? []).map((name) => pathField(name.replace(/^\./, ''), indexed)),
   ];

@@ -27,17 +27,17 @@ export function beforeUpdate(
       ? (object.metadata.namespace ?? old.metadata.namespace)
       : undefined,
     uid: object.metadata.uid ?? old.metadata.uid,
-    generateName: object.metadata.generateName ?? old.metadata.generateName,
     creationTimestamp: old.metadata.creationTimestamp,
     generation: old.metadata.generation,
-    deletionTimestamp: old.metadata.deletionTimestamp,
-    deletionGracePeriodSeconds: old.metadata.deletionGracePeriodSeconds,
+    deletionTimestamp: old.metadata.deletionTimestamp ?? object.metadata.deletionTimestamp,
+    deletionGracePeriodSeconds:
+      object.metadata.deletionGracePeriodSeconds ?? old.metadata.deletionGracePeriodSeconds,
     resourceVersion: undefined,
+    selfLink: undefined,
   });
   const prepared = prepare(definition, { object: kept, old, target }, context);
   const isOfSpec = target === 'object' || typeof target === 'object';
-  const isNewGeneration =
-    strategy.hasGeneration && isOfSpec && strategy.changesGeneration(prepared, old);
+  const isNewGeneration = isOfSpec && strategy.changesGeneration(prepared, old);
   return withMetadata(prepared, {
     generation: isNewGeneration ? (old.metadata.generation ?? 0) + 1 : old.metadata.generation,
   });

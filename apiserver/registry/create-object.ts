@@ -1,5 +1,5 @@
 /** Create (K42): admission, the server's fields, validation, then "key absent" in the store. */
-import { ApiError, forbidden, generatedNameTaken, invalid, isApiError } from '../machinery/status';
+import { ApiError, forbidden, generatedNameTaken, isApiError } from '../machinery/status';
 import type { KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
 import { beforeCreate } from './before-create';
@@ -14,7 +14,7 @@ import {
   type StoreParts,
   type WriteContext,
 } from './store-parts';
-import { validateMetadata } from './validate-metadata';
+import { createErrors, rejectInvalid } from './validate-object';
 
 /** Creates an object; a generated name that is taken is drawn anew a few times. */
 export async function createObject(
@@ -104,13 +104,7 @@ export async function prepareNew(
     now: nowText(parts),
     user: context.user,
   });
-  const errors = [...validateMetadata(definition, valid), ...definition.strategy.validate(valid)];
-  if (errors.length > 0)
-    throw invalid(
-      definition,
-      name,
-      errors.map((error) => ({ ...error })),
-    );
+  rejectInvalid(definition, name, createErrors(definition, valid));
   definition.strategy.warnings(valid).forEach(context.warn);
   const prepared = (await context.claims?.complete(valid, undefined)) ?? valid;
   await parts.admission.validate(

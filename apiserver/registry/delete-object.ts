@@ -3,9 +3,9 @@
  * object with finalizers or grace is written first. Each loop decides again from what is stored.
  */
 import type { KubernetesObject } from '../machinery/object';
-import { resourceVersionConflict, uidConflict } from '../machinery/status';
+import { isApiError, resourceVersionConflict, uidConflict } from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
-import type { PropagationPolicy } from './finalizers';
+import { mayBeRemoved, type PropagationPolicy } from './finalizers';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { admissionAttributes, objectPath, type StoreParts, type WriteContext } from './store-parts';
 
@@ -93,11 +93,29 @@ async function removeOrMark(
         },
         options,
       );
-      return { kind: 'marked', stored };
+      if (!mayBeRemoved(parts.definition, stored.object)) return { kind: 'marked', stored };
+      return { kind: 'removed', stored: await removeMarked(parts, stored, context) };
     } catch (error) {
       if (!(error instanceof OtherDecision)) throw error;
       if (error.decision.kind === 'keep') return { kind: 'marked', stored: error.current };
     }
+  }
+}
+
+/** Removes an object that was just marked with a grace of 0, unless another request was faster. */
+async function removeMarked(
+  { storage }: StoreParts,
+  marked: StoredObject,
+  { isDryRun }: WriteContext,
+): Promise<StoredObject> {
+  if (isDryRun) return marked;
+  const sameObject = { uid: marked.object.metadata.uid, resourceVersion: undefined };
+  try {
+    // No signal: a client that disconnects now must not leave the object half deleted.
+    return await storage.delete(marked.path, sameObject, () => Promise.resolve());
+  } catch (error) {
+    if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return marked;
+    throw error;
   }
 }
 

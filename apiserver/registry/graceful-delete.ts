@@ -44,16 +44,20 @@ export function decideDeletion(
 ): DeletionDecision {
   // k8s: a negative grace is a mistake of a client that meant "soon" (K47).
   const requested = requestedSeconds !== undefined && requestedSeconds < 0 ? 1 : requestedSeconds;
-  const grace = definition.strategy.gracePeriodSeconds(object, requested) ?? 0;
+  const period = definition.strategy.gracePeriodSeconds(object, requested);
+  const grace = period ?? 0;
   const finalizers = deletionFinalizers(definition, object, propagationPolicy);
   const finalized = withMetadata(object, { resourceVersion: undefined, finalizers });
   const isHeld = pendingFinalizers(definition, finalized).length > 0;
   if (isMarkedDeleted(object)) return decideAgain(object, { finalized, requested, grace, isHeld });
-  if (grace === 0 && !isHeld) return { kind: 'remove' };
+  // A pod is marked even with a grace of 0, so that watchers see its deletionTimestamp.
+  if (period === undefined && !isHeld) return { kind: 'remove' };
+  // Namespaces and CRDs get the timestamp alone.
+  const isTimestampOnly = isNamespaceResource(definition) || isDefinitionResource(definition);
   const marked = withMetadata(finalized, {
     deletionTimestamp: formatTime(nowMs + grace * 1000),
-    deletionGracePeriodSeconds: grace,
-    generation: nextGeneration(object),
+    deletionGracePeriodSeconds: isTimestampOnly ? undefined : grace,
+    generation: isTimestampOnly ? object.metadata.generation : nextGeneration(object),
   });
   return { kind: 'mark', object: withTerminatingStatus(definition, marked, formatTime(nowMs)) };
 }
@@ -72,7 +76,7 @@ function decideAgain(
   const { finalized } = facts;
   const left = object.metadata.deletionGracePeriodSeconds ?? 0;
   const wanted = facts.requested === undefined ? left : Math.min(facts.grace, left);
-  if (wanted === 0 && !facts.isHeld) return { kind: 'remove' };
+  if (left === 0 && !facts.isHeld) return { kind: 'remove' };
   const isSamePolicy = sameJson(finalized.metadata.finalizers, object.metadata.finalizers);
   // k8s: while its grace runs, only a shorter one is listened to.
   if (wanted === left && (isSamePolicy || left > 0)) return { kind: 'keep' };

@@ -11,6 +11,7 @@ export type MetaChanges = {
       | 'generateName'
       | 'namespace'
       | 'uid'
+      | 'selfLink'
       | 'resourceVersion'
       | 'generation'
       | 'creationTimestamp'

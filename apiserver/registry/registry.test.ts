@@ -84,7 +84,7 @@ t.test('what a deletion does depends on finalizers and grace (K48)', (t) => {
     ['marked and still held', {}, marked(0, ['a/b']), undefined, 'keep'],
     ['marked and no longer held', {}, marked(0), undefined, 'remove'],
     ['graceful', graceful, thing({ generation: 1 }), undefined, 'mark in 30 grace 30 generation 2'],
-    ['graceful, 0 asked', graceful, thing({ generation: 1 }), 0, 'remove'],
+    ['graceful, 0 asked', graceful, thing({ generation: 1 }), 0, 'mark in 0 grace 0 generation 2'],
     [
       'a negative grace is 1',
       graceful,
@@ -95,7 +95,7 @@ t.test('what a deletion does depends on finalizers and grace (K48)', (t) => {
     ['again, nothing new', graceful, marked(30), undefined, 'keep'],
     ['again, longer', graceful, marked(30), 60, 'keep'],
     ['again, shorter', graceful, marked(30), 5, 'mark in 5 grace 5 generation 2'],
-    ['again, at once', graceful, marked(30), 0, 'remove'],
+    ['again, at once', graceful, marked(30), 0, 'mark in 0 grace 0 generation 2'],
     ['again, at once, held', graceful, marked(30, ['a/b']), 0, 'mark in 0 grace 0 generation 2'],
   ];
   for (const [name, strategy, object, requestedSeconds, expected] of table) {

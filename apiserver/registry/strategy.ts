@@ -36,7 +36,7 @@ export interface Strategy {
   readonly allowCreateOnUpdate: boolean;
   /** PUT without resourceVersion overwrites; else it is a 422 (K43). */
   readonly allowUnconditionalUpdate: boolean;
-  /** metadata.generation starts at 1 and grows with the spec (K45). */
+  /** metadata.generation starts at 1; otherwise it starts as the client sent it. */
   readonly hasGeneration: boolean;
   /** There is a /status subresource: writes to the resource keep the stored status (K46). */
   readonly hasStatus: boolean;
@@ -44,6 +44,8 @@ export interface Strategy {
   readonly returnsDeletedObject: boolean;
   /** Which names are valid. */
   readonly nameRule: NameRule;
+  /** Finalizers need a domain, except for the three that Kubernetes defines. */
+  readonly requiresQualifiedFinalizers: boolean;
   /** Seconds after which a new object expires (events), if it does (K80). */
   readonly ttlSeconds: number | undefined;
   /** By subresource; `status` and `scale`, which many resources have, are not among them. */
@@ -76,6 +78,8 @@ export interface Strategy {
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /** What is fine, but should be told to the one who writes it. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
+  /** Warnings about a write through /status. */
+  statusWarnings(object: KubernetesObject): readonly string[];
   /** What is wrong with a write through /status. */
   validateStatusUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /**
@@ -83,8 +87,6 @@ export interface Strategy {
    * Undefined: the resource knows no graceful deletion (K48).
    */
   gracePeriodSeconds(object: KubernetesObject, requested: number | undefined): number | undefined;
-  /** Values of the fields that field selectors may name, metadata.name and namespace included. */
-  selectableFields(object: KubernetesObject): ReadonlyMap<string, string>;
 }
 
 /** Makes a strategy out of what differs from the most common behaviour. */
@@ -102,6 +104,7 @@ const commonStrategy: Strategy = {
   hasStatus: false,
   returnsDeletedObject: false,
   nameRule: 'dnsSubdomain',
+  requiresQualifiedFinalizers: false,
   ttlSeconds: undefined,
   parts: {},
   changesGeneration: () => false,
@@ -113,14 +116,6 @@ const commonStrategy: Strategy = {
   validateUpdate: () => [],
   validateStatusUpdate: () => [],
   warnings: () => [],
+  statusWarnings: () => [],
   gracePeriodSeconds: () => undefined,
-  selectableFields: metadataFields,
 };
-
-/** The two fields that every resource can be selected by. */
-export function metadataFields(object: KubernetesObject): ReadonlyMap<string, string> {
-  return new Map([
-    ['metadata.name', object.metadata.name ?? ''],
-    ['metadata.namespace', object.metadata.namespace ?? ''],
-  ]);
-}

@@ -22,7 +22,7 @@ import {
   type StoreParts,
   type WriteContext,
 } from './store-parts';
-import { validateMetadata, validateMetadataUpdate } from './validate-metadata';
+import { rejectInvalid, updateErrors } from './validate-object';
 
 /** How the new object comes about. */
 export interface ObjectChange {
@@ -142,7 +142,8 @@ async function changed(
   context: ClaimingContext,
 ): Promise<KubernetesObject> {
   const { definition } = parts;
-  const old = current.object;
+  // A default that is newer than the stored object is no change of its spec.
+  const old = definition.strategy.applyDefaults(current.object);
   const writing = { now: nowText(parts), user: context.user };
   const sent = await change.apply(old);
   checkUid(parts, name, sent, old.metadata.uid ?? '');
@@ -161,27 +162,13 @@ async function changed(
   );
   const unique = withUniqueOwners(admitted ?? applied, context.warn);
   const valid = beforeUpdate(definition, { object: unique, old, target: change.target }, writing);
-  const errors = [
-    ...validateMetadataUpdate(valid, old),
-    ...validateMetadata(definition, valid),
-    ...(change.target === 'object'
-      ? [
-          ...definition.strategy.validate(valid, old),
-          ...definition.strategy.validateUpdate(valid, old),
-        ]
-      : []),
-    ...(change.target === 'status' ? definition.strategy.validateStatusUpdate(valid, old) : []),
-    ...(typeof change.target === 'object'
-      ? [...definition.strategy.validate(valid, old), ...change.target.errors(valid, old)]
-      : []),
-  ];
-  if (errors.length > 0)
-    throw invalid(
-      definition,
-      name,
-      errors.map((error) => ({ ...error })),
-    );
+  rejectInvalid(
+    definition,
+    name,
+    updateErrors(definition, { object: valid, old, target: change.target }),
+  );
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
+  if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
   const completed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
   const result = completed ?? valid;
   const write = { operation: 'update', name, object: result, oldObject: old } as const;

@@ -16,6 +16,15 @@ import { newFinalizersText } from './finalizers';
 import { isMarkedDeleted } from './object-meta';
 import type { ResourceDefinition } from './resource';
 
+const STANDARD_FINALIZERS = ['foregroundDeletion', 'kubernetes', 'orphan'];
+const IMMUTABLE_FIELDS = [
+  'name',
+  'namespace',
+  'uid',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+] as const;
+
 /** What is wrong with the metadata of an object that is about to be stored. */
 export function validateMetadata(
   definition: ResourceDefinition,
@@ -36,15 +45,43 @@ export function validateMetadata(
       errors.push(invalidField('metadata.name', metadata.name, problem));
     }
   }
+  if ((metadata.generation ?? 0) < 0) {
+    const detail = 'must be greater than or equal to 0';
+    errors.push(invalidField('metadata.generation', metadata.generation, detail));
+  }
   errors.push(...labelErrors(metadata.labels, 'metadata.labels'));
   errors.push(...annotationErrors(metadata.annotations, 'metadata.annotations'));
   errors.push(...ownerErrors(metadata['ownerReferences']));
-  for (const finalizer of metadata.finalizers ?? []) {
-    for (const problem of labelKeyProblems(finalizer)) {
-      errors.push(invalidField('metadata.finalizers', finalizer, problem));
-    }
+  return [...errors, ...finalizerErrors(definition, metadata.finalizers ?? [])];
+}
+
+function finalizerErrors(
+  { strategy }: ResourceDefinition,
+  finalizers: readonly string[],
+): readonly FieldError[] {
+  const at = 'metadata.finalizers';
+  const errors = finalizers.flatMap((finalizer) => finalizerNameErrors(finalizer, at));
+  if (finalizers.includes('orphan') && finalizers.includes('foregroundDeletion')) {
+    const detail = 'finalizer orphan and foregroundDeletion cannot be both set';
+    errors.push(invalidField(at, finalizers, detail));
   }
-  return errors;
+  if (!strategy.requiresQualifiedFinalizers) return errors;
+  return [...errors, ...finalizers.flatMap((name, i) => unqualifiedErrors(name, `${at}[${i}]`))];
+}
+
+/** The errors of one of a Namespace's `spec.finalizers`. */
+export function specFinalizerErrors(finalizer: string, at: string): readonly FieldError[] {
+  return [...finalizerNameErrors(finalizer, at), ...unqualifiedErrors(finalizer, at)];
+}
+
+function finalizerNameErrors(finalizer: string, at: string): readonly FieldError[] {
+  return labelKeyProblems(finalizer).map((problem) => invalidField(at, finalizer, problem));
+}
+
+function unqualifiedErrors(finalizer: string, at: string): readonly FieldError[] {
+  if (finalizer.includes('/') || STANDARD_FINALIZERS.includes(finalizer)) return [];
+  const detail = 'name is neither a standard finalizer name nor is it fully qualified';
+  return [invalidField(at, finalizer, detail)];
 }
 
 /** What is wrong with a change of metadata (K43, K48). */
@@ -53,7 +90,7 @@ export function validateMetadataUpdate(
   old: KubernetesObject,
 ): readonly FieldError[] {
   const errors: FieldError[] = [];
-  for (const field of ['name', 'namespace', 'uid'] as const) {
+  for (const field of IMMUTABLE_FIELDS) {
     const value = object.metadata[field];
     if ((value ?? '') !== (old.metadata[field] ?? '')) {
       errors.push(invalidField(`metadata.${field}`, value, 'field is immutable'));
@@ -73,12 +110,17 @@ function ownerErrors(owners: Json | undefined): readonly FieldError[] {
   const at = 'metadata.ownerReferences';
   for (const owner of owners.filter(isJsonObject)) {
     const text = (field: string): string => (typeof owner[field] === 'string' ? owner[field] : '');
-    for (const field of ['apiVersion', 'kind', 'name', 'uid']) {
-      const subject = field === 'apiVersion' ? 'version ' : '';
-      // k8s names the field without the reference's index.
-      if (text(field) === '') {
-        errors.push(invalidField(`${at}.${field}`, '', `${subject}must not be empty`));
-      }
+    // k8s names the fields without the reference's index.
+    if (!/^([^/]*\/)?[^/]+$/.test(text('apiVersion'))) {
+      errors.push(
+        invalidField(`${at}.apiVersion`, text('apiVersion'), 'version must not be empty'),
+      );
+    }
+    for (const field of ['kind', 'name', 'uid']) {
+      if (text(field) === '') errors.push(invalidField(`${at}.${field}`, '', 'must not be empty'));
+    }
+    if (text('apiVersion') === 'v1' && text('kind') === 'Event') {
+      errors.push(invalidField(at, owner, '/v1, Kind=Event is disallowed from being an owner'));
     }
     if (owner['controller'] === true) controllers.push(`${text('kind')}/${text('name')}`);
   }

@@ -156,7 +156,7 @@ t.test('strategies: create on update, unconditional update, answers to DELETE (K
     [...new Set(resources.filter(test).map((each) => each.resource))].sort().join(' ');
   t.equal(
     having((each) => each.strategy.allowCreateOnUpdate),
-    'clusterrolebindings clusterroles endpoints events leases limitranges rolebindings roles services',
+    'clusterrolebindings clusterroles endpoints events leases limitranges rolebindings roles runtimeclasses services',
   );
   for (const name of [
     'leases',
@@ -327,9 +327,6 @@ t.test('events and autoscalers have one stored form and two served ones (K78)', 
   const stored = event.conversion?.toStored(newer);
   t.match(stored, { apiVersion: 'v1', message: 'n', involvedObject: { name: 'p' }, count: 2 });
   t.strictSame(event.conversion?.fromStored(stored ?? newer), newer);
-  const fields = find('events').strategy.selectableFields(stored ?? newer);
-  t.equal(fields.get('involvedObject.name'), 'p');
-  t.equal(fields.get('regarding.name'), 'p');
 
   const v1 = resources.find((each) => each.group === 'autoscaling' && each.version === 'v1');
   t.equal(v1?.storageVersion, 'v2');
@@ -359,7 +356,7 @@ t.test('events and autoscalers have one stored form and two served ones (K78)', 
   t.end();
 });
 
-t.test('pods: grace of a deletion, selectable fields (K23, K48)', (t) => {
+t.test('pods: grace of a deletion (K48)', (t) => {
   const { strategy } = find('pods');
   const pod = (spec: JsonObject, status: JsonObject = {}): KubernetesObject => {
     return { metadata: { name: 'p', namespace: 'n' }, spec, status };
@@ -370,9 +367,5 @@ t.test('pods: grace of a deletion, selectable fields (K23, K48)', (t) => {
   const done = pod({ nodeName: 'n' }, { phase: 'Succeeded' });
   t.equal(strategy.gracePeriodSeconds(done, undefined), 0);
   t.equal(find('configmaps').strategy.gracePeriodSeconds(pod({}), 5), undefined);
-  const fields = strategy.selectableFields(pod({ nodeName: 'n' }, { phase: 'Running' }));
-  t.equal(fields.get('spec.nodeName'), 'n');
-  t.equal(fields.get('status.phase'), 'Running');
-  t.equal(fields.get('metadata.namespace'), 'n');
   t.end();
 });

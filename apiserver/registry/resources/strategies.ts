@@ -9,13 +9,15 @@ import type { KubernetesObject } from '../../machinery/object';
 import type { BuiltinResource } from '../../schema';
 import { NAMESPACE_NAME_LABEL } from '../before-create';
 import { withMetadata } from '../object-meta';
-import { ephemeralContainerErrors, withEphemeralContainers } from './workloads/pod/ephemeral-containers';
+import {
+  ephemeralContainerErrors,
+  withEphemeralContainers,
+} from './workloads/pod/ephemeral-containers';
 import { resizeErrors, withNewResources } from './workloads/pod/resize';
 import { strategyOf, type Strategy } from '../strategy';
 import { approval, signing } from './certificate-requests';
 import { defaultsOf } from './defaults';
 import { numberAt, textAt, withoutFields } from './fields';
-import { selectableFieldsOf } from './selectable-fields';
 import { newStatusOf } from './new-status';
 import { mergeStringData, preparedNew, preparedUpdates } from './prepare';
 import { validationOf } from './validation';
@@ -29,13 +31,13 @@ const createdOnUpdate: ReadonlySet<string> = new Set([
   'limitranges',
   'rolebindings',
   'roles',
+  'runtimeclasses',
   'services',
 ]);
 
 /** A PUT must name the resourceVersion it replaces. */
 const neverUnconditional: ReadonlySet<string> = new Set([
   'apiservices',
-  'controllerrevisions',
   'csidrivers',
   'csinodes',
   'csistoragecapacities',
@@ -65,6 +67,7 @@ const returnedOnDelete: ReadonlySet<string> = new Set([
   'resourcequotas',
   'resourceslices',
   'serviceaccounts',
+  'services',
   'storageclasses',
   'volumeattachments',
   'volumeattributesclasses',
@@ -89,7 +92,7 @@ const generationFields: Readonly<Record<string, readonly string[]>> = {
   poddisruptionbudgets: ['spec'],
   pods: ['spec'],
   podtemplates: ['template'],
-  priorityclasses: ['description', 'globalDefault', 'preemptionPolicy', 'value'],
+  priorityclasses: [],
   prioritylevelconfigurations: ['spec'],
   replicasets: ['spec'],
   replicationcontrollers: ['spec'],
@@ -103,15 +106,28 @@ const generationFields: Readonly<Record<string, readonly string[]>> = {
 const nameRules: Readonly<Record<string, NameRule>> = {
   // The core's is `v1.`: version and group, whatever that is.
   apiservices: 'pathSegment',
+  certificatesigningrequests: 'pathSegment',
   clusterrolebindings: 'pathSegment',
   clusterroles: 'pathSegment',
   ipaddresses: 'pathSegment',
   namespaces: 'dnsLabel',
+  poddisruptionbudgets: 'pathSegment',
   rolebindings: 'pathSegment',
   roles: 'pathSegment',
   // k8s: RelaxedServiceNameValidation, on since 1.36; before, names began with a letter.
   services: 'dnsLabel',
+  statefulsets: 'dnsLabel',
 };
+
+/** Groups whose finalizers need no domain. */
+const plainFinalizerGroups: ReadonlySet<string> = new Set([
+  'admissionregistration.k8s.io',
+  'apiextensions.k8s.io',
+  'apiregistration.k8s.io',
+  'coordination.k8s.io',
+  'node.k8s.io',
+  'policy',
+]);
 
 /** What only one resource has. */
 const particulars: Readonly<Record<string, Partial<Strategy>>> = {
@@ -134,7 +150,6 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
   const { resource, verbs } = found;
   const hasStatus = found.subresources.some((each) => each.name === 'status');
   const fields = generationFields[resource];
-  const selectable = selectableFieldsOf(found);
   return strategyOf({
     isStored: verbs.includes('watch'),
     allowCreateOnUpdate: createdOnUpdate.has(resource),
@@ -143,13 +158,13 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
     hasStatus,
     returnsDeletedObject: returnedOnDelete.has(resource),
     nameRule: nameRules[resource] ?? 'dnsSubdomain',
+    requiresQualifiedFinalizers: !plainFinalizerGroups.has(found.group),
     ttlSeconds: resource === 'events' ? eventTtlSeconds : undefined,
     applyDefaults: completed(found),
     changesGeneration: changesOf(resource, fields ?? []),
     ...validationOf(resource),
     ...preparationOf(resource, hasStatus),
     ...particulars[resource],
-    ...(selectable === undefined ? {} : { selectableFields: selectable }),
   });
 }
 

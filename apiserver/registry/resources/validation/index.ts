@@ -4,7 +4,6 @@
  * clients and people match on them; where its code names a path oddly, so do we.
  */
 import { definitionErrors } from '../../../crd/schema';
-import { invalidField } from '../../../machinery/field-error';
 import type { KubernetesObject } from '../../../machinery/object';
 import { workloadStatusValidations } from '../workloads/apps/status';
 import { autoscaler } from '../workloads/autoscaling/autoscaler';
@@ -45,18 +44,6 @@ const validations: Readonly<Record<string, Validation>> = {
   poddisruptionbudgets: { check: disruptionBudget },
 };
 
-/** Finalizers without a domain, of which there are three. */
-const plainFinalizers = ['foregroundDeletion', 'kubernetes', 'orphan'];
-
-function finalizerErrors({ metadata }: KubernetesObject): FieldErrors {
-  const detail = 'name is neither a standard finalizer name nor is it fully qualified';
-  return (metadata.finalizers ?? []).flatMap((finalizer, i) =>
-    finalizer.includes('/') || plainFinalizers.includes(finalizer)
-      ? []
-      : [invalidField(`metadata.finalizers[${String(i)}]`, finalizer, detail)],
-  );
-}
-
 /** The hooks of a strategy. */
 export interface ValidationHooks {
   readonly validate: (object: KubernetesObject, old?: KubernetesObject) => FieldErrors;
@@ -68,7 +55,7 @@ export interface ValidationHooks {
 export function validationOf(resource: string): ValidationHooks {
   if (resource === 'pods') {
     return {
-      validate: (pod, old) => [...finalizerErrors(pod), ...podErrors(pod, old)],
+      validate: podErrors,
       validateUpdate: podChangeErrors,
     };
   }
@@ -78,7 +65,6 @@ export function validationOf(resource: string): ValidationHooks {
   const { check, checkNew, change } = validations[resource] ?? {};
   return {
     validate: (object, old) => [
-      ...finalizerErrors(object),
       ...(check?.(object, '') ?? []),
       ...(old === undefined ? (checkNew?.(object, '') ?? []) : []),
     ],

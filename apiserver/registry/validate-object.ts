@@ -1,0 +1,88 @@
+/**
+ * Validates a write: metadata, then the rules of the resource or subresource.
+ *
+ * Updates of built-in kinds are ratcheted. An object may have been stored under laxer rules, and
+ * must not become impossible to label, finalize or repair, so an update is rejected only for errors
+ * that writing the stored object back unchanged would not have. Custom resources follow the
+ * ratcheting rules of their schema instead.
+ */
+import type { FieldError } from '../machinery/field-error';
+import type { KubernetesObject } from '../machinery/object';
+import { invalid } from '../machinery/status';
+import type { BeforeUpdateInput } from './before-update';
+import { namespaceFinalizers } from './finalizers';
+import type { ResourceDefinition } from './resource';
+import { specFinalizerErrors, validateMetadata, validateMetadataUpdate } from './validate-metadata';
+
+type FieldErrors = readonly FieldError[];
+
+/** The errors of a new object. */
+export function createErrors(
+  definition: ResourceDefinition,
+  object: KubernetesObject,
+): FieldErrors {
+  return [...validateMetadata(definition, object), ...definition.strategy.validate(object)];
+}
+
+/** The errors that an update introduces. */
+export function updateErrors(
+  definition: ResourceDefinition,
+  update: BeforeUpdateInput,
+): FieldErrors {
+  const errors = allErrors(definition, update);
+  if (errors.length === 0) return errors;
+  const { old } = update;
+  // A subresource's own preconditions, such as that a pod can be resized, are never excused.
+  const target = typeof update.target === 'object' ? 'object' : update.target;
+  const existing =
+    definition.custom === undefined
+      ? allErrors(definition, { object: old, old, target })
+      : validateMetadata(definition, old);
+  const excused = new Set(existing.map(identityOf));
+  return errors.filter((error) => !excused.has(identityOf(error)));
+}
+
+/** Throws the 422 for these errors, if there are any. */
+export function rejectInvalid(
+  definition: ResourceDefinition,
+  name: string,
+  errors: FieldErrors,
+): void {
+  if (errors.length === 0) return;
+  const { group, storageGroup = group, kind } = definition;
+  const causes = errors.map((error) => ({ ...error }));
+  throw invalid({ group: storageGroup, kind }, name, causes);
+}
+
+/** The message holds the value. A finalizer's index shifts when an earlier one is removed. */
+function identityOf({ field, message }: FieldError): string {
+  return `${field.replace(/(?<=\.finalizers)\[\d+\]$/, '')}: ${message}`;
+}
+
+function allErrors(definition: ResourceDefinition, update: BeforeUpdateInput): FieldErrors {
+  return [
+    ...validateMetadataUpdate(update.object, update.old),
+    ...validateMetadata(definition, update.object),
+    ...targetErrors(definition, update),
+  ];
+}
+
+function targetErrors(
+  { strategy }: ResourceDefinition,
+  { object, old, target }: BeforeUpdateInput,
+): FieldErrors {
+  switch (target) {
+    case 'object':
+      return [...strategy.validate(object, old), ...strategy.validateUpdate(object, old)];
+    case 'status':
+      return strategy.validateStatusUpdate(object, old);
+    case 'finalize':
+      return namespaceFinalizers(object).flatMap((finalizer, i) =>
+        specFinalizerErrors(finalizer, `spec.finalizers[${i}]`),
+      );
+    case 'binding':
+      return [];
+    default:
+      return [...strategy.validate(object, old), ...target.errors(object, old)];
+  }
+}
