@@ -39,9 +39,9 @@ export type StoreError = KeelsonError<StoreErrorCode>;
 
 /** What to do about a state that is damaged (S7): one text for all such messages. */
 export const DAMAGED_STATE_REMEDY =
-  'Nothing was changed. A member of several takes a new state from the others when it starts ' +
-  'again. The only member has nobody to take one from: begin anew with its last snapshot ' +
-  '(keelson snapshot restore); keelson verify shows what is damaged';
+  'Nothing was changed. Restart the member to rebuild its state from a peer. In a ' +
+  'single-member cluster, restore the latest backup (keelson snapshot restore). Run keelson ' +
+  'verify for details';
 
 /** Makes a failure; retriable and outcome come from the table. */
 export function storeError(
@@ -56,7 +56,7 @@ export function storeError(
 export function damagedState(location: string, what: string, cause?: unknown): StoreError {
   return storeError(
     'STORE_CORRUPT',
-    `Cannot trust the store in ${location} as ${what}. ${DAMAGED_STATE_REMEDY}`,
+    `The store in ${location} is corrupt: ${what}. ${DAMAGED_STATE_REMEDY}`,
     { cause, details: { location, what } },
   );
 }

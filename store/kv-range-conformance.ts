@@ -147,7 +147,7 @@ async function deepTransactions(t: Test, kv: TxnKv): Promise<void> {
   for (let i = 0; i < operationsPerTxnMax; i++) txn = { ...txn, success: [{ kind: 'txn', txn }] };
   t.ok((await kv.txn(txn)).succeeded);
   const tooDeep = kv.txn({ ...txn, success: [{ kind: 'txn', txn }] });
-  await t.rejects(tooDeep, { code: 'STORE_TOO_MANY_OPERATIONS', message: /received 129/ });
+  await t.rejects(tooDeep, { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 129/ });
 }
 
 /** Puts, whatever is there; the answer shows what was. */

@@ -23,7 +23,7 @@ const REFUSALS: readonly (readonly [StoreErrorCode, RegExp, code: number, text: 
   ['STORE_KEY_NOT_FOUND', /./, 3, 'key not found'],
   ['STORE_INVALID', /ignoreValue/, 3, 'value is provided'],
   ['STORE_INVALID', /ignoreLease/, 3, 'lease is provided'],
-  ['STORE_INVALID', /key as it is empty/, 3, 'key is not provided'],
+  ['STORE_INVALID', /Key must not be empty/, 3, 'key is not provided'],
   ['STORE_INVALID', /one key more than once/, 3, 'duplicate key given in txn request'],
   ['STORE_INVALID', /TTL/, 11, 'too large lease TTL'],
 ];

@@ -298,7 +298,7 @@ t.test('directories that are not this cluster’s, and a damaged LevelDB, are na
       ...['replica', '--existing', '--name', 'replica-3', '--data-dir', cluster.dataDir],
     ]);
     t.not(result.exitCode, 0);
-    t.match(result.stderr, /holds none: this member had one, and its votes must not be forgotten/);
+    t.match(result.stderr, /WAL of member .* is missing from .* could vote twice/);
     t.notMatch(result.stderr, noStackTrace);
     for (const name of ['wal', 'state']) {
       rmSync(join(own, name), { recursive: true, force: true });
@@ -313,8 +313,8 @@ t.test('directories that are not this cluster’s, and a damaged LevelDB, are na
     writeFileSync(join(home, manifest), 'no manifest');
     await cluster.up();
     const log = readFileSync(join(cluster.dataDir, 'logs', 'replica-2.log'), 'utf8');
-    t.match(log, /state is damaged: taking a new one.*LevelDB reports damage/);
-    t.match(log, /the state is whole again/);
+    t.match(log, /state is corrupt: rebuilding it.*LevelDB reports corruption/);
+    t.match(log, /state rebuild complete/);
     t.notMatch(cluster.output, noStackTrace);
     t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
   });

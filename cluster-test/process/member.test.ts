@@ -30,7 +30,7 @@ t.test('a member is replaced, and the leader removed, under load (R54, R56, R66)
   process.kill(lost.pid, 'SIGKILL');
   rmSync(join(dataDir, lost.name), { recursive: true, force: true });
   // A wiped directory under the old id is no member: it may have voted (R66).
-  await eventually('it is refused', () => cluster.output.includes('is gone') || undefined);
+  await eventually('it is refused', () => cluster.output.includes('is missing') || undefined);
 
   const removed = await member('remove', lost.name);
   t.match(removed.stdout, new RegExp(`Removed ${lost.name}: 2 voters left`), removed.stderr);
@@ -46,7 +46,7 @@ t.test('a member is replaced, and the leader removed, under load (R54, R56, R66)
   const unknown = await member('promote', 'replica-9');
   t.match(unknown.stderr, /Member replica-9 not found\. Members:/);
   const twice = await member('add', 'replica-4');
-  t.match(twice.stderr, /Cannot add replica-4 as a member has that name/);
+  t.match(twice.stderr, /Cannot add replica-4: a member with that name already exists/);
 
   const before = load.acknowledged;
   const old = await cluster.leader();

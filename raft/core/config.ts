@@ -114,21 +114,21 @@ export function checkConfig(config: RaftConfig): void {
   };
   for (const [name, value] of Object.entries(counts)) {
     if (!Number.isSafeInteger(value) || value < 1)
-      refuse(`${name} is not a positive integer`, value);
+      refuse(`${name} must be a positive integer`, value);
   }
   // Equal, a single late heartbeat would start an election (Raft §3.9).
   if (config.electionTimeoutTicks <= config.heartbeatTicks) {
-    refuse('electionTimeoutTicks is not above heartbeatTicks', config.electionTimeoutTicks);
+    refuse('electionTimeoutTicks must exceed heartbeatTicks', config.electionTimeoutTicks);
   }
   if (!READ_MODES.includes(config.readMode)) {
-    refuse('readMode is neither safe nor lease', config.readMode);
+    refuse('readMode must be safe or lease', config.readMode);
   }
   // Without the check nobody refuses a vote, so nothing keeps a lease (Raft §6.4.1).
   if (config.readMode === 'lease' && !config.isCheckQuorumOn) {
-    refuse('readMode lease needs isCheckQuorumOn', 'false');
+    refuse('readMode lease requires isCheckQuorumOn', 'false');
   }
   if (config.readMode === 'lease' && leaseTicks(config) < 1) {
-    refuse('electionTimeoutTicks leaves no time for a lease', config.electionTimeoutTicks);
+    refuse('electionTimeoutTicks is too short for lease reads', config.electionTimeoutTicks);
   }
 }
 
@@ -150,6 +150,6 @@ export function leaseTicks(timing: Pick<RaftTiming, 'electionTimeoutTicks'>): nu
 function refuse(condition: string, value: number | string): never {
   throw raftError(
     'RAFT_CONFIG_INVALID',
-    `Cannot start Raft as ${condition}: received ${String(value)}`,
+    `Invalid Raft configuration: ${condition}, got ${String(value)}`,
   );
 }

@@ -69,22 +69,25 @@ export class PendingConfChanges {
 export function leaderRefusal({ isLeader, leaderId }: Leadership): RaftError | undefined {
   if (isLeader) return undefined;
   return leaderId === undefined
-    ? raftError('RAFT_NO_LEADER', 'Cannot change the membership as no leader is known')
-    : raftError('RAFT_NOT_LEADER', `Cannot change the membership as member ${leaderId} leads`);
+    ? raftError('RAFT_NO_LEADER', 'Membership change rejected: no leader')
+    : raftError(
+        'RAFT_NOT_LEADER',
+        `Membership change rejected: not the leader (the leader is ${leaderId})`,
+      );
 }
 
 const WHY: Readonly<Record<ConfChangeRefusal, string>> = {
-  inheritedEntries: 'the leader is new and has not applied all that it inherited',
-  unappliedChange: 'a change before it is not applied yet',
-  memberIdUsed: 'a removed member does not come back under its id',
-  quorumUnreachable: 'the voters that answer would be no majority',
-  notCaughtUp: 'the member lacks too much of the log to become a voter',
-  joint: 'a joint configuration is to be left first',
+  inheritedEntries: 'the new leader has not applied the entries of earlier terms',
+  unappliedChange: 'a previous change is still pending',
+  memberIdUsed: 'the ID of a removed member cannot be reused',
+  quorumUnreachable: 'the active voters would not form a quorum',
+  notCaughtUp: 'the learner has not caught up',
+  joint: 'a joint configuration is still active',
   notJoint: 'there is no joint configuration to leave',
-  memberTwice: 'it names a member twice',
-  alreadyVoter: 'the member is a voter already',
-  alreadyLearner: 'the member is a learner already',
-  notMember: 'there is no such member',
+  memberTwice: 'it lists a member twice',
+  alreadyVoter: 'the member is already a voter',
+  alreadyLearner: 'the member is already a learner',
+  notMember: 'member not found',
   noVoters: 'no voter would be left',
   tooManyVoters: 'there would be too many voters',
   tooManyLearners: 'there would be too many learners',
@@ -93,11 +96,11 @@ const WHY: Readonly<Record<ConfChangeRefusal, string>> = {
 function refused(reason: ConfChangeRefusal): RaftError {
   const isPassing = reason === 'inheritedEntries' || reason === 'unappliedChange';
   const code = isPassing ? 'RAFT_CONF_CHANGE_BUSY' : 'RAFT_CONF_CHANGE_REFUSED';
-  const message = `Cannot change the membership as ${WHY[reason]}`;
+  const message = `Membership change rejected: ${WHY[reason]}`;
   return raftError(code, message, { details: { reason } });
 }
 
 function leaderChanged(): RaftError {
-  const message = 'Cannot say whether the membership changes as the leader changed';
+  const message = 'Membership change outcome unknown: the leader changed';
   return raftError('RAFT_LEADER_CHANGED', message);
 }

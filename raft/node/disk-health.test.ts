@@ -79,7 +79,7 @@ t.test(
     const acknowledged = await putUntilFull(cluster, life);
     const refused = await life.node.propose(utf8('no')).catch((error: unknown) => error);
     t.match(refused, { code: 'RAFT_NO_SPACE', retriable: true, outcome: 'none' });
-    t.match(refused, { message: /no space left for its log/ });
+    t.match(refused, { message: /no space left on the leader's WAL disk/ });
     t.ok((await simulator.runUntilSettled(life.node.readIndex())) > 0);
     // A restart on the full disk elects itself anew: its vote and its empty entry have their space.
     cluster.powerCut(idOf(life));

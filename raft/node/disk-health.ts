@@ -70,7 +70,7 @@ export class DiskHealth {
     if (!isLeader || this.#options.wal.reserve === 'ok') return undefined;
     return raftError(
       'RAFT_NO_SPACE',
-      'Cannot propose as the disk of the leader has no space left for its log: free some',
+      "Proposal rejected: no space left on the leader's WAL disk; free some space",
     );
   }
 
@@ -88,7 +88,7 @@ export class DiskHealth {
     this.#ticksLeft = this.#pauseTicks;
     this.#pauseTicks = Math.min(2 * this.#pauseTicks, PAUSE_MAX * electionTimeoutTicks);
     if (state === 'stuck') mark('stuck disk hands over');
-    logger.warn('hands leadership over as the disk of its log does not keep up', { state });
+    logger.warn('transferring leadership: the WAL disk is too slow', { state });
     return true;
   }
   /** Whether a voter that is there has synced what this member has been syncing for too long. */
@@ -106,6 +106,6 @@ export class DiskHealth {
 /** Why a member ends whose log could not be written or synced (R61). */
 export function syncFailure(cause: unknown): RaftError {
   mark('sync error ended the process');
-  const message = 'Cannot go on as a write of the log failed: its pages are not trusted';
+  const message = "WAL write failed; stopping because the file's contents are now unknown";
   return raftError('RAFT_LOG_WRITE_FAILED', message, { cause });
 }

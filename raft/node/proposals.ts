@@ -40,7 +40,7 @@ export class PendingProposals {
       bytes: data.length,
     });
     if (this.#bytes > 0 && this.#bytes + data.length > this.#bytesMax) {
-      return Promise.reject(dropped('too much waits for the log'));
+      return Promise.reject(dropped('too many pending WAL writes'));
     }
     let group = this.#groups.at(-1);
     const isFull =
@@ -105,16 +105,16 @@ type DropReason = Extract<ProposeResult, { readonly kind: 'dropped' }>['reason']
 export function proposalError(reason: DropReason): RaftError {
   switch (reason) {
     case 'noLeader':
-      return raftError('RAFT_NO_LEADER', 'Cannot propose as no leader is known');
+      return raftError('RAFT_NO_LEADER', 'Proposal rejected: no leader');
     case 'forwardingOff':
-      return raftError('RAFT_NOT_LEADER', 'Cannot propose as another member leads');
+      return raftError('RAFT_NOT_LEADER', 'Proposal rejected: not the leader');
     case 'uncommittedBytes':
-      return dropped('too much of the log is not committed');
+      return dropped('too many uncommitted entries');
     case 'transferring':
-      return dropped('leadership is handed over');
+      return dropped('leadership transfer in progress');
   }
 }
 
 function dropped(why: string): RaftError {
-  return raftError('RAFT_PROPOSAL_DROPPED', `Cannot propose as ${why}`);
+  return raftError('RAFT_PROPOSAL_DROPPED', `Proposal dropped: ${why}`);
 }

@@ -396,5 +396,5 @@ export class RaftNode {
 }
 
 function stopped(): RaftError {
-  return raftError('RAFT_STOPPED', 'Cannot ask Raft as this member is not running');
+  return raftError('RAFT_STOPPED', 'The Raft node is not running');
 }

@@ -134,12 +134,12 @@ export class PendingReads {
     }
     const error =
       result.reason === 'noLeader'
-        ? raftError('RAFT_NO_LEADER', 'Cannot confirm a read as no leader is known')
-        : raftError('RAFT_PROPOSAL_DROPPED', 'Cannot confirm a read as too many are waiting');
+        ? raftError('RAFT_NO_LEADER', 'Linearizable read failed: no leader')
+        : raftError('RAFT_PROPOSAL_DROPPED', 'Linearizable read failed: too many pending reads');
     for (const reader of readers) reader.reject(error);
   }
 }
 
 function leaderChanged(): RaftError {
-  return raftError('RAFT_LEADER_CHANGED', 'Cannot confirm a read as the leader changed');
+  return raftError('RAFT_LEADER_CHANGED', 'Linearizable read failed: the leader changed');
 }

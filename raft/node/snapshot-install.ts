@@ -66,9 +66,10 @@ export class SnapshotInstaller implements SnapshotReceiver {
     const { core } = this.#options;
     await this.#run;
     await this.#cleanup;
-    if (this.#isStopped) return { kind: 'refused', reason: 'this member stops' };
+    if (this.#isStopped) return { kind: 'refused', reason: 'member is shutting down' };
     const { term, commitIndex } = core.status();
-    if (offer.term < term) return { kind: 'refused', reason: `the term is ${String(term)} here` };
+    if (offer.term < term)
+      return { kind: 'refused', reason: `the receiver is at term ${String(term)}` };
     const { index, term: metaTerm } = offer.meta;
     if (index > commitIndex && core.termAt(index) !== metaTerm) return { kind: 'wanted' };
     // R41: all of it is here. The leader hears so as it would after an installation.
@@ -78,7 +79,7 @@ export class SnapshotInstaller implements SnapshotReceiver {
 
   open(offer: SnapshotOffer): Promise<SnapshotSink> {
     const { stateMachine, logger } = this.#options;
-    logger.info('receives a snapshot', { peer: offer.from, index: offer.meta.index });
+    logger.info('receiving a snapshot', { peer: offer.from, index: offer.meta.index });
     return stateMachine.receive(offer.id, offer.meta, offer.header);
   }
 

@@ -96,7 +96,7 @@ export class SnapshotSender {
     const result = await this.#attempt(id, term, signal);
     if (result.kind === 'delivered' || isAborted(signal)) return;
     mark('snapshot not delivered');
-    logger.warn('could not send a snapshot', { peer: id, reason: result.reason });
+    logger.warn('failed to send a snapshot', { peer: id, reason: result.reason });
     await delay(clock, retryMs, signal);
     if (!isAborted(signal)) onFailed(id);
   }
@@ -107,12 +107,12 @@ export class SnapshotSender {
     try {
       snapshot = await stateMachine.snapshot();
     } catch (error) {
-      return { kind: 'failed', reason: `no snapshot can be taken: ${String(error)}` };
+      return { kind: 'failed', reason: `failed to create a snapshot: ${String(error)}` };
     }
     try {
       const { index } = snapshot.meta;
       this.#indexes.set(id, index);
-      logger.info('sends a snapshot', { peer: id, index });
+      logger.info('sending a snapshot', { peer: id, index });
       if (snapshot.meta.confState.votersOutgoing.length > 0) mark('snapshot during joint');
       return await transport.sendSnapshot(id, term, snapshot, signal);
     } finally {

@@ -4,9 +4,9 @@ import { raftError } from '../errors';
 import type { RaftNodeOptions } from './options';
 
 const REMEDY =
-  'Keep a copy of the data directory and leave this member stopped: the others serve while they ' +
-  'are a majority. To replace it run "keelson member remove" with its name, then ' +
-  '"keelson member add" with a new one, which starts empty and gets a snapshot';
+  'Back up the data directory and leave this member stopped: the cluster stays available while ' +
+  'it has quorum. To replace it, run "keelson member remove", then "keelson member add" with a ' +
+  'new name';
 
 /**
  * Throws `RAFT_LOG_DAMAGED` if the log does not continue what is applied: the store may lag behind
@@ -18,7 +18,10 @@ export function checkStart({ stateMachine, wal, initialVoters }: RaftNodeOptions
   const { log } = wal;
   const { index, term, confState } = stateMachine.applied();
   const refuse = (condition: string): never => {
-    throw raftError('RAFT_LOG_DAMAGED', `Cannot start as ${condition}. ${REMEDY}`);
+    throw raftError(
+      'RAFT_LOG_DAMAGED',
+      `The WAL and the store are inconsistent: ${condition}. ${REMEDY}`,
+    );
   };
   if (index > log.lastIndex()) {
     refuse(

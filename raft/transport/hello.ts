@@ -105,36 +105,36 @@ export function checkHello(
   const refuse = (code: number, condition: string, received: string): Refusal => {
     const name = REFUSAL_MARKS.get(code);
     if (name !== undefined) mark(name);
-    return { code, message: `Cannot talk as ${condition}: received ${received}` };
+    return { code, message: `Peer handshake rejected: ${condition} (got ${received})` };
   };
   if (hello.versionMin > PROTOCOL_VERSIONS.max || hello.versionMax < PROTOCOL_VERSIONS.min) {
     const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
-    return refuse(CLOSE_CODES.version, 'no protocol version is common', range);
+    return refuse(CLOSE_CODES.version, 'no common protocol version', range);
   }
   if (hello.clusterId !== own.identity.clusterId) {
-    return refuse(CLOSE_CODES.cluster, 'the cluster differs', hello.clusterId);
+    return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
   if (peer?.id !== hello.memberId) {
-    return refuse(CLOSE_CODES.unknownMember, 'the member is not the expected one', hello.memberId);
+    return refuse(CLOSE_CODES.unknownMember, 'member ID mismatch', hello.memberId);
   }
   if (hello.expectedPeerId !== own.identity.memberId) {
-    const condition = `this is member ${own.identity.memberId}`;
+    const condition = `wrong recipient: this is member ${own.identity.memberId}`;
     return refuse(CLOSE_CODES.otherMember, condition, hello.expectedPeerId);
   }
   if (own.isMutuallyAuthenticated && !peerNames.includes(peer.name)) {
     const names = peerNames.join(',') || 'none';
-    return refuse(CLOSE_CODES.certificate, `the certificate does not name ${peer.name}`, names);
+    return refuse(CLOSE_CODES.certificate, `the certificate is not valid for ${peer.name}`, names);
   }
   if (hello.storeSchema !== own.storeSchema) {
     const received = String(hello.storeSchema);
-    return refuse(CLOSE_CODES.storeSchema, 'the version of the store differs', received);
+    return refuse(CLOSE_CODES.storeSchema, 'store version mismatch', received);
   }
   if (peer.logId !== undefined && peer.logId !== hello.logId) {
-    const condition = `the log of the member was ${peer.logId}: was it wiped?`;
+    const condition = `log ID mismatch (data wiped?): expected ${peer.logId}`;
     return refuse(CLOSE_CODES.otherLog, condition, hello.logId);
   }
   if (hello.incarnation < peer.incarnation) {
-    const condition = `the member had already started ${String(peer.incarnation)} times`;
+    const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;
     return refuse(CLOSE_CODES.oldIncarnation, condition, String(hello.incarnation));
   }
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;

@@ -133,13 +133,13 @@ export class PeerTransport implements Transport {
     this.#strangers.add(link);
     let peer: Peer | undefined;
     const cancelTimeout = clock.after(helloTimeoutMs ?? HELLO_TIMEOUT_MS, () => {
-      if (peer === undefined) link.close(CLOSE_CODES.helloTimeout, 'no hello came in time');
+      if (peer === undefined) link.close(CLOSE_CODES.helloTimeout, 'handshake timed out');
     });
     return {
       onFrame: (frame) => {
         // On this link the peer says hello and nothing else: its messages come on the other one.
         if (peer === undefined) peer = this.#onHello(link, frame);
-        else link.close(CLOSE_CODES.frameInvalid, 'Cannot take a second frame on this link');
+        else link.close(CLOSE_CODES.frameInvalid, 'Unexpected second frame on this connection');
       },
       onClose: (reason) => {
         cancelTimeout();
@@ -192,7 +192,8 @@ export class PeerTransport implements Transport {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const link of [...this.#strangers]) link.close(CLOSE_CODES.stopping, 'this member stops');
+    for (const link of [...this.#strangers])
+      link.close(CLOSE_CODES.stopping, 'member is shutting down');
     for (const peer of this.#peers.values()) peer.close();
     await this.#streams?.close();
     await this.#listener?.close();
@@ -210,7 +211,7 @@ export class PeerTransport implements Transport {
       if (member !== undefined && !isNewcomer && isSame(peer, member)) continue;
       this.#newcomers.delete(id);
       this.#peers.delete(id);
-      peer.close(CLOSE_CODES.removed, 'the member is gone or has moved');
+      peer.close(CLOSE_CODES.removed, 'the member was removed or changed address');
       // Whatever its address is now, its log is the one that was seen (R66).
       if (member !== undefined && !isNewcomer) {
         const { incarnation } = peer.known;
@@ -276,7 +277,7 @@ export class PeerTransport implements Transport {
         return peer;
       }
       code = refusal?.code ?? CLOSE_CODES.unknownMember;
-      message = refusal?.message ?? 'the member is not known';
+      message = refusal?.message ?? 'unknown member';
       if (code === CLOSE_CODES.unknownMember && this.#wasRemoved(hello.memberId as MemberId)) {
         code = CLOSE_CODES.removedMember;
         message = `member ${hello.memberId} was removed from the cluster`;
@@ -339,7 +340,7 @@ export class PeerTransport implements Transport {
     const now = clock.monotonicMs();
     if (now - this.#loggedMs < 60_000) return;
     this.#loggedMs = now;
-    logger.warn('refused a link of no member', { address: link.remoteAddress, reason });
+    logger.warn('rejected a connection from a non-member', { address: link.remoteAddress, reason });
   }
 }
 

@@ -113,7 +113,7 @@ export class Peer {
     this.#isReceiving = false;
     const cancelTimeout = clock.after(helloTimeoutMs, () => {
       if (this.#inbound === link && !this.#isReceiving) {
-        link.close(CLOSE_CODES.helloTimeout, 'no hello came in time');
+        link.close(CLOSE_CODES.helloTimeout, 'handshake timed out');
       }
     });
   }
@@ -123,14 +123,14 @@ export class Peer {
     const before = this.#outbound;
     this.#outbound = link;
     this.#reason = undefined;
-    if (before !== undefined) before.close(CLOSE_CODES.replaced, 'a newer link took its place');
+    if (before !== undefined) before.close(CLOSE_CODES.replaced, 'replaced by a newer connection');
     // The peer is there, so it can be dialled: no need to wait out the back-off.
     this.#attempts = 0;
     if (this.#inbound === undefined) this.dial();
     else if (this.#isReceiving && this.#inboundIncarnation < this.known.incarnation) {
       // It has started anew, so the link to its earlier life is dead, whatever the system says.
       mark('link of an earlier life replaced');
-      this.#inbound.close(CLOSE_CODES.replaced, 'the peer has started anew');
+      this.#inbound.close(CLOSE_CODES.replaced, 'the peer restarted');
     }
   }
 
@@ -181,7 +181,7 @@ export class Peer {
   }
 
   /** Ends both links; what arrives over them from now on is not delivered (T9). */
-  close(code: number = CLOSE_CODES.stopping, message = 'this member stops'): void {
+  close(code: number = CLOSE_CODES.stopping, message = 'member is shutting down'): void {
     this.#isClosed = true;
     this.#redial?.();
     this.#queue.clear();
@@ -197,7 +197,7 @@ export class Peer {
     const now = clock.monotonicMs();
     if (now - this.#loggedMs < LOG_EVERY_MS) return;
     this.#loggedMs = now;
-    logger.warn('cannot talk to a peer', { peer: id, address, reason: message });
+    logger.warn('peer connection failed', { peer: id, address, reason: message });
   }
 
   #flush(link: Link): void {
@@ -254,7 +254,7 @@ export class Peer {
       }
       const batch = decodeBatch(frame);
       if (batch.from !== id || batch.to !== own.identity.memberId) {
-        throw new RangeError(`Cannot take a frame from ${batch.from} to ${batch.to}`);
+        throw new RangeError(`Misrouted frame from ${batch.from} to ${batch.to}`);
       }
       ({ messages, application } = batch);
     } catch (error) {

@@ -74,7 +74,7 @@ export class SnapshotInbox {
       // Said again over a new link, while the sink finishes.
       const isFinishing = this.#current?.link === link && this.#current.isFinishing;
       if (!isFinishing) this.#onTrailer(this.#incomingOf(link), frame);
-    } else throw new RangeError(`Cannot take a ${frame.kind} from a source`);
+    } else throw new RangeError(`Unexpected ${frame.kind} frame from a snapshot sender`);
   }
 
   /** The link has ended: what came over it waits for the next one. */
@@ -101,7 +101,7 @@ export class SnapshotInbox {
   #incomingOf(link: Link): Incoming {
     const incoming = this.#current;
     if (incoming?.link !== link || incoming.isFinishing) {
-      throw new RangeError('Cannot take a chunk of no snapshot');
+      throw new RangeError('Snapshot chunk without an active transfer');
     }
     return incoming;
   }
@@ -167,7 +167,7 @@ export class SnapshotInbox {
     incoming.link = link;
     incoming.received = link.receivedBytes ?? 0;
     this.#signLater(incoming);
-    if (before !== link) before?.close(CLOSE_CODES.replaced, 'a newer link took its place');
+    if (before !== link) before?.close(CLOSE_CODES.replaced, 'replaced by a newer connection');
     incoming.cancelExpiry?.();
     if (!incoming.isFinishing) await incoming.work;
     // Of one that failed or finished meanwhile, the end has been said on the new link already.
@@ -179,17 +179,17 @@ export class SnapshotInbox {
     const { chunkBytesMax, chunksInFlight } = this.#settings;
     const { sequence, payload } = chunk;
     if (sequence !== incoming.accepted) {
-      const expected = `${String(incoming.accepted)}: received ${String(sequence)}`;
-      throw new RangeError(`Cannot take a chunk as the next one is number ${expected}`);
+      const expected = `${String(incoming.accepted)}, got ${String(sequence)}`;
+      throw new RangeError(`Snapshot chunk out of order: expected ${expected}`);
     }
     if (payload.length === 0 || payload.length > chunkBytesMax) {
-      throw new RangeError(`Cannot take a chunk of ${String(payload.length)} bytes`);
+      throw new RangeError(`Invalid snapshot chunk size: ${String(payload.length)} bytes`);
     }
     if (incoming.accepted - incoming.written >= chunksInFlight) {
-      throw new RangeError('Cannot take a chunk as too many are not acknowledged');
+      throw new RangeError('Too many unacknowledged snapshot chunks');
     }
     const hash = crc32(payload, incoming.hash);
-    if (hash !== chunk.hash) throw new RangeError('Cannot take a chunk as its hash does not hold');
+    if (hash !== chunk.hash) throw new RangeError('Snapshot chunk hash mismatch');
     const owned = copyBytes(payload);
     incoming.accepted += 1;
     incoming.hash = hash;
@@ -202,7 +202,7 @@ export class SnapshotInbox {
 
   #onTrailer(incoming: Incoming, { chunkCount, hash }: SnapshotTrailer): void {
     if (chunkCount !== incoming.accepted || hash !== incoming.hash) {
-      throw new RangeError('Cannot end a snapshot as not all of it has come');
+      throw new RangeError('Snapshot transfer ended before all chunks arrived');
     }
     incoming.isFinishing = true;
     this.#work(incoming, async () => {

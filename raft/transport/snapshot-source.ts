@@ -95,7 +95,7 @@ export class SnapshotSource {
     this.#cancelRedial?.();
     this.#cancelWatch?.();
     this.#cancelThrottle?.();
-    this.#link?.close(CLOSE_CODES.snapshotOver, 'the snapshot has ended');
+    this.#link?.close(CLOSE_CODES.snapshotOver, 'the snapshot transfer has ended');
     this.#resolve(result);
   }
 
@@ -103,7 +103,7 @@ export class SnapshotSource {
     const { peer, network, own, clock } = this.#options;
     const target = peer();
     if (target === undefined) {
-      this.abort('the member is gone');
+      this.abort('the member is no longer a peer');
       return;
     }
     const handler: LinkHandler = {
@@ -156,11 +156,13 @@ export class SnapshotSource {
       this.#onEnd(frame);
       return;
     }
-    if (frame.kind !== 'ack') throw new RangeError(`Cannot take a ${frame.kind} from a receiver`);
+    if (frame.kind !== 'ack')
+      throw new RangeError(`Unexpected ${frame.kind} frame from a snapshot receiver`);
     const next = frame.nextSequence;
     if (this.#phase === 'asking') this.#begin(next);
     else {
-      if (next > this.#unsent) throw new RangeError('Cannot take an ack of what was not sent');
+      if (next > this.#unsent)
+        throw new RangeError('Acknowledgement of a snapshot chunk that was not sent');
       // An ack also says that the receiver is alive and works on what it has.
       this.#progressMs = this.#options.clock.monotonicMs();
     }
@@ -170,9 +172,10 @@ export class SnapshotSource {
 
   /** The receiver says where it stands: at 0, or where an earlier link broke. */
   #begin(next: number): void {
-    if (next > this.#read) throw new RangeError('Cannot take an ack of what was not sent');
+    if (next > this.#read)
+      throw new RangeError('Acknowledgement of a snapshot chunk that was not sent');
     if (next < this.#acknowledged) {
-      this.abort('the receiver has lost what it had');
+      this.abort('the receiver lost its partial snapshot');
       return;
     }
     if (next > 0) mark('chunk stream resumed');
@@ -190,7 +193,7 @@ export class SnapshotSource {
   }
 
   #onEnd({ result, reason }: SnapshotEnd): void {
-    if (result === 'refused') this.abort(`the member refused it: ${reason}`);
+    if (result === 'refused') this.abort(`rejected by the receiver: ${reason}`);
     else this.#end({ kind: 'delivered' });
   }
 
@@ -244,7 +247,7 @@ export class SnapshotSource {
       this.#isReading = false;
       this.#pump();
     } catch (error) {
-      this.abort(`the snapshot cannot be read: ${String(error)}`);
+      this.abort(`failed to read the snapshot: ${String(error)}`);
     }
   }
 
@@ -276,13 +279,13 @@ export class SnapshotSource {
       const now = clock.monotonicMs();
       if (now - this.#progressMs >= resumeMs) {
         mark('snapshot stream given up');
-        this.abort('the member did not take it in time');
+        this.abort('snapshot transfer timed out');
         return;
       }
       const isAsked = this.#phase !== 'streaming' || this.#isTrailerSent;
       const isAnswerDue = isAsked || this.#unsent > this.#acknowledged;
       if (isAnswerDue && now - this.#heardMs >= stallMs) {
-        this.#link?.close(CLOSE_CODES.snapshotStalled, 'the receiver is silent');
+        this.#link?.close(CLOSE_CODES.snapshotStalled, 'the receiver is not responding');
       }
       this.#watch();
     });

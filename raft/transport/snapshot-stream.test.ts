@@ -338,7 +338,7 @@ t.test('a stream without progress is given up at both ends (R45, R46)', async (t
   const gone = net.send(a, net.snapshot(new Uint8Array(5_000), 10));
   await net.simulator.runFor(100);
   net.network.partition([A], [B]);
-  t.match(await net.simulator.runUntilSettled(gone), { kind: 'failed', reason: /in time/ });
+  t.match(await net.simulator.runUntilSettled(gone), { kind: 'failed', reason: /timed out/ });
   await net.simulator.runFor(10_000);
   t.same(
     b.kept.map(({ state }) => state),
@@ -358,7 +358,10 @@ t.test('a stream without progress is given up at both ends (R45, R46)', async (t
   const removed = net.send(a, net.snapshot(new Uint8Array(5_000), 12));
   await net.simulator.runFor(100);
   a.transport.setPeers([]);
-  t.match(await net.simulator.runUntilSettled(removed), { kind: 'failed', reason: /gone/ });
+  t.match(await net.simulator.runUntilSettled(removed), {
+    kind: 'failed',
+    reason: /no longer a peer/,
+  });
   await b.transport.close();
   t.ok(b.kept.every(({ state }) => state === 'aborted'));
   await a.transport.close();

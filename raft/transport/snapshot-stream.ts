@@ -67,7 +67,8 @@ export class SnapshotStreams {
     snapshot: StateSnapshot,
     signal: AbortSignal,
   ): Promise<SnapshotSendResult> {
-    if (this.#isClosed || signal.aborted) return { kind: 'failed', reason: 'nobody wants it' };
+    if (this.#isClosed || signal.aborted)
+      return { kind: 'failed', reason: 'snapshot transfer canceled' };
     const { peerOf, random } = this.#options;
     const source = new SnapshotSource({
       ...this.#options,
@@ -78,7 +79,7 @@ export class SnapshotStreams {
       random: random.fork(`snapshot ${snapshot.id} ${to}`),
     });
     this.#sources.set(source, to);
-    const onAbort = (): void => source.abort('nobody wants it any more');
+    const onAbort = (): void => source.abort('snapshot no longer needed');
     signal.addEventListener('abort', onAbort, { once: true });
     const result = await source.result;
     signal.removeEventListener('abort', onAbort);
@@ -95,7 +96,7 @@ export class SnapshotStreams {
     this.#strangers.add(link);
     const cancelTimeout = clock.after(helloTimeoutMs, () => {
       if (this.#strangers.has(link)) {
-        link.close(CLOSE_CODES.helloTimeout, 'no hello came in time');
+        link.close(CLOSE_CODES.helloTimeout, 'handshake timed out');
       }
     });
     return {
@@ -121,20 +122,21 @@ export class SnapshotStreams {
 
   /** Members that are gone neither give nor take snapshots. */
   dropMembers(isGone: (id: MemberId) => boolean): void {
-    for (const [source, id] of this.#sources) if (isGone(id)) source.abort('the member is gone');
+    for (const [source, id] of this.#sources)
+      if (isGone(id)) source.abort('the member is no longer a peer');
     for (const [link, id] of this.#links) {
       if (!isGone(id)) continue;
       void this.#inbox?.dropMember(id);
-      link.close(CLOSE_CODES.removed, 'the member is gone');
+      link.close(CLOSE_CODES.removed, 'the member is no longer a peer');
     }
   }
 
   /** Ends all streams and deletes what is half received. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const source of this.#sources.keys()) source.abort('this member stops');
+    for (const source of this.#sources.keys()) source.abort('member is shutting down');
     for (const link of [...this.#strangers, ...this.#links.keys()]) {
-      link.close(CLOSE_CODES.stopping, 'this member stops');
+      link.close(CLOSE_CODES.stopping, 'member is shutting down');
     }
     await this.#inbox?.close();
   }
@@ -156,7 +158,7 @@ export class SnapshotStreams {
     if (refusal !== undefined || peer === undefined) {
       const { code, message } = refusal ?? {
         code: CLOSE_CODES.unknownMember,
-        message: 'the member is not known',
+        message: 'unknown member',
       };
       link.close(code, message);
       return;
@@ -169,7 +171,7 @@ export class SnapshotStreams {
     const frame = decodeSnapshotFrame(bytes);
     const { clusterId } = this.#options.own.identity;
     if (frame.kind === 'header' && frame.clusterId !== clusterId) {
-      throw new RangeError(`Cannot take a snapshot of cluster ${frame.clusterId}`);
+      throw new RangeError(`Snapshot is from a different cluster: ${frame.clusterId}`);
     }
     inbox.onFrame(link, from, frame);
   }

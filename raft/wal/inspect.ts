@@ -98,7 +98,7 @@ function inspectSegment(
   const base = { name, bytes: bytes.length, header };
   const damaged = (at: number, what: string): LogDamage => ({ name, at, what });
   if (header === undefined) {
-    const damage = damaged(0, 'its header cannot be read');
+    const damage = damaged(0, 'unreadable segment header');
     return { ...base, batches: [], end: 0, isTorn: false, damage };
   }
   const isLinked = after?.previousSequence === sequence;
@@ -110,14 +110,14 @@ function inspectSegment(
     if (end === limit && scan.chain === after.prevChain) return found;
     const damage = damaged(
       scan.badAt ?? end,
-      'no valid record, and later ones prove that there was',
+      'invalid record in data that later records show was synced',
     );
     return { ...found, damage };
   }
   if (bytes.length < header.bytes && !isCut) {
     return {
       ...found,
-      damage: damaged(bytes.length, `it ends here and had ${header.bytes} bytes`),
+      damage: damaged(bytes.length, `segment truncated: expected ${header.bytes} bytes`),
     };
   }
   const verdict = judgeTail(bytes, header, scan);
@@ -132,9 +132,9 @@ function describe(verdict: TailVerdict): string | undefined {
     case 'torn':
       return undefined;
     case 'suspect':
-      return 'no valid record, in the last batch, which was written in full';
+      return 'invalid record in the last batch, which was fully written';
     case 'rot':
-      return `no valid record, and a later batch follows at byte ${String(verdict.laterAt)}`;
+      return `invalid record, and a later batch follows at byte ${String(verdict.laterAt)}`;
   }
 }
 
@@ -146,7 +146,7 @@ function linkDamage(
   const { sequence } = before.header;
   // A segment that never counted has no successor that names it.
   if (header.previousSequence === sequence || before.batches.length === 0) return undefined;
-  const what = `the segment ${String(header.previousSequence)} before it is missing`;
+  const what = `the previous segment ${String(header.previousSequence)} is missing`;
   return { name, at: 0, what };
 }
 
@@ -182,5 +182,5 @@ function findHighest(
 /** Fails if there is no log: a mistyped path must not look like an empty one. */
 export function requireSegments(report: LogReport, directory: string): void {
   if (report.segments.length > 0) return;
-  throw raftError('RAFT_LOG_DAMAGED', `Cannot find a log in ${directory}: it holds no segment`);
+  throw raftError('RAFT_LOG_DAMAGED', `No WAL segments found in ${directory}`);
 }

@@ -71,7 +71,7 @@ export function encodeSeal(seal: Seal): Uint8Array {
 /** Decodes a seal; throws a `RangeError` for other bytes. */
 export function decodeSeal(bytes: Uint8Array): Seal {
   if (bytes.length !== SEAL_BYTES) {
-    throw new RangeError(`Cannot decode a seal: received ${String(bytes.length)} bytes`);
+    throw new RangeError(`Invalid WAL seal length: ${String(bytes.length)} bytes`);
   }
   const view = viewOf(bytes);
   return {
@@ -110,7 +110,7 @@ export function decodeConfState(bytes: Uint8Array): ConfState {
   const list = (): MemberId[] => {
     const count = view.getUint32(at, true);
     at += 4;
-    if (at + count * 8 > bytes.length) throw new RangeError('Cannot decode a list of members');
+    if (at + count * 8 > bytes.length) throw new RangeError('Invalid member list in a WAL record');
     const ids: MemberId[] = [];
     for (let i = 0; i < count; i++, at += 8) ids.push(hexIdFromBytes(bytes, at) as MemberId);
     return ids;

@@ -87,9 +87,9 @@ export function checkInstalled(log: LogReader, meta: SnapshotMeta, appliedIndex:
   if (appliedIndex <= index) return true;
   throw raftError(
     'RAFT_LOG_DAMAGED',
-    `Cannot open the log as the store was installed from a snapshot at index ${String(index)} and ` +
-      `has applied ${String(appliedIndex)}, and the log, which ends at ` +
-      `${String(log.lastIndex())}, knows nothing of it. ${REPLACE_MEMBER}`,
+    `The WAL ends at index ${String(log.lastIndex())} and has no record of the store's ` +
+      `snapshot at index ${String(index)} (applied index ${String(appliedIndex)}). ` +
+      `${REPLACE_MEMBER}`,
   );
 }
 
@@ -129,7 +129,7 @@ class Recovery {
     }
     const lastBatch = last.scan.batches.at(-1);
     if (replay.hardState === undefined || lastBatch === undefined) {
-      throw this.#damaged(last.name, 'it holds no hard state');
+      throw this.#damaged(last.name, 'hard state is missing');
     }
     const hardState = this.#tornHardStates.reduce(
       (held, { term, vote }) => newerHardState(held, { ...held, term, vote }),
@@ -159,12 +159,12 @@ class Recovery {
       if (bytes.length < (header?.bytes ?? SEGMENT_HEADER_BYTES + SECTOR_BYTES) && !isCut) {
         throw this.#damaged(
           name,
-          `it is ${String(bytes.length)} bytes long and was ${String(header?.bytes ?? 'longer')}`,
+          `truncated to ${String(bytes.length)} bytes (was ${String(header?.bytes ?? 'longer')})`,
         );
       }
       if (header === undefined) {
         if (!isZero(bytes, Math.min(SEGMENT_HEADER_BYTES, bytes.length), bytes.length)) {
-          throw this.#damaged(name, 'its header is damaged and data follows it');
+          throw this.#damaged(name, 'invalid header followed by data');
         }
         mark('segment header without a batch');
         this.#leftovers.push(name);
@@ -198,7 +198,7 @@ class Recovery {
         const isKept = await disk
           .replaceFile(`${directory}/${copy}`, bytes.slice(scan.end, verdict.to))
           .then(() => true, ignoreNoSpace);
-        logger.warn('cut a torn batch off the log: its write never finished', {
+        logger.warn('discarded a torn write at the end of the WAL', {
           file: name,
           offset: scan.end,
           ...(isKept && { copy }),
@@ -209,13 +209,13 @@ class Recovery {
         mark('suspect tail refused');
         throw this.#damaged(
           name,
-          `byte ${String(verdict.at)} is no valid record, in a batch that was written in full`,
+          `invalid record at byte ${String(verdict.at)}, in a fully written batch`,
         );
       case 'rot':
         mark('rot refused');
         throw this.#damaged(
           name,
-          `byte ${String(verdict.at)} is no valid record, and a later batch follows at byte ` +
+          `invalid record at byte ${String(verdict.at)}, and a later batch follows at byte ` +
             String(verdict.laterAt),
         );
     }
@@ -239,10 +239,7 @@ class Recovery {
       if (found === undefined) {
         const older = this.#names.find((name) => name.sequence < sequence);
         if (older === undefined) break;
-        throw this.#damaged(
-          older.name,
-          `the segment ${String(sequence)} that followed it is missing`,
-        );
+        throw this.#damaged(older.name, `the next segment ${String(sequence)} is missing`);
       }
       // Entries before it are in the state machine and not needed: only its place is remembered.
       // That holds for all that are older, even where the log had been longer once (R22, R41).
@@ -254,7 +251,7 @@ class Recovery {
       const segment = isNeeded ? scanned : await this.#readHeader(found.name);
       if (segment === undefined) break;
       if (segment.header.logId !== last.header.logId) {
-        throw this.#damaged(found.name, `it belongs to another log than ${last.name}`);
+        throw this.#damaged(found.name, `its log ID differs from that of ${last.name}`);
       }
       if (scanned !== undefined) loaded.unshift(scanned);
       else unread.unshift(segment);
@@ -277,16 +274,16 @@ class Recovery {
   async #loadOlder(name: string, next: SegmentHeader): Promise<LoadedSegment | undefined> {
     const bytes = await this.#read(name);
     const header = this.#header(name, bytes);
-    let damage = 'its header is damaged';
+    let damage = 'invalid header';
     if (header !== undefined) {
       const scan = this.#scan(bytes, header, next.prevEnd);
       if (scan.end === next.prevEnd && scan.chain === next.prevChain) return { name, header, scan };
       const at = scan.badAt ?? scan.end;
-      damage = `byte ${String(at)} is no valid record, and the segment after it proves that it was`;
+      damage = `invalid record at byte ${String(at)}, which the next segment shows was synced`;
     }
     if (next.nextIndex - 1 > this.#options.durableAppliedIndex) throw this.#damaged(name, damage);
     mark('rot in released segment dropped');
-    this.#options.logger.warn('dropped a damaged part of the log: all of it is applied', {
+    this.#options.logger.warn('dropped a corrupt part of the WAL that was already applied', {
       file: name,
       damage,
       lastIndex: next.nextIndex - 1,
@@ -322,17 +319,17 @@ class Recovery {
     if ('version' in header) {
       throw raftError(
         'RAFT_LOG_VERSION',
-        `Cannot open ${this.#path(name)} as its format is not known: received version ` +
-          `${String(header.version)}. Start the version of keelson that wrote it`,
+        `WAL segment ${this.#path(name)} has unsupported format version ` +
+          `${String(header.version)}. Use the keelson version that wrote it`,
       );
     }
     const { clusterId, memberId } = this.#options;
     if (header.clusterId !== clusterId || header.memberId !== memberId) {
       throw raftError(
         'RAFT_LOG_FOREIGN',
-        `Cannot open ${this.#path(name)} as the log of member ${memberId} of cluster ` +
-          `${clusterId}: received one of member ${header.memberId} of cluster ` +
-          `${header.clusterId}. Check the data directory`,
+        `WAL segment ${this.#path(name)} belongs to member ${header.memberId} of cluster ` +
+          `${header.clusterId}, not member ${memberId} of cluster ${clusterId}. Check the data ` +
+          'directory',
       );
     }
     this.#highestIncarnation = Math.max(this.#highestIncarnation, header.incarnation);
@@ -341,7 +338,7 @@ class Recovery {
 
   async #read(name: string): Promise<Uint8Array> {
     const bytes = await this.#options.disk.readFile(this.#path(name));
-    if (bytes === undefined) throw this.#damaged(name, 'it disappeared while the log was opened');
+    if (bytes === undefined) throw this.#damaged(name, 'the file disappeared during recovery');
     return bytes;
   }
 
@@ -350,7 +347,7 @@ class Recovery {
   }
 
   #damaged(name: string, what: string): RaftError {
-    const message = `Cannot open the log segment ${this.#path(name)} as ${what}. ${REMEDY}`;
+    const message = `WAL segment ${this.#path(name)} is corrupt: ${what}. ${REMEDY}`;
     return raftError('RAFT_LOG_DAMAGED', message);
   }
 }

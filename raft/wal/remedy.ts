@@ -2,7 +2,7 @@
 
 /** The ways out, the safest first. */
 export const REPLACE_MEMBER =
-  'Keep a copy of the directory. Bring back a good one if there is, or leave this member stopped ' +
-  '(the others serve while they are a majority) and replace it: keelson member remove, then ' +
-  'keelson member add under a new name. The only member of a cluster has nobody to be replaced ' +
-  'from: keelson wal repair --accept-loss goes on with what is left';
+  'Back up the directory. Restore an intact copy if you have one, or leave this member stopped ' +
+  '(the cluster stays available while it has quorum) and replace it: keelson member remove, ' +
+  'then keelson member add with a new name. In a single-member cluster, keelson wal repair ' +
+  '--accept-loss keeps the readable part';

@@ -33,9 +33,9 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   if (applied.confState.voters.length !== 1 || applied.confState.learners.length > 0) {
     throw raftError(
       'RAFT_LOG_DAMAGED',
-      'Cannot repair the log of a member that is not the only one: the others have what it lost, ' +
-        'and it may have voted. Replace it: keelson member remove, then keelson member add under ' +
-        'a new name',
+      'WAL repair is only safe in a single-member cluster: this member may have voted, and its ' +
+        'peers still have the data. Replace it: keelson member remove, then keelson member add ' +
+        'with a new name',
     );
   }
   const report = await inspectLog(disk, directory);

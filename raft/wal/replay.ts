@@ -36,7 +36,7 @@ export class Replay {
     const refuse = (what: string): never => {
       throw raftError(
         'RAFT_LOG_DAMAGED',
-        `Cannot open the log as the batch at byte ${String(batch.start)} of ${name} ${what}. ` +
+        `The WAL is corrupt: the batch at byte ${String(batch.start)} of ${name} ${what}. ` +
           REPLACE_MEMBER,
       );
     };
@@ -82,7 +82,7 @@ export class Replay {
       case RECORD_TYPE.pad:
         return undefined;
       default:
-        return `holds a record of type ${String(record.type)}, which this version does not know`;
+        return `has a record of unknown type ${String(record.type)}`;
     }
   }
 
@@ -102,7 +102,7 @@ export class Replay {
     }
     const isHeld = this.#log.termAt(index) === term;
     if (this.#isStarted && !isHeld) {
-      return `stands after index ${String(index)}, where the log before it does not end`;
+      return `follows index ${String(index)}, which is not the end of the preceding log`;
     }
     if (!isHeld) this.#log.reset(index, term);
     this.#isStarted = true;

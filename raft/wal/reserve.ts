@@ -77,7 +77,7 @@ export class Reserve {
   lacksSpace(): void {
     if (this.#state === 'noSpace') return;
     mark('no space entered');
-    this.#options.logger.error('no space for a log segment: writes stop, voting goes on', {
+    this.#options.logger.error('no space left for a WAL segment: rejecting writes, still voting', {
       directory: this.#options.directory,
     });
     this.#become('noSpace');
@@ -116,7 +116,7 @@ export class Reserve {
       if (this.#hasSpare) break;
     }
     mark('no space left behind');
-    logger.info('the log has space again', { directory });
+    logger.info('WAL disk space is available again', { directory });
     this.#become('ok');
   }
 

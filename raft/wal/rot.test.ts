@@ -87,7 +87,7 @@ t.test('a file that became shorter is refused, wherever it ends (R65)', async (t
     machine.disk.restore(new Map([...files, [path, bytes.slice(0, length)]]));
     const opened = await outcome(machine.open());
     if (!(opened instanceof KeelsonError)) t.fail(`${length} bytes: opened`);
-    else if (!opened.message.includes(`${length} bytes long`)) t.fail(opened.message);
+    else if (!opened.message.includes(`truncated to ${length} bytes`)) t.fail(opened.message);
   }
   machine.disk.restore(files);
   t.equal(((await outcome(machine.open())) as Wal).log.lastIndex(), 5);

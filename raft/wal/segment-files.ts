@@ -108,7 +108,7 @@ export class SegmentFiles {
     await this.#disk.remove(this.path('spare.new'));
     const free = await this.#disk.freeBytes(this.#directory);
     if (free < wanted) {
-      const message = `${String(free)} bytes are free, ${String(wanted)} are wanted`;
+      const message = `${String(free)} bytes free, ${String(wanted)} required`;
       throw Object.assign(new Error(message), { code: 'ENOSPC' });
     }
     await this.#fill('spare.new', this.#segmentBytes);

@@ -123,12 +123,12 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
 export function decodeSegmentHeader(
   bytes: Uint8Array,
 ): SegmentHeader | { readonly damage: string } | { readonly version: number } {
-  if (bytes.length < SEGMENT_HEADER_BYTES) return { damage: 'the file ends inside its header' };
+  if (bytes.length < SEGMENT_HEADER_BYTES) return { damage: 'truncated header' };
   const view = viewOf(bytes);
   if (crc32(bytes.subarray(0, 4092)) !== view.getUint32(4092, true)) {
-    return { damage: 'the checksum of its header does not hold' };
+    return { damage: 'header checksum mismatch' };
   }
-  if (MAGIC.some((byte, at) => bytes[at] !== byte)) return { damage: 'it is not a log segment' };
+  if (MAGIC.some((byte, at) => bytes[at] !== byte)) return { damage: 'not a WAL segment' };
   const version = view.getUint32(8, true);
   if (version !== FORMAT_VERSION) return { version };
   return {

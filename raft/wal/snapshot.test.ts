@@ -209,7 +209,7 @@ t.test('any other state ahead of the log is refused (R44), and so is a lost log'
   const options = { installedSnapshot: meta(20, 3), durableAppliedIndex: 25 as Index };
   const error = await refusal(machine.open(options));
   t.equal(error.code, 'RAFT_LOG_DAMAGED');
-  t.match(error.message, /snapshot at index 20 and has applied 25/);
+  t.match(error.message, /snapshot at index 20 \(applied index 25\)/);
   t.match(error.message, /member remove/);
   t.same([...machine.disk.snapshot()], [...files], 'nothing was changed');
   machine.disk.restore(new Map());

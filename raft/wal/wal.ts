@@ -78,8 +78,8 @@ export async function openWal(options: WalOptions): Promise<Wal> {
   if (found === undefined && (isCreationAllowed === false || installedSnapshot !== undefined)) {
     throw raftError(
       'RAFT_LOG_DAMAGED',
-      `Cannot open the log of member ${memberId} as ${directory} holds none: this member had one, ` +
-        `and its votes must not be forgotten. ${REPLACE_MEMBER}`,
+      `The WAL of member ${memberId} is missing from ${directory}: without it the member could ` +
+        `vote twice. ${REPLACE_MEMBER}`,
     );
   }
   const wal = new Wal(options, found);

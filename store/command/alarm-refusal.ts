@@ -20,8 +20,8 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
   return storeError(
     'STORE_NO_SPACE',
-    `Cannot write as members are over their quota: received alarms of ${full.join(', ')}. ` +
-      'Deletions and compactions are taken, and make room; or raise --quota-bytes',
+    `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete keys and compact to ` +
+      'free space, or raise --quota-bytes',
   );
 }
 
@@ -29,8 +29,8 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
 export function disagreement(verb: 'read' | 'write'): StoreError {
   return storeError(
     'STORE_CORRUPT',
-    `Cannot ${verb} as the members disagree about the state and no majority has the same: ` +
-      'replace those that are wrong, see keelson status',
+    `Cannot ${verb}: state hashes differ and no majority agrees (CORRUPT alarm). Replace the ` +
+      'corrupt members; see keelson status',
   );
 }
 

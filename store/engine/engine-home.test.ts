@@ -82,7 +82,7 @@ t.test('a home without its pointer, or with a damaged one, is refused', async (t
   await writeFile(pointer, text.replace('1', '2'));
   await t.rejects(levelHome(placeOf(home)).open(), {
     code: 'STORE_CORRUPT',
-    message: /does not match its checksum/,
+    message: /checksum mismatch/,
   });
   await rm(pointer);
   await t.rejects(levelHome(placeOf(home)).open(), {
@@ -98,7 +98,10 @@ t.test('a directory that the pointer names and that is not there is refused', as
   await home.switchTo(await home.create());
   await home.close();
   await rm(join(home.location, '2'), { recursive: true });
-  await t.rejects(levelHome(placeOf(home)).open(), { code: 'STORE_CORRUPT', message: /2, which/ });
+  await t.rejects(levelHome(placeOf(home)).open(), {
+    code: 'STORE_CORRUPT',
+    message: /directory 2 is missing/,
+  });
 });
 
 t.test('the layout of an earlier keelson is refused with a clear message', async (t) => {
@@ -107,6 +110,6 @@ t.test('the layout of an earlier keelson is refused with a clear message', async
   await writeFile(join(home.location, 'CURRENT'), 'MANIFEST-000001\n');
   await t.rejects(home.open(), {
     code: 'STORE_INVALID',
-    message: /layout of a keelson that was never released/,
+    message: /unsupported pre-release layout/,
   });
 });

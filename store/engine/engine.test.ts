@@ -63,7 +63,7 @@ t.test('a LevelDB directory that is open is refused with a clear message', async
   const engine = await openLevelEngine({ directory });
   await t.rejects(openLevelEngine({ directory }), {
     code: 'STORE_INVALID',
-    message: /Cannot open the store in .* as another process has it open/,
+    message: /The store in .* is locked by another process/,
   });
   await engine.close();
 });
@@ -99,7 +99,7 @@ t.test('a damaged LevelDB directory is refused with a clear message', async (t) 
   }
   await t.rejects(openLevelEngine({ directory }), {
     code: 'STORE_CORRUPT',
-    message: new RegExp(`Cannot trust the store in ${directory} as LevelDB reports damage`),
+    message: new RegExp(`The store in ${directory} is corrupt: LevelDB reports corruption`),
   });
   const current = join(directory, 'CURRENT');
   for (const text of ['nothing', 'MANIFEST-999999\n']) {
@@ -121,7 +121,7 @@ t.test('a table file that was cut short is damage to every kind of read', async 
   await writeFile(join(directory, table), bytes.subarray(0, bytes.length - 20));
   const damaged = await openLevelEngine({ directory });
   t.teardown(() => damaged.close());
-  const wanted = { code: 'STORE_CORRUPT', message: /Cannot trust the store in/ };
+  const wanted = { code: 'STORE_CORRUPT', message: /The store in .* is corrupt/ };
   t.throws(() => damaged.getSync(utf8('b')), wanted);
   await t.rejects(damaged.getMany([utf8('b')]), wanted);
   await t.rejects(damaged.iterate({ start: utf8('a') }).next(1), wanted);

@@ -102,8 +102,8 @@ function openError(directory: string, error: unknown): StoreError {
   if (code === 'LEVEL_LOCKED') {
     return storeError(
       'STORE_INVALID',
-      `Cannot open the store in ${directory} as another process has it open: ` +
-        'stop that process, or use another data directory',
+      `The store in ${directory} is locked by another process: stop it, or use a different ` +
+        'data directory',
       { cause: error, details: { directory } },
     );
   }
@@ -120,7 +120,7 @@ function openError(directory: string, error: unknown): StoreError {
 }
 
 function damaged(directory: string, reason: string, error: unknown): StoreError {
-  return damagedState(directory, `LevelDB reports damage: ${reason}`, error);
+  return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
 }
 
 class LevelSnapshot implements EngineSnapshot {
@@ -340,7 +340,7 @@ class LevelEngine implements KvEngine {
     if (!(error instanceof Error)) return error;
     const code = 'code' in error ? error.code : undefined;
     if (code === 'LEVEL_ITERATOR_NOT_OPEN' || code === 'LEVEL_DATABASE_NOT_OPEN') {
-      return storeError('STORE_STOPPED', 'Cannot read on as the store is closed', { cause: error });
+      return storeError('STORE_STOPPED', 'Read failed: the store is closed', { cause: error });
     }
     // What getSync throws has LevelDB's words and no code.
     const isDamage =

@@ -159,18 +159,18 @@ t.test('a damaged directory is refused before LevelDB changes it (S7)', async (t
     t.same(await namesIn('damaged', /./), before);
   };
   const [flipped] = flips(await readFile(at(table!)));
-  const where = `Cannot trust the store in ${root}/damaged as`;
-  const what = `${where} its file ${table} is damaged: its block at byte 0 does not match`;
+  const where = `The store in ${root}/damaged is corrupt:`;
+  const what = `${where} file ${table}: checksum mismatch in the block at byte 0`;
   await refused(table!, flipped, new RegExp(what));
-  await refused('CURRENT', undefined, /its file CURRENT is missing/);
-  await refused('CURRENT', utf8('MANIFEST'), /its file CURRENT is damaged/);
+  await refused('CURRENT', undefined, /file CURRENT is missing/);
+  await refused('CURRENT', utf8('MANIFEST'), /file CURRENT is invalid/);
   const broken = {
     readFile: (path: string) => disk.readFile(path),
     open: () => Promise.reject(Object.assign(new Error('read'), { code: 'EIO' })),
   } as unknown as Disk;
   await t.rejects(filesIn('damaged', broken).check(noPause), {
     code: 'STORE_CORRUPT',
-    message: /its file MANIFEST-\d+ is damaged: the disk cannot read it/,
+    message: /file MANIFEST-\d+: disk read error/,
   });
   // As a crash leaves it, in the middle of a merge.
   await writeFile(at('000999.ldb'), 'torn');

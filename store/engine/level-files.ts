@@ -57,11 +57,11 @@ export class LevelFiles {
     if (current === undefined) {
       // LevelDB would begin anew, and remove what it does not know.
       const isLost = (await this.#names()).some((name) => name.endsWith('.ldb'));
-      if (isLost) throw damagedState(location, 'its file CURRENT is missing');
+      if (isLost) throw damagedState(location, 'file CURRENT is missing');
       return manifest.tables;
     }
     const name = /^(MANIFEST-\d+)\n$/.exec(bytesId(current))?.[1];
-    if (name === undefined) throw damagedState(location, 'its file CURRENT is damaged');
+    if (name === undefined) throw damagedState(location, 'file CURRENT is invalid');
     await this.#read(name, async (file) => {
       for (let at = 0; ; at += MANIFEST_BLOCK_BYTES) {
         const block = await file.readAt(at, MANIFEST_BLOCK_BYTES);
@@ -83,8 +83,8 @@ export class LevelFiles {
       const code = error instanceof Error && 'code' in error ? error.code : undefined;
       if (code === 'ENOENT') return;
       if (!(error instanceof RangeError) && code !== 'EIO') throw error;
-      const reason = error instanceof RangeError ? error.message : 'the disk cannot read it';
-      throw damagedState(location, `its file ${name} is damaged: ${reason}`, error);
+      const reason = error instanceof RangeError ? error.message : 'disk read error';
+      throw damagedState(location, `file ${name}: ${reason}`, error);
     } finally {
       await file?.close();
     }

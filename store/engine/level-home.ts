@@ -65,7 +65,7 @@ export class LevelHome implements EngineHome {
     }
     // Only the first one may be missing: the pointer is there before it.
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
-      throw damagedState(this.location, `directory ${this.#pointer}, which is in use, is missing`);
+      throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
     }
     return this.#open(this.#pointer);
   }
@@ -146,13 +146,13 @@ export class LevelHome implements EngineHome {
     if (found.includes('CURRENT')) {
       throw storeError(
         'STORE_INVALID',
-        `Cannot open the store in ${this.location} as it has the layout of a keelson that was ` +
-          'never released: start with an empty data directory',
+        `The store in ${this.location} has an unsupported pre-release layout: start with an ` +
+          'empty data directory',
         { details: { location: this.location } },
       );
     }
     if (found.length > 0)
-      throw damagedState(this.location, `its pointer file ${POINTER_FILE} is missing`);
+      throw damagedState(this.location, `pointer file ${POINTER_FILE} is missing`);
     await this.#writePointer(FIRST_GENERATION);
     return FIRST_GENERATION;
   }
@@ -165,10 +165,7 @@ export class LevelHome implements EngineHome {
     const generation = Number(text.split(' ')[0]);
     const isWhole = Number.isSafeInteger(generation) && generation >= FIRST_GENERATION;
     if (!isWhole || text !== pointerText(generation)) {
-      throw damagedState(
-        this.location,
-        `its pointer file ${POINTER_FILE} does not match its checksum`,
-      );
+      throw damagedState(this.location, `checksum mismatch in pointer file ${POINTER_FILE}`);
     }
     return generation;
   }

@@ -33,7 +33,7 @@ export class LevelManifest {
     // A power cut may leave zeros at the end. LevelDB skips them anywhere, and what follows in
     // the block with them.
     const isEmpty = block.subarray(zerosAt).every((byte) => byte === 0);
-    if (!isEmpty) throw new RangeError('its records go on behind zeros');
+    if (!isEmpty) throw new RangeError('records follow zero padding');
   }
 
   /** Returns where zeros take the place of records. */
@@ -51,7 +51,7 @@ export class LevelManifest {
       if (end > block.length && block.length < MANIFEST_BLOCK_BYTES) break;
       const checked = block.subarray(at + KIND_AT, end);
       if (end > block.length || levelChecksum(checked) !== view.getUint32(at, true)) {
-        throw new RangeError('a record does not match its checksum');
+        throw new RangeError('record checksum mismatch');
       }
       this.#addPart(block[at + KIND_AT], checked.subarray(1));
       at = end;

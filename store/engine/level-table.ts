@@ -66,7 +66,7 @@ function readFooter(bytes: Uint8Array, at: number): { metaindex: Block; index: B
     bytes.subarray(handles.offset, MAGIC_AT).every((byte) => byte === 0) &&
     metaindex.end === index.offset &&
     index.end === at;
-  if (!isWhole) throw new RangeError('its footer is damaged');
+  if (!isWhole) throw new RangeError('invalid footer');
   return { metaindex, index };
 }
 
@@ -81,7 +81,7 @@ function checkBlock(stored: Uint8Array, { offset, end }: Block): void {
   const isWhole =
     stored.length === end - offset &&
     levelChecksum(stored.subarray(0, checksumAt)) === viewOf(stored).getUint32(checksumAt, true);
-  if (!isWhole) throw new RangeError(`its block at byte ${offset} does not match its checksum`);
+  if (!isWhole) throw new RangeError(`checksum mismatch in the block at byte ${offset}`);
 }
 
 function contentOf(stored: Uint8Array, block: Block): Uint8Array {

@@ -58,7 +58,7 @@ const REFUSALS = {
   authRevisionOld: ['invalidArgument', 'revision of auth store is old'],
   badPasswordHash: [
     'invalidArgument',
-    'hashedPassword is not the hash of bcrypt, with a cost of 4 to 15, in base64',
+    'hashedPassword must be a base64-encoded bcrypt hash with a cost of 4 to 15',
   ],
   permissionDenied: ['permissionDenied', 'permission denied'],
   invalidAuthToken: ['unauthenticated', 'invalid auth token'],

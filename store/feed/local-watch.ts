@@ -84,7 +84,7 @@ class LocalWatch implements KvWatch, WatchSink {
   async requestProgress(): Promise<Revision> {
     const revision = await this.#host.currentRevision();
     if (this.#isClosed) {
-      throw storeError('STORE_STOPPED', 'Cannot confirm progress as the watch is closed');
+      throw storeError('STORE_STOPPED', 'Progress request failed: the watch is closed');
     }
     this.#handle?.progressAt(revision);
     return revision;

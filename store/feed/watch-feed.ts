@@ -202,14 +202,13 @@ export class WatchFeed implements WatchSource {
 }
 
 function stoppedError(): StoreError {
-  return storeError('STORE_STOPPED', 'Cannot go on watching as the member stops');
+  return storeError('STORE_STOPPED', 'Watch closed: the member is shutting down');
 }
 
 function compactedError(start: Revision, compactRevision: Revision): StoreError {
   return storeError(
     'STORE_COMPACTED',
-    `Cannot watch from revision ${start} as history is compacted: received ` +
-      `compact revision ${compactRevision}`,
+    `Cannot watch from revision ${start}: history is compacted up to revision ${compactRevision}`,
     { details: { compactRevision } },
   );
 }

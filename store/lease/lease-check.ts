@@ -6,7 +6,7 @@ import { STORE_LIMITS } from '../limits';
 /** The failure of what is no id; undefined if it is one. */
 export function checkLeaseId(leaseId: string): StoreError | undefined {
   if (isHexId(leaseId)) return undefined;
-  const message = 'Cannot take the id of a lease as it is not 16 hex digits: received';
+  const message = 'Invalid lease ID: expected 16 hex digits, got';
   return storeError('STORE_INVALID', `${message} ${JSON.stringify(leaseId)}`);
 }
 
@@ -16,7 +16,7 @@ export function checkLeaseTtl(ttlSeconds: number): StoreError | undefined {
   if (isWhole && ttlSeconds <= STORE_LIMITS.leaseTtlSecondsMax) return undefined;
   return storeError(
     'STORE_INVALID',
-    'Cannot grant a lease as its TTL is no whole number of seconds from 1 to ' +
-      `${String(STORE_LIMITS.leaseTtlSecondsMax)}: received ${String(ttlSeconds)}`,
+    `Lease TTL must be an integer from 1 to ${String(STORE_LIMITS.leaseTtlSecondsMax)} ` +
+      `seconds, got ${String(ttlSeconds)}`,
   );
 }

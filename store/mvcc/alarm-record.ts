@@ -37,7 +37,7 @@ export function decodeAlarm(
   return decodeBody(location, engineKey, engineValue, () => {
     const { number, memberId } = alarmOfKey(engineKey);
     const kind = KINDS[number - 1];
-    if (kind === undefined) throw corrupt(location, `alarm ${String(number)} is of no known kind`);
+    if (kind === undefined) throw corrupt(location, `unknown alarm type ${String(number)}`);
     return { kind, memberId };
   });
 }

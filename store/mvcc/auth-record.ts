@@ -105,7 +105,7 @@ function readUser(name: string, body: BodyReader): User {
 function readRole(location: string, name: string, body: BodyReader): Role {
   const permissions = readList(body, (): Permission => {
     const kind = KINDS[body.u8() - 1];
-    if (kind === undefined) throw corrupt(location, `a permission of role ${name} is of no kind`);
+    if (kind === undefined) throw corrupt(location, `unknown permission type in role ${name}`);
     const form = body.u8();
     const start = copyBytes(body.raw(body.next()));
     if (form === FORMS.key) return { kind, range: { key: start } };

@@ -137,14 +137,14 @@ export class RecordWriter {
 export class BodyReader extends VarintReader {
   u8(): number {
     const byte = this.bytes[this.offset++];
-    if (byte === undefined) throw new RangeError('Cannot read a byte: the body ends before it');
+    if (byte === undefined) throw new RangeError('Truncated record: expected a byte');
     return byte;
   }
 
   u32(): number {
     const at = this.offset;
     this.offset += 4;
-    if (this.offset > this.bytes.length) throw new RangeError('Cannot read a u32: body too short');
+    if (this.offset > this.bytes.length) throw new RangeError('Truncated record: expected a u32');
     return new DataView(this.bytes.buffer, this.bytes.byteOffset).getUint32(at);
   }
 
@@ -162,7 +162,8 @@ export class BodyReader extends VarintReader {
   raw(length: number): Uint8Array {
     const start = this.offset;
     this.offset += length;
-    if (this.offset > this.bytes.length) throw new RangeError('Cannot read bytes: body too short');
+    if (this.offset > this.bytes.length)
+      throw new RangeError('Truncated record: expected more bytes');
     return this.bytes.subarray(start, this.offset);
   }
 
@@ -188,7 +189,7 @@ export function checkedBody(location: string, key: Uint8Array, value: Uint8Array
       0;
     if (crc32(body, crc32(key)) === stored) return body;
   }
-  throw corrupt(location, `record ${describeKey(key)} does not match its checksum`);
+  throw corrupt(location, `checksum mismatch in record ${describeKey(key)}`);
 }
 
 /** Reads a checked body; bytes that do not decode are damage too. */
@@ -211,7 +212,7 @@ export function decodeBody<T>(
 export function corrupt(location: string, what: string, cause?: unknown): StoreError {
   return storeError(
     'STORE_CORRUPT',
-    `Cannot trust the store in ${location} as it is damaged: ${what}. ${DAMAGED_STATE_REMEDY}`,
+    `The store in ${location} is corrupt: ${what}. ${DAMAGED_STATE_REMEDY}`,
     cause === undefined ? { details: { location, what } } : { details: { location, what }, cause },
   );
 }

@@ -84,7 +84,7 @@ export function decodeJournal(
     const previousLink = body.u32();
     const link = body.u32();
     const linked = body.bytes.subarray(0, body.offset - LINK_BYTES);
-    if (crc32(linked, lastIndex % 2 ** 32) !== link) throw new RangeError('link does not fit');
+    if (crc32(linked, lastIndex % 2 ** 32) !== link) throw new RangeError('invalid journal link');
     return { firstIndex, lastIndex, lastTerm, revisionAfter, changeCount, previousLink, link };
   });
 }

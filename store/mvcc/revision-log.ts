@@ -96,7 +96,7 @@ export function decodeRevisionLog(
   return decodeBody(location, engineKey, engineValue, (body) => {
     const { main, sub } = revisionOfKey(engineKey);
     const type = TYPES[body.u8()];
-    if (type === undefined) throw new RangeError('Cannot read a change of unknown type');
+    if (type === undefined) throw new RangeError('Unknown change type in the revision log');
     const changeCount = sub === 0 ? body.next() : 0;
     const key = body.raw(body.next());
     const createRevision = body.next() as Revision;

@@ -14,13 +14,13 @@ import { isInRange } from './read-set';
 /** The failure of a key that may not be used; undefined if it may. */
 export function checkKey(key: Uint8Array): StoreError | undefined {
   if (key.length === 0) {
-    return storeError('STORE_INVALID', 'Cannot use a key as it is empty: received 0 bytes');
+    return storeError('STORE_INVALID', 'Key must not be empty');
   }
   if (key.length > STORE_LIMITS.keyBytesMax) {
     return storeError(
       'STORE_TOO_LARGE',
-      `Cannot use a key of more than ${String(STORE_LIMITS.keyBytesMax)} bytes: ` +
-        `received ${String(key.length)} bytes`,
+      `Key too large: more than ${String(STORE_LIMITS.keyBytesMax)} bytes (got ` +
+        `${String(key.length)})`,
     );
   }
   return undefined;
@@ -31,8 +31,8 @@ export function checkRequestBytes(bytes: number): StoreError | undefined {
   if (bytes <= STORE_LIMITS.requestBytesMax) return undefined;
   return storeError(
     'STORE_TOO_LARGE',
-    `Cannot accept a request of more than ${String(STORE_LIMITS.requestBytesMax)} bytes: ` +
-      `received ${String(bytes)} bytes`,
+    `Request too large: more than ${String(STORE_LIMITS.requestBytesMax)} bytes (got ` +
+      `${String(bytes)})`,
   );
 }
 
@@ -56,8 +56,9 @@ function checkOperations(txn: Txn): StoreError | undefined {
     : [operationsInAllMax, inAll];
   return storeError(
     'STORE_TOO_MANY_OPERATIONS',
-    `Cannot apply a transaction of more than ${String(limit)} operations` +
-      `${isPath ? ', nested ones included' : ' in all its branches'}: received ${String(count)}`,
+    `Transaction has more than ${String(limit)} ` +
+      `operations${isPath ? ', nested ones included' : ' in all its branches'}: got ` +
+      `${String(count)}`,
   );
 }
 
@@ -192,7 +193,7 @@ function checkOperation(
 }
 
 function notALease(leaseId: unknown): StoreError {
-  const message = `Cannot use a lease id but for 16 hex digits: received "${String(leaseId)}"`;
+  const message = `Invalid lease ID: expected 16 hex digits, got "${String(leaseId)}"`;
   return storeError('STORE_INVALID', message);
 }
 
@@ -201,14 +202,13 @@ function checkIgnored(put: Extract<Operation, { kind: 'put' }>): StoreError | un
   if (put.ignoreValue === true && put.value.length > 0) {
     return storeError(
       'STORE_INVALID',
-      'Cannot give a value and keep the old one (ignoreValue): ' +
-        `received ${String(put.value.length)} bytes`,
+      `A put with ignoreValue must not have a value, got ${String(put.value.length)} bytes`,
     );
   }
   if (put.ignoreLease === true && put.leaseId !== NO_ID) {
     return storeError(
       'STORE_INVALID',
-      `Cannot name a lease and keep the old one (ignoreLease): received id ${put.leaseId}`,
+      `A put with ignoreLease must not have a lease, got ${put.leaseId}`,
     );
   }
   return undefined;
@@ -234,6 +234,6 @@ function covers(range: RangeOrKey, key: Uint8Array): boolean {
 function changedTwice(): StoreError {
   return storeError(
     'STORE_INVALID',
-    'Cannot apply a transaction as it changes one key more than once: put or delete it once',
+    'Duplicate key: a transaction must not change one key more than once',
   );
 }

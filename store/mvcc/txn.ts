@@ -75,8 +75,8 @@ export function checkReadRevision(
 export function compactedError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_COMPACTED',
-    `Cannot read at a revision below ${String(known.compactRevision)} as history there was ` +
-      `compacted: received ${String(revision)}`,
+    `Revision ${String(revision)} has been compacted: the oldest available revision is ` +
+      `${String(known.compactRevision)}`,
     { details: detailsOf(known) },
   );
 }
@@ -85,8 +85,8 @@ export function compactedError(revision: Revision, known: KnownRevisions): Store
 export function futureError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_FUTURE_REVISION',
-    `Cannot use a revision above the current ${String(known.revision)}: ` +
-      `received ${String(revision)}`,
+    `Revision ${String(revision)} is a future revision: the current revision is ` +
+      `${String(known.revision)}`,
     { details: detailsOf(known) },
   );
 }
@@ -104,7 +104,7 @@ export function checkLease(state: StagedState, leaseId: string): StoreError | un
 
 /** `STORE_LEASE_NOT_FOUND`. */
 export function leaseNotFound(leaseId: string): StoreError {
-  return storeError('STORE_LEASE_NOT_FOUND', `Cannot find a lease: received id ${leaseId}`);
+  return storeError('STORE_LEASE_NOT_FOUND', `Lease ${leaseId} not found`);
 }
 
 function decide(state: StagedState, txn: Txn): Decided {
@@ -132,8 +132,8 @@ function checkPut(state: StagedState, put: Put): StoreError | undefined {
   if (keepsSomething(put) && state.current(put.key) === undefined) {
     return storeError(
       'STORE_KEY_NOT_FOUND',
-      'Cannot keep the value or the lease of a key as there is no such key: ' +
-        `received "${Buffer.from(put.key).toString()}"`,
+      `Key "${Buffer.from(put.key).toString()}" not found: ignoreValue and ignoreLease require ` +
+        'an existing key',
     );
   }
   return checkLease(state, put.leaseId);

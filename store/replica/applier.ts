@@ -217,8 +217,7 @@ function decode(entry: Entry): Decoded | undefined {
     // Skipping what others may understand would be divergence: the process must end (store 3.2).
     throw storeError(
       'STORE_CORRUPT',
-      `Cannot apply entry ${entry.index} of term ${entry.term} as it holds no known command: ` +
-        error.message,
+      `Entry ${entry.index} of term ${entry.term} contains no known command: ` + error.message,
       { cause: error },
     );
   }

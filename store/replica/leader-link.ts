@@ -62,7 +62,7 @@ export class LeaderLink {
     if (isLeader) return ask(atLeader());
     const address = leaderId === undefined ? undefined : addressOf(leaderId);
     if (address === undefined || this.#isStopped) {
-      const message = 'Cannot ask about leases as no leader is known';
+      const message = 'Lease request failed: no leader';
       return Promise.reject(storeError('RAFT_NO_LEADER', message));
     }
     return ask(this.#clientFor(address).atLeader);

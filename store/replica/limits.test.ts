@@ -35,15 +35,15 @@ interface Row {
 const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
   operationsPerTxnMax: {
     use: (kv, count) => said(kv.txn(nested(count))),
-    refusal: /more than 128 operations, nested ones included: received 129$/,
+    refusal: /more than 128 operations, nested ones included: got 129$/,
   },
   operationsInAllMax: {
     use: (kv, count) => said(kv.txn(branching(count))),
-    refusal: /more than 1024 operations in all its branches: received 1025$/,
+    refusal: /more than 1024 operations in all its branches: got 1025$/,
   },
   rangeKeysPerTxnMax: {
     use: (_kv, count) => said(storeOf(count).txn(DELETE_ALL)),
-    refusal: /to ranges of more than 500000 keys: received 500001$/,
+    refusal: /ranges cover more than 500000 keys: got 500001$/,
   },
   requestBytesMax: {
     use: async (kv, bytes) => {
@@ -53,16 +53,16 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
       const inTxn = await said(kv.txn(putOf(value)));
       return inTxn === alone ? alone : `${alone}; in a transaction ${inTxn}`;
     },
-    refusal: /a request of more than 1572864 bytes: received 1572865 bytes$/,
+    refusal: /Request too large: more than 1572864 bytes \(got 1572865\)$/,
   },
   keyBytesMax: {
     use: (kv, bytes) => said(kv.optimisticPut(new Uint8Array(bytes).fill(1), KEY, NONE)),
-    refusal: /a key of more than 65536 bytes: received 65537 bytes$/,
+    refusal: /Key too large: more than 65536 bytes \(got 65537\)$/,
   },
   listBytesMax: { use: listBehind, refusal: /^more than 3 pairs$/ },
   leaseTtlSecondsMax: {
     use: (kv, seconds) => said(kv.grantLease(seconds)),
-    refusal: /from 1 to 9000000000: received 9000000001$/,
+    refusal: /from 1 to 9000000000 seconds, got 9000000001$/,
   },
   watchQueueBytesMax: {
     use: (_kv, bytes) => Promise.resolve(offer([batchOf(1000), batchOf(bytes - 1000)])),
@@ -74,7 +74,7 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
   },
   commitApplyGapMax: {
     use: (_kv, gap) => said(busyStore(gap).get(KEY, { serializable: true })),
-    refusal: /too many entries wait to be applied: received 5001$/,
+    refusal: /5001 entries are waiting to be applied$/,
   },
 };
 

@@ -70,7 +70,7 @@ export class LinearizableRead {
   confirm(): Promise<ReadConfirmation> {
     return new Promise((resolve, reject) => {
       if (this.#isStopped) {
-        reject(storeError('STORE_STOPPED', 'Cannot read as the member stops'));
+        reject(storeError('STORE_STOPPED', 'Read failed: the member is shutting down'));
         return;
       }
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.deadlineMs;
@@ -99,7 +99,7 @@ export class LinearizableRead {
     const readers = [this.#readers, ...this.#confirmed.map((each) => each.readers)].flat();
     this.#readers = [];
     this.#confirmed = [];
-    const error = storeError('STORE_STOPPED', 'Cannot read as the member stops');
+    const error = storeError('STORE_STOPPED', 'Read failed: the member is shutting down');
     for (const reader of readers) reader.reject(error);
   }
 
@@ -118,7 +118,7 @@ export class LinearizableRead {
     const index = await this.#askIndex();
     this.#isRoundRunning = false;
     if (this.#isStopped) {
-      const error = storeError('STORE_STOPPED', 'Cannot read as the member stops');
+      const error = storeError('STORE_STOPPED', 'Read failed: the member is shutting down');
       for (const reader of readers) reader.reject(error);
       return;
     }
@@ -178,7 +178,10 @@ export class LinearizableRead {
     this.#cancelExpiry = clock.after(Math.max(0, first.deadlineMs - clock.monotonicMs()), () => {
       this.#cancelExpiry = undefined;
       const nowMs = clock.monotonicMs();
-      const error = storeError('STORE_TIMEOUT', 'Cannot read as this member does not catch up');
+      const error = storeError(
+        'STORE_TIMEOUT',
+        'Read timed out: this member is lagging behind the leader',
+      );
       this.#confirmed = this.#confirmed.flatMap((each) => {
         for (const reader of each.readers) if (reader.deadlineMs <= nowMs) reader.reject(error);
         const readers = each.readers.filter(({ deadlineMs }) => deadlineMs > nowMs);
@@ -204,7 +207,9 @@ export class LinearizableRead {
     const late = this.#readers.filter((reader) => reader.deadlineMs <= nowMs);
     if (late.length === 0) return;
     this.#readers = this.#readers.filter((reader) => reader.deadlineMs > nowMs);
-    const error = this.#lastError ?? storeError('STORE_TIMEOUT', 'Cannot confirm a read in time');
+    const error =
+      this.#lastError ??
+      storeError('STORE_TIMEOUT', 'Linearizable read timed out: the cluster may have lost quorum');
     for (const reader of late) reader.reject(error);
   }
 }

@@ -231,7 +231,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
       const { index } = receiver.applied;
       throw storeError(
         'STORE_CORRUPT',
-        `Cannot take a snapshot as it is not the one of index ${meta.index}: received ${index}`,
+        `Snapshot index mismatch: expected ${meta.index}, got ${index}`,
       );
     }
     this.#receiving = receiver;

@@ -157,7 +157,7 @@ export class Replica {
     this.#parts.fail(
       storeError(
         'STORE_MEMBER_REMOVED',
-        'This member was removed from the cluster: it ends, and does not come back under its id',
+        'This member was removed from the cluster and cannot rejoin with the same ID',
       ),
     );
   }

@@ -301,7 +301,7 @@ export class ReplicatedStore implements ServedStore {
     if (gap <= STORE_LIMITS.commitApplyGapMax) return undefined;
     return storeError(
       'STORE_OVERLOADED',
-      `Cannot take requests as too many entries wait to be applied: received ${gap}`,
+      `Too many requests: ${gap} entries are waiting to be applied`,
     );
   }
 }

@@ -118,17 +118,16 @@ function checkIdentity(engine: KvEngine, clusterId: string): void {
   if (schema !== SCHEMA_VERSION) {
     throw storeError(
       'STORE_INVALID',
-      `Cannot open the store in ${location} as its layout is not version ` +
-        `${String(SCHEMA_VERSION)}: received version ${String(schema)}. ` +
-        'Use the keelson that wrote it, or a newer one',
+      `The store in ${location} has unsupported layout version ${String(schema)} (supported: ` +
+        `${String(SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
     );
   }
   const found = decodeClusterId(location, required(engine, 'clusterId'));
   if (found !== clusterId) {
     throw storeError(
       'STORE_INVALID',
-      `Cannot open the store in ${location} as it holds data of cluster ${found}: received ` +
-        `cluster ${clusterId}. Use the data directory of this cluster, or an empty one`,
+      `The store in ${location} belongs to cluster ${found}, not cluster ${clusterId}. Use ` +
+        "this cluster's data directory, or an empty one",
       { details: { location, found, clusterId } },
     );
   }
@@ -145,7 +144,7 @@ function refuseDamaged(engine: KvEngine): void {
 
 function required(engine: KvEngine, name: keyof typeof META_KEYS): Uint8Array {
   const value = engine.getSync(META_KEYS[name]);
-  if (value === undefined) throw corrupt(engine.location, `its meta record "${name}" is missing`);
+  if (value === undefined) throw corrupt(engine.location, `meta record "${name}" is missing`);
   return value;
 }
 

@@ -151,7 +151,7 @@ t.test('data of another cluster, or of a later layout, is refused and left alone
   const clusterId = '00000000000000c2';
   await t.rejects(StateStore.open({ engine, clusterId }), {
     code: 'STORE_INVALID',
-    message: /holds data of cluster 00000000000000c1: received cluster 00000000000000c2/,
+    message: /belongs to cluster 00000000000000c1, not cluster 00000000000000c2/,
   });
   t.equal(await (await Bench.open(engine)).keys(), 'a=3 b=2');
 });
@@ -170,8 +170,7 @@ t.test('a hole behind the last flush is found at open (S3)', async (t) => {
     engine.corrupt(key, undefined);
     await t.rejects(Bench.open(engine), {
       code: 'STORE_CORRUPT',
-      message:
-        /Cannot trust the store in \/data\/state as it is damaged: .*keelson snapshot restore/,
+      message: /The store in \/data\/state is corrupt: .*keelson snapshot restore/,
     });
   }
 });
@@ -192,7 +191,10 @@ t.test(
     t.equal(await (await Bench.open(sound)).keys(), 'a=2 b=1');
     // As if the newest table file were not there: of all in it this record is looked for.
     sound.corrupt(journalKey(bench.store.durableAppliedIndex()), undefined);
-    await t.rejects(Bench.open(sound), { code: 'STORE_CORRUPT', message: /made safe .* is gone/ });
+    await t.rejects(Bench.open(sound), {
+      code: 'STORE_CORRUPT',
+      message: /durable data .* is missing/,
+    });
   },
 );
 

@@ -271,7 +271,7 @@ t.test('S25 at the limit of operations and one beyond, nested ones included', as
   const beside = txn({ success: [...reads(99), inner, inner] });
   t.match(await bench.one(beside), { kind: 'txn' }, 'one way into nested ones counts, as in etcd');
   for (const operations of [reads(129), [...reads(101), inner]]) {
-    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /received 129/ };
+    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 129/ };
     t.match(await bench.one(txn({ success: operations })), { kind: 'failed', error });
     t.match(await bench.one(txn({ failure: operations })), { kind: 'failed', error });
   }

@@ -35,7 +35,7 @@ export class StateUpkeep {
     const { engine, isClosed } = this.#options;
     const [files] = await Promise.allSettled([engine.checkFiles(pause)]);
     // Its files may be gone by now, and its engine closed.
-    if (isClosed()) throw storeError('STORE_STOPPED', 'Cannot read a state on that was replaced');
+    if (isClosed()) throw storeError('STORE_STOPPED', 'Read aborted: the state was replaced');
     if (files.status === 'rejected') throw files.reason;
     return files.value + (await scrubState(this.#options.export(), engine.location, pause));
   }

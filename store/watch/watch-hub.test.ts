@@ -81,7 +81,7 @@ t.test('Filter: a watcher sees its range only, whichever ranges stand beside it'
   t.equal(inner.watcher.state, 'ended');
   const empty = { start: utf8('b'), end: utf8('a') };
   t.match(checkWatch(empty, at(0)), { code: 'STORE_INVALID', message: /"b" to "a"/ });
-  t.match(checkWatch(all, at(-1)), { code: 'STORE_INVALID', message: /received -1/ });
+  t.match(checkWatch(all, at(-1)), { code: 'STORE_INVALID', message: /got -1/ });
   t.end();
 });
 

@@ -11,11 +11,11 @@ export function checkWatch(
 ): StoreError | undefined {
   if (end !== undefined && Buffer.compare(start, end) >= 0) {
     const [from, to] = [start, end].map((key) => JSON.stringify(Buffer.from(key).toString()));
-    const message = `Cannot watch a range as no key can be in it: received ${from} to ${to}`;
+    const message = `Watch range is empty: ${from} to ${to}`;
     return storeError('STORE_INVALID', message);
   }
   if (isCounter(startRevision)) return undefined;
-  const message = `Cannot watch from a revision as it is no whole number: received ${String(startRevision)}`;
+  const message = `Watch start revision must be a non-negative integer, got ${String(startRevision)}`;
   return storeError('STORE_INVALID', message);
 }
 

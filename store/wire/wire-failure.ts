@@ -18,7 +18,7 @@ export function fromWireFailure({ code, message, details }: WireFailure): StoreE
     // A newer replica: what its code means for a write is not known here, so nothing is promised.
     return storeError(
       'STORE_CONNECTION_LOST',
-      `Cannot understand a failure of the replica: received ${code}: ${message}`,
+      `Unknown error code ${code} from the replica: ${message}`,
     );
   }
   return storeError(code, message, { details });

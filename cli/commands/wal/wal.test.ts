@@ -105,7 +105,7 @@ t.test('inspect names segments, batches and the first damage (R63)', async (t) =
   t.equal(process.exitCode, 1);
   process.exitCode = 0;
   t.match(bad, /readable: entries 1 to 5/);
-  t.match(bad, /CORRUPT: .*\.wal, byte \d+: no valid record, and a later batch follows/);
+  t.match(bad, /CORRUPT: .*\.wal, byte \d+: invalid record, and a later batch follows/);
   t.match(bad, /past the corruption: index 10/);
   t.match(await run(() => runWalInspect(tmpdir())), /No WAL found in .*member/);
 });

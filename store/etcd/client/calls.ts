@@ -113,7 +113,7 @@ export class EtcdCalls {
         cancelTimer();
         signal?.removeEventListener('abort', onAbort);
         if (error === undefined && answer !== undefined) resolve(answer);
-        else reject(error ?? lost('received no answer', false));
+        else reject(error ?? lost('no response', false));
       };
       const request = this.#begin(connection, method, (given) => (answer = given), settle);
       const onAbort = (): void => {
@@ -121,9 +121,7 @@ export class EtcdCalls {
         request.cancel();
       };
       const cancelTimer: Cancel = this.clock.after(deadlineMs - this.clock.monotonicMs(), () => {
-        settle(
-          storeError('STORE_TIMEOUT', `Cannot wait for etcd any longer: asked ${method.path}`),
-        );
+        settle(storeError('STORE_TIMEOUT', `etcd request timed out: ${method.path}`));
         request.cancel();
       });
       signal?.addEventListener('abort', onAbort, { once: true });
@@ -181,6 +179,6 @@ function errorOfEnd(end: Http2End): StoreError | undefined {
 function lost(reason: string, isRefused: boolean): StoreError {
   return storeError(
     isRefused ? 'STORE_UNREACHABLE' : 'STORE_CONNECTION_LOST',
-    `Cannot tell what etcd did as it gave no answer: ${reason}`,
+    `No response from etcd, outcome unknown: ${reason}`,
   );
 }

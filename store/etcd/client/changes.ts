@@ -76,7 +76,7 @@ export class EtcdChanges implements WatchFeedState {
         }
       } catch (error) {
         if (!isStoreError(error)) throw error;
-        this.#logger.info('lost the watch of etcd', { error: error.message });
+        this.#logger.info('etcd watch disconnected', { error: error.message });
       }
       await this.#pause();
     }
@@ -95,7 +95,7 @@ export class EtcdChanges implements WatchFeedState {
       };
       const cancel = this.#calls.clock.after(timeoutMs, () => {
         this.#waiters.delete(waiter);
-        reject(storeError('STORE_TIMEOUT', 'Cannot confirm progress of a watch in time'));
+        reject(storeError('STORE_TIMEOUT', 'Watch progress request timed out'));
       });
       this.#waiters.add(waiter);
     });
@@ -186,6 +186,6 @@ function sliceOf(events: readonly WatchEvent[], next: Revision): EventSlice | un
 /** At `revision` itself not all is there any more: what is whole begins behind it. */
 function lostHistory(revision: Revision): StoreError {
   const compactRevision = revision + 1;
-  const message = `Cannot watch from revision ${revision} as etcd has lost a part of it`;
+  const message = `Cannot watch from revision ${revision}: etcd no longer has all of its events`;
   return storeError('STORE_COMPACTED', message, { details: { compactRevision } });
 }

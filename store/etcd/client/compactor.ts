@@ -35,7 +35,7 @@ export class EtcdCompactor {
       this.#cancel = this.#later();
       this.#look().catch((error: unknown) => {
         if (!isStoreError(error)) throw error;
-        this.#parts.logger.warn('could not compact etcd', { error: error.message });
+        this.#parts.logger.warn('etcd compaction failed', { error: error.message });
       });
     });
   }
@@ -55,7 +55,7 @@ export class EtcdCompactor {
     const other = found?.kind === 'range' ? found.keyValues[0] : undefined;
     this.#seen = { version: succeeded ? version + 1 : (other?.version ?? 0), revision };
     if (!succeeded) {
-      logger.debug('another one compacts etcd', { to: other && fromUtf8(other.value) });
+      logger.debug('another client is compacting etcd', { to: other && fromUtf8(other.value) });
     } else if (target !== 0) {
       await kv.compact(target);
       logger.debug('compacted etcd', { revision: target });

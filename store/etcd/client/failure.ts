@@ -42,7 +42,7 @@ export function failureOf(error: GrpcError): StoreError {
     (/trying to send message larger than max/.test(error.message)
       ? 'STORE_ANSWER_TOO_LARGE'
       : (BY_CODE[error.code] ?? 'STORE_TIMEOUT'));
-  const message = `Cannot get this done by etcd: received "${error.message}"`;
+  const message = `etcd request failed: ${error.message}`;
   return storeError(code, message, { cause: error });
 }
 
@@ -52,6 +52,6 @@ export function failureOfWatch({
   cancelReason,
 }: Of<typeof Watch.watch.response>): StoreError {
   if (compactRevision === 0) return failureOf(new GrpcError('unavailable', cancelReason));
-  const message = `Cannot watch as history is compacted: received compact revision ${compactRevision}`;
+  const message = `Watch failed: history is compacted up to revision ${compactRevision}`;
   return storeError('STORE_COMPACTED', message, { details: { compactRevision } });
 }

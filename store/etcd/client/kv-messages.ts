@@ -130,7 +130,7 @@ function resultOf(response: ResponseOp): OperationResult {
   }
   if (responseRange !== undefined) return { kind: 'range', ...rangeResult(responseRange) };
   if (responseTxn !== undefined) return { kind: 'txn', result: txnResult(responseTxn) };
-  throw new RangeError('Cannot decode an answer to an operation: it is of no known kind');
+  throw new RangeError('Invalid etcd response: unknown operation type');
 }
 
 /** What a range has. */
@@ -149,7 +149,7 @@ export function revisionOf(header: Of<typeof ResponseHeader> | undefined): Revis
 
 /** A change, as a watch tells it. */
 export function eventOf({ type, kv, prevKv }: Of<typeof Event>): WatchEvent {
-  if (kv === undefined) throw new RangeError('Cannot decode an event: it has no key');
+  if (kv === undefined) throw new RangeError('Invalid etcd watch event: no key');
   const kind = type === EVENT_TYPES.DELETE ? 'delete' : 'put';
   return { kind, keyValue: pairOf(kv), previous: optionalPair(prevKv) };
 }

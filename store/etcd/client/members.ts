@@ -43,7 +43,7 @@ export class EtcdMembers {
     while (this.#current === undefined) {
       if (signal?.aborted === true) throw signal.reason;
       if (this.#isClosed) {
-        throw storeError('STORE_STOPPED', 'Cannot ask etcd as the client is closed');
+        throw storeError('STORE_STOPPED', 'The etcd client is closed');
       }
       if (clock.monotonicMs() >= deadlineMs) throw this.#unreachable();
       this.#dialling ??= this.#dialAll().finally(() => (this.#dialling = undefined));
@@ -57,7 +57,7 @@ export class EtcdMembers {
   /** What is new goes to the next member; what is under way on this one may still be answered. */
   leave(connection: Http2Connection, reason: string): void {
     if (this.#current !== connection) return;
-    this.#options.logger.info('leaving a member of etcd', { reason });
+    this.#options.logger.info('disconnecting from an etcd endpoint', { reason });
     this.#current = undefined;
     connection.close();
   }
@@ -75,7 +75,7 @@ export class EtcdMembers {
       const endpoint = endpoints[this.#next++ % endpoints.length] as string;
       try {
         const connection = await http2.connect(endpoint, CONNECT_TIMEOUT_MS, () =>
-          this.leave(connection, `${endpoint} ended the connection`),
+          this.leave(connection, `${endpoint} closed the connection`),
         );
         this.#reasons.clear();
         this.#current = connection;
@@ -90,7 +90,7 @@ export class EtcdMembers {
 
   #unreachable(): Error {
     const reasons = Array.from(this.#reasons, ([endpoint, reason]) => `${endpoint}: ${reason}`);
-    const message = `Cannot reach a member of etcd: received ${reasons.join('; ')}`;
+    const message = `All etcd endpoints are unreachable: ${reasons.join('; ')}`;
     return storeError('STORE_UNREACHABLE', message);
   }
 }

@@ -86,7 +86,7 @@ async function* streamRange(
 ): AsyncGenerator<RangePart> {
   const operation = toRangeOperation(request);
   if (operation.selection !== undefined) {
-    throw new GrpcError('unimplemented', 'a range that is sorted or filtered comes in one answer');
+    throw new GrpcError('unimplemented', 'sorted or filtered ranges cannot be streamed');
   }
   if (operation.countOnly) {
     const { revision, ...found } = await readRange(source, operation, request.serializable);

@@ -105,7 +105,7 @@ async function changeAlarms(
 ): Promise<AlarmResponse> {
   if (action !== ALARM_ACTIONS.GET) await store.requireRoot();
   if (action === ALARM_ACTIONS.ACTIVATE) {
-    throw new GrpcError('unimplemented', 'alarms are raised by the members themselves');
+    throw new GrpcError('unimplemented', 'activating alarms manually is not supported');
   }
   const { alarms } = await store.status();
   const found = alarms.filter(

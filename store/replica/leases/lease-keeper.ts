@@ -124,7 +124,7 @@ export class LeaseKeeper {
         continue;
       }
       if (clock.monotonicMs() >= giveUpMs) {
-        throw storeError('STORE_TIMEOUT', `Cannot renew lease ${leaseId} as its end is proposed`);
+        throw storeError('STORE_TIMEOUT', `Cannot renew lease ${leaseId}: it is being revoked`);
       }
       if (renewal.kind === 'ending') mark('renewal waited for revoke');
       await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));
@@ -135,7 +135,7 @@ export class LeaseKeeper {
   async timeLeft(leaseId: string): Promise<TimeLeft | undefined> {
     const term = this.#term;
     await this.#options.confirm();
-    this.#checkLeading(term, `tell what is left of lease ${leaseId}`);
+    this.#checkLeading(term, `get the TTL of lease ${leaseId}`);
     return this.#lessor.timeLeft(this.#options.clock.monotonicMs(), leaseId);
   }
 
@@ -158,10 +158,10 @@ export class LeaseKeeper {
    */
   #checkLeading(term: number | undefined, what: string): void {
     if (this.#options.isDiskStuck()) {
-      throw storeError('RAFT_NOT_LEADER', `Cannot ${what} as the disk of the leader is stuck`);
+      throw storeError('RAFT_NOT_LEADER', `Cannot ${what}: the leader's disk is stalled`);
     }
     if (term === undefined || this.#term !== term) {
-      throw storeError('RAFT_NOT_LEADER', `Cannot ${what} as another member leads`);
+      throw storeError('RAFT_NOT_LEADER', `Cannot ${what}: not the leader`);
     }
   }
 
@@ -220,7 +220,7 @@ export class LeaseKeeper {
           fail(error);
           return;
         }
-        logger.warn('could not expire leases', { leases: leaseIds.length, error: error.message });
+        logger.warn('failed to expire leases', { leases: leaseIds.length, error: error.message });
         if (this.#term !== term) return;
         // In doubt no renewal may be promised (S43). Proposing the end again does no harm: what is
         // gone already is passed over at apply.

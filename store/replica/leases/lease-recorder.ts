@@ -75,7 +75,8 @@ export class LeaseRecorder {
       .catch((error: unknown) => {
         // They are due again later; until then a new leader gives them more time, not less.
         if (!isStoreError(error)) fail(error);
-        else logger.warn('could not record leases', { leases: due.length, error: error.message });
+        else
+          logger.warn('failed to checkpoint leases', { leases: due.length, error: error.message });
       })
       .then(() => {
         this.#isProposing = false;

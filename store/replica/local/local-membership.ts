@@ -18,7 +18,10 @@ export function localMembership(memberId: string, lastIndex: () => number): Memb
   };
   const refuse = (): Promise<MemberList> =>
     Promise.reject(
-      storeError('STORE_MEMBER_REFUSED', 'Cannot change the members as this store has no log'),
+      storeError(
+        'STORE_MEMBER_REFUSED',
+        'An unreplicated store does not support membership changes',
+      ),
     );
   return {
     memberList: list,

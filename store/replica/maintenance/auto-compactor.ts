@@ -92,7 +92,7 @@ export class AutoCompactor {
       if (!isStoreError(error)) this.#options.fail(error);
       // Somebody else compacted further: just as well. All else is tried again at the next look.
       else if (!hasCode(error, 'STORE_COMPACTED')) {
-        logger.warn('could not compact', { revision: target, error: error.message });
+        logger.warn('automatic compaction failed', { revision: target, error: error.message });
       }
     } finally {
       this.#isProposing = false;

@@ -66,18 +66,19 @@ export class Scrubber {
       const restMs = Math.max((1_000 * bytes) / BYTES_PER_SECOND, workMs * PAUSES_PER_WORK);
       await delay(clock, Math.min(restMs, (1_000 * bytes) / BYTES_PER_SECOND_MIN), signal);
       // Without its pauses the rest would be read as fast as the disk can, beside the hand-over.
-      if (signal.aborted) throw storeError('STORE_STOPPED', 'Cannot read on as the member stops');
+      if (signal.aborted)
+        throw storeError('STORE_STOPPED', 'Integrity check canceled: the member is shutting down');
       pieceStartMs = clock.monotonicMs();
     };
     try {
       const bytes = await scrub(pause);
       const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
-      logger.debug('read the whole state again', { bytes, seconds });
+      logger.debug('state integrity check passed', { bytes, seconds });
     } catch (error) {
       if (!isStoreError(error)) throw error;
       // Another state took its place, or the member stops.
       if (hasCode(error, 'STORE_STOPPED')) return;
-      logger.error('the state is damaged', { reason: error.message });
+      logger.error('the state is corrupt', { reason: error.message });
       onDamage(error);
     }
   }

@@ -95,7 +95,7 @@ t.test('without a majority nothing is written until there is one (S52)', async (
   const { simulator } = cluster;
   await simulator.runFor(6_000);
   t.same(cluster.failures, [], 'nobody knows who is wrong');
-  t.match(await put('3'), { code: 'STORE_CORRUPT', message: /no majority has the same/ });
+  t.match(await put('3'), { code: 'STORE_CORRUPT', message: /no majority agrees/ });
   const { kv } = cluster.client();
   const read = (serializable: boolean): Promise<unknown> =>
     simulator.runUntilSettled(kv.get(key, { serializable }).catch((error: unknown) => error));

@@ -95,7 +95,7 @@ export class StateComparison {
       for (const point of points) this.#compare(from, point);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      logger.warn('cannot read the state hashes of a member', { from, reason: error.message });
+      logger.warn("failed to read a member's state hashes", { from, reason: error.message });
     }
   }
 
@@ -162,7 +162,7 @@ export class StateComparison {
     if (other !== undefined) {
       this.stop();
       const found = `its state hash at entry ${own.index} is ${own.hash}`;
-      onOutvoted(`${found}, and a majority of the members has ${other}`);
+      onOutvoted(`${found}, but a majority of the members has ${other}`);
       return;
     }
     const isOver = clock.monotonicMs() - sinceMs >= PATIENCE_MS;

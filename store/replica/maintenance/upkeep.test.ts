@@ -115,7 +115,7 @@ t.test('what rots is found though nobody reads it, and ends the member (S7)', as
     const { start } = revisionBounds(NAMESPACE.revisionLog, 3);
     rotten.engines.current.corrupt(lost === 'key' ? currentKey(utf8('b')) : start, undefined);
     await simulator.runFor(13_000);
-    const message = lost === 'key' ? /its keys have the state hash/ : /misses revision 3/;
+    const message = lost === 'key' ? /state hash mismatch/ : /is missing revision 3/;
     t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message }]);
     cluster.kill(rotten);
     await cluster.start(rotten);

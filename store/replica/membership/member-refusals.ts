@@ -22,7 +22,7 @@ export interface RefusalContext {
 /** How far a member is, in words: for refusals, and for who waits. */
 export function describeLag({ lastIndex }: MemberList, { matchIndex = 0 }: MemberInfo): string {
   const percent = lastIndex === 0 ? 100 : Math.floor((matchIndex / lastIndex) * 100);
-  return `it holds ${matchIndex} of ${lastIndex} entries (${percent} %)`;
+  return `it has ${matchIndex} of ${lastIndex} entries (${percent} %)`;
 }
 
 /** The failure for a refusal of Raft. */
@@ -36,7 +36,7 @@ export function refusalError(
   const passes = reason === 'inheritedEntries' || reason === 'unappliedChange';
   return storeError(
     passes ? 'STORE_MEMBER_BUSY' : 'STORE_MEMBER_REFUSED',
-    `Cannot ${verb} ${member.name} as ${condition}`,
+    `Cannot ${verb} ${member.name}: ${condition}`,
     { details: { reason, memberId: member.memberId } },
   );
 }
@@ -48,28 +48,28 @@ function conditionOf(
 ): string {
   switch (reason) {
     case 'inheritedEntries':
-      return 'the leader is new and has not applied all that it took over: try again in a moment';
+      return 'the new leader is still applying entries of earlier terms; try again shortly';
     case 'unappliedChange':
     case 'joint':
     case 'notJoint':
-      return 'another change of the members is under way: try again in a moment';
+      return 'another membership change is in progress; try again shortly';
     case 'memberIdUsed':
-      return `the id ${member.memberId} was in use and is never used again: add it under a new id`;
+      return `member ID ${member.memberId} cannot be reused; add it with a new ID`;
     case 'quorumUnreachable':
       return quorumCondition(context.list);
     case 'notCaughtUp':
       return lagCondition(context, member.memberId);
     case 'noVoters':
-      return 'it is the last voter: nobody would be left to decide anything';
+      return 'it is the last voter';
     case 'tooManyVoters':
-      return `there are ${votersOf(context.list).length} voters already: remove one first`;
+      return `there are already ${votersOf(context.list).length} voters; remove one first`;
     case 'tooManyLearners':
       return learnersCondition(context);
     case 'memberTwice':
     case 'alreadyVoter':
     case 'alreadyLearner':
     case 'notMember':
-      return `its role does not fit (${reason}): see keelson member list`;
+      return `its role does not allow this (${reason}); see keelson member list`;
   }
 }
 
@@ -78,24 +78,27 @@ function quorumCondition(list: MemberList): string {
   const heard = voters.filter(({ isActive }) => isActive);
   const silent = voters.filter(({ isActive }) => !isActive).map(({ name }) => name);
   return (
-    `the voters that can be reached would be no majority of what it leaves: of ${voters.length} ` +
-    `voters ${heard.length} were heard from lately, not ${silent.join(', ')}. ` +
-    'Bring one of those back, or remove it first'
+    `the cluster would lose quorum. ${heard.length} of ${voters.length} voters are active ` +
+    `(unreachable: ${silent.join(', ')}). Restart or remove an unreachable member first`
   );
 }
 
 function lagCondition({ list, learnerReadyPercent }: RefusalContext, memberId: string): string {
   const member = list.members.find((each) => each.memberId === memberId);
-  const lag = member === undefined ? 'nothing is known of its log' : describeLag(list, member);
+  const lag =
+    member === undefined ? 'its replication progress is unknown' : describeLag(list, member);
   const snapshot = member?.isSnapshotting === true ? ' and is receiving a snapshot' : '';
-  return `${lag}${snapshot}, and ${learnerReadyPercent} % are needed for a vote: wait until it has caught up`;
+  return (
+    `${lag}${snapshot}, and promotion requires ${learnerReadyPercent} %; wait until it has ` +
+    'caught up'
+  );
 }
 
 function learnersCondition({ list, maxLearners }: RefusalContext): string {
   const names = list.members.filter(({ role }) => role === 'learner').map(({ name }) => name);
   return (
-    `there are ${names.length} learners already (${names.join(', ')}), and ${maxLearners} is the ` +
-    'limit: promote or remove one first'
+    `there are already ${names.length} learners (${names.join(', ')}) and the limit is ` +
+    `${maxLearners}; promote or remove one first`
   );
 }
 

@@ -53,10 +53,7 @@ t.test('a member is added, catches up, is promoted and counts (R58, R59)', async
   const added = await simulator.runUntilSettled(kv.memberAdd(addressOf(joiner)));
   t.match(roles(added), /r4 learner/);
   const early = await simulator.runUntilSettled(refusal(kv.memberPromote(joiner.memberId)));
-  t.match(
-    early,
-    /STORE_MEMBER_REFUSED: Cannot promote r4 as it holds 0 of \d+ entries \(0 %\).*90 %/,
-  );
+  t.match(early, /STORE_MEMBER_REFUSED: Cannot promote r4: it has 0 of \d+ entries \(0 %\).*90 %/);
   await sim.start(joiner);
   t.match(roles(await untilPromoted(sim, kv, joiner.memberId)), /r4 voter/);
   await simulator.runFor(300);
@@ -94,7 +91,7 @@ t.test(
     const same = await simulator.runUntilSettled(kv.memberRemove(leader.memberId));
     t.equal(same.members.length, 2, 'removed is removed: asking again is fine');
     const back = await simulator.runUntilSettled(refusal(kv.memberAdd(addressOf(leader))));
-    t.match(back, /Cannot add r\d as its id .* was that of r\d, which was removed/, 'R56');
+    t.match(back, /Cannot add r\d: ID .* belonged to the removed member r\d/, 'R56');
   },
 );
 
@@ -121,16 +118,16 @@ t.test('what would stop the cluster is refused, with names and values (R57)', as
   const [dead, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
   sim.kill(dead!);
   await simulator.runFor(2_000);
-  t.match(await ask(kv.memberRemove(other!.memberId)), new RegExp(`not ${dead!.name}`));
-  t.match(await ask(kv.memberRemove('00000000000000ee')), /there is no such member/);
+  t.match(await ask(kv.memberRemove(other!.memberId)), new RegExp(`unreachable: ${dead!.name}`));
+  t.match(await ask(kv.memberRemove('00000000000000ee')), /member not found/);
   const { memberId } = joiner;
   const named = { memberId, name: other!.name, address: 'x:1' };
-  t.match(await ask(kv.memberAdd(named)), /a member has that name, with id/);
+  t.match(await ask(kv.memberAdd(named)), /a member with that name already exists/);
   const addressed = { memberId, name: 'r9', address: other!.address };
-  t.match(await ask(kv.memberAdd(addressed)), /Cannot add r9 as r\d has the address r\d:1/);
+  t.match(await ask(kv.memberAdd(addressed)), /Cannot add r9: r\d already has the address r\d:1/);
   for (const address of ['x', '10.0.0.256:1', 'x:99999', 'x/y:1', '#x:1']) {
     const mistyped = { memberId, name: 'r9', address };
-    t.match(await ask(kv.memberAdd(mistyped)), /its address is not host:port/, address);
+    t.match(await ask(kv.memberAdd(mistyped)), /the address must be host:port/, address);
   }
   await simulator.runUntilSettled(kv.memberRemove(dead!.memberId));
   const last = await simulator.runUntilSettled(kv.memberRemove(other!.memberId));

@@ -113,7 +113,7 @@ export class ReplicaMembership implements Membership {
     const { leaderId, isLeader } = this.#options.proposer.leadership();
     if (isLeader) return;
     const code = leaderId === undefined ? 'RAFT_NO_LEADER' : 'RAFT_NOT_LEADER';
-    throw storeError(code, `Cannot ${verb} ${name} as this member does not lead`);
+    throw storeError(code, `Cannot ${verb} ${name}: this member is not the leader`);
   }
 
   #requireMember(verb: string, memberId: string): MemberAddress {
@@ -123,9 +123,9 @@ export class ReplicaMembership implements Membership {
     if (member !== undefined) return member;
     const gone = removed.get(memberId);
     if (gone !== undefined) {
-      throw refused(`Cannot ${verb} ${gone.name} as it was removed: its id is never used again`);
+      throw refused(`Cannot ${verb} ${gone.name}: it was removed, and its ID cannot be reused`);
     }
-    throw refused(`Cannot ${verb} ${memberId} as there is no such member`);
+    throw refused(`Cannot ${verb} ${memberId}: member not found`);
   }
 
   #checkNew(member: MemberAddress): void {
@@ -134,16 +134,18 @@ export class ReplicaMembership implements Membership {
     const gone = removed.get(memberId);
     if (gone !== undefined) {
       throw refused(
-        `Cannot add ${name} as its id ${memberId} was that of ${gone.name}, which was removed, ` +
-          'and ids are never used again: add it under a new id, with an empty directory',
+        `Cannot add ${name}: ID ${memberId} belonged to the removed member ${gone.name} and ` +
+          'cannot be reused. Add it with a new ID and an empty directory',
       );
     }
     if (members.has(memberId)) {
-      throw refused(`Cannot add ${name} as its id ${memberId} is that of another member`);
+      throw refused(`Cannot add ${name}: ID ${memberId} belongs to another member`);
     }
     const same = [...members.values()].find((each) => each.name === name);
     if (same !== undefined) {
-      throw refused(`Cannot add ${name} as a member has that name, with id ${same.memberId}`);
+      throw refused(
+        `Cannot add ${name}: a member with that name already exists (ID ${same.memberId})`,
+      );
     }
     this.#checkAddress('add', member);
   }
@@ -151,12 +153,12 @@ export class ReplicaMembership implements Membership {
   #checkAddress(verb: string, { memberId, name, address }: MemberAddress): void {
     // All members dial it as soon as the change is applied.
     if (!/^[^/?#@]+:\d+$/.test(address) || !URL.canParse(`ws://${address}/`)) {
-      throw refused(`Cannot ${verb} ${name} as its address is not host:port: received ${address}`);
+      throw refused(`Cannot ${verb} ${name}: the address must be host:port, got ${address}`);
     }
     const { members } = this.#options.table();
     const same = [...members.values()].find((each) => each.address === address);
     if (same === undefined || same.memberId === memberId) return;
-    throw refused(`Cannot ${verb} ${name} as ${same.name} has the address ${address}`);
+    throw refused(`Cannot ${verb} ${name}: ${same.name} already has the address ${address}`);
   }
 
   /** A leader that is to go hands over first: an election by timeout would keep writes waiting. */
@@ -164,7 +166,7 @@ export class ReplicaMembership implements Membership {
     if (this.#options.configuration().voters.length === 1) return;
     const { reason, leaderId } = await this.#options.transfer();
     if (reason === undefined) {
-      const message = `Cannot remove ${name} here as it led and has handed over to ${leaderId}`;
+      const message = `${name} transferred leadership to ${leaderId} before its removal: retry on the new leader`;
       throw storeError('RAFT_NOT_LEADER', message);
     }
     // Then it leads on until its own removal is applied (R54).

@@ -152,18 +152,20 @@ export class PendingProposals {
     for (const pending of [...this.#pending.values()]) {
       if (pending.term === NOT_OFFERED || pending.term > term) continue;
       mark('proposal lost in a snapshot');
-      this.#giveUp(pending, unknown('a snapshot took the place of the entries that tell'));
+      this.#giveUp(pending, unknown('a snapshot replaced the log entries'));
     }
     this.termApplied(term);
   }
 
   /** Ends everything: no entry is applied here any more. */
   stop(): void {
-    this.#stopped ??= storeError('STORE_STOPPED', 'Cannot write as the member stops');
+    this.#stopped ??= storeError('STORE_STOPPED', 'Write rejected: the member is shutting down');
     this.#stopListening();
     this.#cancelSweep?.();
     for (const pending of this.#pending.values()) {
-      pending.reject(pending.term === NOT_OFFERED ? this.#stopped : unknown('the member stops'));
+      pending.reject(
+        pending.term === NOT_OFFERED ? this.#stopped : unknown('the member is shutting down'),
+      );
     }
     this.#pending.clear();
     this.#waiting.clear();
@@ -174,12 +176,12 @@ export class PendingProposals {
     this.#waiting.delete(pending);
     const leadership = proposer.leadership();
     if (pending.onlyInTerm !== undefined && pending.onlyInTerm !== leadership.term) {
-      const message = `Cannot propose as term ${pending.onlyInTerm} is over`;
+      const message = `Proposal rejected: term ${pending.onlyInTerm} has ended`;
       this.#giveUp(pending, storeError('RAFT_NOT_LEADER', message));
       return;
     }
     if (leadership.leaderId === undefined) {
-      this.#wait(pending, storeError('RAFT_NO_LEADER', 'Cannot propose as no leader is known'));
+      this.#wait(pending, storeError('RAFT_NO_LEADER', 'Proposal rejected: no leader'));
       return;
     }
     const term = this.#fence();
@@ -244,7 +246,7 @@ export class PendingProposals {
   #expire(nowMs: number): void {
     for (const pending of this.#pending.values()) {
       if (pending.deadlineMs > nowMs) break;
-      this.#giveUp(pending, pending.refusal ?? unknown('it was not applied in time'));
+      this.#giveUp(pending, pending.refusal ?? unknown('timed out waiting for it to be applied'));
     }
   }
 
@@ -261,5 +263,5 @@ export class PendingProposals {
 }
 
 function unknown(condition: string): StoreError {
-  return storeError('STORE_TIMEOUT', `Cannot tell whether the write was done as ${condition}`);
+  return storeError('STORE_TIMEOUT', `Write outcome unknown: ${condition}`);
 }

@@ -25,7 +25,7 @@ export async function requireFewKeys(txn: Txn, count: CountKeys): Promise<void> 
     for (const range of joinRanges(ranges)) {
       keys += await countAt(range, revision, count);
       if (keys <= limit) continue;
-      const message = `Cannot apply a transaction to ranges of more than ${limit} keys: received ${keys}`;
+      const message = `Transaction ranges cover more than ${limit} keys: got ${keys}`;
       throw storeError('STORE_TOO_LARGE', message);
     }
   }

@@ -41,12 +41,13 @@ export async function openReplicaState(
   // Alone there is nobody to take another state from, whatever is found.
   const trust = config.peers.length > 1 ? await countStart(disk) : 'open';
   try {
-    if (trust === 'replace') throw corrupt(engines.location, 'reading it ended the process');
+    if (trust === 'replace')
+      throw corrupt(engines.location, 'the process crashed while reading it');
     const engine = await engines.open();
     const state = await open(engine);
     if (state.applied().index === 0) await checkEmpty(options, engine);
     if (trust === 'checkFirst') {
-      logger.warn('reading the whole state, as the last starts ended too soon');
+      logger.warn('checking the whole state after repeated crashes at startup');
       await state.upkeep.scrub(() => Promise.resolve());
       await forgetStarts(disk);
     }
@@ -75,5 +76,5 @@ export async function openReplicaState(
 async function checkEmpty(options: ReplicaOptions, { location }: KvEngine): Promise<void> {
   const log = await logOf(options);
   if (log === undefined || log.firstIndex === 1 || options.config.peers.length === 1) return;
-  throw corrupt(location, `it is empty, and the log begins at index ${log.firstIndex}`);
+  throw corrupt(location, `it is empty, but the log begins at index ${log.firstIndex}`);
 }

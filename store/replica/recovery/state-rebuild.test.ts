@@ -171,7 +171,7 @@ t.test('a state that is only in doubt is used if nobody has another one', async 
   );
   await simulator.runFor(45_000);
   for (const error of await Promise.all(refused)) {
-    t.match(error, { code: 'STORE_CORRUPT', message: /reading it ended the process/ });
+    t.match(error, { code: 'STORE_CORRUPT', message: /the process crashed while reading it/ });
   }
   await cluster.startAll();
   const { kv } = cluster.client();

@@ -60,7 +60,7 @@ export async function rebuildState(
   // Its votes are gone with its log (R66).
   if (log === undefined) throw damage;
   mark('state rebuilt from a peer');
-  logger.warn('the state is damaged: taking a new one from another member', {
+  logger.warn('the state is corrupt: rebuilding it from a peer', {
     damage: damage.message,
   });
   const status = statusOf(config, log);
@@ -74,7 +74,7 @@ export async function rebuildState(
     await options.faults?.('rebuildAfterSwitch');
     await engines.putAside();
     await noteRebuilt(disk, { atMs: Math.trunc(clock.wallMs()), damage: damage.message });
-    logger.info('the state is whole again');
+    logger.info('state rebuild complete');
     return { engine, log };
   } finally {
     await listener.close();
@@ -105,7 +105,7 @@ async function receiveFromAny(
     }
     const reason = reasons.join('; ');
     if (reason !== said)
-      logger.warn('waiting for a healthy member to take a state from', { reason });
+      logger.warn('waiting for a healthy peer to rebuild the state from', { reason });
     said = reason;
     await delay(clock, RETRY_MS);
   }
@@ -153,7 +153,7 @@ function checkPosition({ header }: StateImport, { firstIndex }: LogExtent): void
   if (index >= firstIndex - 1 && configuration.voters.length > 0) return;
   throw storeError(
     'STORE_MEMBER_BUSY',
-    `Cannot take its state yet as it has applied index ${index}, and the log here begins at ` +
+    `The peer is too far behind: it has applied index ${index}, and the local log begins at ` +
       `${firstIndex}`,
   );
 }

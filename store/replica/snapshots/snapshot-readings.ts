@@ -49,7 +49,7 @@ export class SnapshotReadings {
     if (this.#open.size >= readingsMax) {
       throw storeError(
         'STORE_OVERLOADED',
-        `Cannot give a snapshot as ${readingsMax} are being read already: try again later`,
+        `Too many concurrent snapshot downloads (limit ${readingsMax}): try again later`,
       );
     }
     const { clock, exportState } = this.#options;
@@ -103,14 +103,16 @@ class TimedReading implements SnapshotReading {
     this.revision = source.applied.revision;
     this.header = source.header;
     const { durationMs } = READING_LIMITS;
-    this.#cancelDuration = clock.after(durationMs, () => this.#end(`it took ${durationMs} ms`));
+    this.#cancelDuration = clock.after(durationMs, () =>
+      this.#end(`timed out after ${durationMs} ms`),
+    );
     this.#cancelSilence = this.#expectReader();
   }
 
   async next(): Promise<Uint8Array | undefined> {
     this.#cancelSilence();
     if (this.#ending !== undefined) {
-      throw storeError('STORE_STOPPED', `Cannot go on with a snapshot as ${this.#ending}`);
+      throw storeError('STORE_STOPPED', `Snapshot download aborted: ${this.#ending}`);
     }
     try {
       const piece = await this.#source.next(READING_LIMITS.pieceBytes);
@@ -126,14 +128,14 @@ class TimedReading implements SnapshotReading {
   }
 
   close(): void {
-    this.#end('it has ended');
+    this.#end('already closed');
   }
 
   #expectReader(): Cancel {
     const { silenceMs } = READING_LIMITS;
     if (this.#ending !== undefined) return () => undefined;
     return this.#clock.after(silenceMs, () => {
-      this.#end(`its reader was silent for ${silenceMs} ms`);
+      this.#end(`the client was idle for ${silenceMs} ms`);
     });
   }
 

@@ -103,6 +103,6 @@ export class SnapshotReceiver implements SnapshotSink {
 
   #checkGoingOn(): void {
     if (this.#ended === undefined) return;
-    throw storeError('STORE_STOPPED', 'Cannot go on with a snapshot as it is not wanted any more');
+    throw storeError('STORE_STOPPED', 'Snapshot transfer aborted: no longer needed');
   }
 }

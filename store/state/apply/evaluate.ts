@@ -207,7 +207,7 @@ function grantLease(
   const failure = checkGrant(leaseId, ttlSeconds);
   if (failure !== undefined) return failed(state, failure);
   if (state.lease(leaseId) !== undefined) {
-    const message = `Cannot grant a lease as it exists: received id ${leaseId}`;
+    const message = `Lease ${leaseId} already exists`;
     return failed(state, storeError('STORE_LEASE_EXISTS', message));
   }
   const { revision } = state;
@@ -222,8 +222,8 @@ export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | un
   if (leaseId !== NO_ID && isTtl && ttlSeconds <= STORE_LIMITS.leaseTtlSecondsMax) return undefined;
   return storeError(
     'STORE_INVALID',
-    `Cannot grant a lease but for an id and 1 to ${String(STORE_LIMITS.leaseTtlSecondsMax)} ` +
-      `seconds: received id ${leaseId} and ${String(ttlSeconds)} seconds`,
+    `A lease requires an ID and a TTL of 1 to ${String(STORE_LIMITS.leaseTtlSecondsMax)} ` +
+      `seconds, got ID ${leaseId} and ${String(ttlSeconds)} seconds`,
   );
 }
 

@@ -231,7 +231,7 @@ t.test('a table that rots under a running member is found by the next scrub', as
     await store.upkeep.scrub(() => Promise.resolve());
     writeFileSync(join(root, 'flipped', file), flipBit(bytes, new SeededRandom(file)));
     const scrub = store.upkeep.scrub(() => Promise.resolve());
-    await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /its file \d+\.ldb is damaged/ });
+    await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /is corrupt: file \d+\.ldb/ });
     await home.close();
   }
 });

@@ -31,9 +31,9 @@ export async function checkIntegrity(
   if (applied.index < flushed.index || applied.revision < flushed.revision) {
     throw corrupt(
       location,
-      `it has applied index ${String(applied.index)} and revision ${String(applied.revision)}, ` +
-        `though index ${String(flushed.index)} and revision ${String(flushed.revision)} were ` +
-        'made safe before',
+      `it is at applied index ${String(applied.index)} and revision ` +
+        `${String(applied.revision)}, but index ${String(flushed.index)} and revision ` +
+        `${String(flushed.revision)} were already durable`,
     );
   }
   await checkJournal(engine, applied, flushed);
@@ -56,10 +56,10 @@ async function checkJournal(
     if (record.firstIndex !== lastIndex + 1) {
       const gap = `${String(lastIndex + 1)} to ${String(record.firstIndex - 1)}`;
       mark('engine gap found at open');
-      throw corrupt(location, `the journal misses entries ${gap}`);
+      throw corrupt(location, `the journal is missing entries ${gap}`);
     }
     if (record.previousLink !== link) {
-      throw corrupt(location, `journal record ${String(record.lastIndex)} follows another one`);
+      throw corrupt(location, `the journal chain is broken at record ${String(record.lastIndex)}`);
     }
     lastIndex = record.lastIndex;
     link = record.link;
@@ -81,7 +81,7 @@ function checkLastFlush(engine: KvEngine, { index, link }: FlushedRecord): void 
   const value = engine.getSync(key);
   if (value !== undefined && decodeJournal(engine.location, key, value).link === link) return;
   mark('engine gap found at open');
-  throw corrupt(engine.location, `what was made safe up to entry ${String(index)} is gone`);
+  throw corrupt(engine.location, `durable data up to entry ${String(index)} is missing`);
 }
 
 async function checkRevisionLog(

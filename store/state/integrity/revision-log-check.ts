@@ -49,7 +49,10 @@ export class RevisionLogCheck {
     if (record.sub === 0) {
       this.#complete();
       if (record.main !== this.#main + 1) {
-        throw corrupt(this.#location, `the revision log misses revision ${String(this.#main + 1)}`);
+        throw corrupt(
+          this.#location,
+          `the revision log is missing revision ${String(this.#main + 1)}`,
+        );
       }
       this.#main = record.main;
       this.#expected = record.head;
@@ -57,7 +60,7 @@ export class RevisionLogCheck {
       this.#folded = startFold(this.#fold ?? 0);
     }
     if (record.main !== this.#main || record.sub !== this.#sub) {
-      const what = `the revision log misses a change of revision ${String(this.#main)}`;
+      const what = `the revision log is missing a change of revision ${String(this.#main)}`;
       throw corrupt(this.#location, what);
     }
     this.#folded = continueFold(this.#folded, record.folded);
@@ -78,7 +81,7 @@ export class RevisionLogCheck {
     const { changeCount, fold } = this.#expected;
     const isFold = this.#fold === undefined || this.#folded === fold;
     if (this.#sub !== changeCount || !isFold) {
-      throw corrupt(this.#location, `revision ${String(this.#main)} is not what was written`);
+      throw corrupt(this.#location, `revision ${String(this.#main)} differs from what was written`);
     }
     this.#fold = fold;
   }

@@ -36,7 +36,7 @@ export async function scrubState(
     }
     const [found, expected] = [records.stateHash, source.applied.stateHash].map(hash128ToHex);
     if (found !== expected) {
-      throw refuse(`its keys have the state hash ${String(found)} instead of ${String(expected)}`);
+      throw refuse(`state hash mismatch: got ${String(found)}, expected ${String(expected)}`);
     }
     return bytes;
   } finally {

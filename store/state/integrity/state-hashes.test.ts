@@ -48,7 +48,7 @@ t.test('a state that was found damaged is refused at every later start (S7)', as
     for (let start = 0; start < 2; start++) {
       await t.rejects(Bench.open(engine), {
         code: 'STORE_CORRUPT',
-        message: /^Cannot trust the store in memory .*its hash is not that of a majority/,
+        message: /^The store in memory is corrupt: .*its hash is not that of a majority/,
       });
     }
   }

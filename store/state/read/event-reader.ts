@@ -213,7 +213,7 @@ export class EventReader {
     return wanted.map((key) => {
       if (key === undefined) return undefined;
       const value = values[at++];
-      if (value === undefined) throw corrupt(location, 'a version of the history is missing');
+      if (value === undefined) throw corrupt(location, 'a key version is missing from the history');
       return decodeHistory(location, key, value).keyValue;
     });
   }

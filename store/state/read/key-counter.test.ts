@@ -190,5 +190,8 @@ t.test('a key that vanished from the engine is damage, not a smaller count (S7)'
   await bench.apply(...numbers.map((number) => put(keyOf(number), '')));
   t.ok(counter.isDue, 'a block of 600 keys is to be cut');
   bench.engine.corrupt(currentKey(utf8('0300')), undefined);
-  await t.rejects(counter.readSlice(), { code: 'STORE_CORRUPT', message: /599 keys where 600/ });
+  await t.rejects(counter.readSlice(), {
+    code: 'STORE_CORRUPT',
+    message: /599 keys, expected 600/,
+  });
 });

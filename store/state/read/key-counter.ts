@@ -97,7 +97,7 @@ export class KeyCounter {
       const { ids, isWhole } = await this.#firstKeys(due.range);
       const { count = ids.length } = due;
       if (count < ids.length || (isWhole && count !== ids.length)) {
-        const found = `${String(ids.length)} keys where ${String(count)} were counted`;
+        const found = `${String(ids.length)} keys, expected ${String(count)}`;
         throw corrupt(this.#engine.location, `the current column has ${found}`);
       }
       this.#index.learn(due, ids, isWhole);

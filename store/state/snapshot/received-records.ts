@@ -67,8 +67,8 @@ export class ReceivedRecords {
     const isKnown = isMeta
       ? this.#metaKeys.some((each) => compareBytes(each, key) === 0)
       : this.#namespaces.has(namespace);
-    if (!isKnown) throw refuse(`a record of namespace ${namespace} does not belong into it`);
-    if (compareBytes(this.#lastKey, key) >= 0) throw refuse('its records are not in key order');
+    if (!isKnown) throw refuse(`unexpected record in namespace ${namespace}`);
+    if (compareBytes(this.#lastKey, key) >= 0) throw refuse('records are not in key order');
     this.#lastKey = copyBytes(key);
     this.#counts.set(namespace, (this.#counts.get(namespace) ?? 0) + 1);
     this.#look(namespace, key, value);
@@ -82,13 +82,13 @@ export class ReceivedRecords {
       const expected = counts.get(namespace) ?? 'none';
       throw refuse(`namespace ${namespace} has ${count} records instead of ${expected}`);
     }
-    if (counts.size !== this.#counts.size) throw refuse('its source has other namespaces');
+    if (counts.size !== this.#counts.size) throw refuse("namespaces differ from the source's");
     this.#startLog().end(this.#applied);
     if (this.#counts.get(NAMESPACE.history) !== this.#supersededVersions) {
-      throw refuse('its history is not what the changes of its revision log superseded');
+      throw refuse('the history does not match the revision log');
     }
     if (this.#counts.get(NAMESPACE.leaseKey) !== this.#leasedKeys) {
-      throw refuse('the keys with a lease are not those attached to one');
+      throw refuse('leased keys do not match the lease attachments');
     }
   }
 
@@ -129,7 +129,8 @@ export class ReceivedRecords {
         return;
       case NAMESPACE.leaseKey:
         checkedBody(location, key, value);
-        if (!this.#leaseIds.has(leaseIdOfKey(key))) throw refuse('a key is attached to no lease');
+        if (!this.#leaseIds.has(leaseIdOfKey(key)))
+          throw refuse('a key is attached to a missing lease');
         return;
       case NAMESPACE.auth:
       case NAMESPACE.user:

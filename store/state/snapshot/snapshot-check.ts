@@ -66,11 +66,12 @@ export class SnapshotCheck {
 
   /** There are no more pieces. */
   finish(): void {
-    if (!this.#parser.isAtEnd) throw snapshotDamage('it ends before its end');
-    if (!this.#isPositionRight) throw snapshotDamage('its position is not that of its header');
+    if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
+    if (!this.#isPositionRight)
+      throw snapshotDamage('the applied position does not match the header');
     const { stateHash } = this.header.applied;
     if (hash128ToHex(this.#records.stateHash) === hash128ToHex(stateHash)) return;
-    throw snapshotDamage('its state hash is not that of its header');
+    throw snapshotDamage('the state hash does not match the header');
   }
 
   #lookAtPosition({ key, value }: EngineEntry): void {

@@ -121,7 +121,8 @@ export class SnapshotStreamParser {
     let start = 0;
     for (;;) {
       this.#offset = this.#taken + start;
-      if (this.#isAtEnd && start < bytes.length) throw new RangeError('bytes follow the end');
+      if (this.#isAtEnd && start < bytes.length)
+        throw new RangeError('trailing bytes after the end marker');
       const item = start < bytes.length ? readItem(reader) : undefined;
       if (item === undefined) break;
       start = reader.offset;
@@ -163,7 +164,8 @@ function length(reader: VarintReader, max: number): number | undefined {
   while (end < bytes.length && (bytes[end] as number) >= 0x80) end += 1;
   if (end >= bytes.length && end - offset < 8) return undefined;
   const value = reader.next();
-  if (value > max) throw new RangeError(`a length is above ${String(max)}: ${String(value)}`);
+  if (value > max)
+    throw new RangeError(`length ${String(value)} exceeds the limit of ${String(max)}`);
   return value;
 }
 
@@ -176,7 +178,7 @@ function raw(reader: VarintReader, bytes: number): Uint8Array | undefined {
 
 /** The failure of a snapshot that is not what its source has sent; `what` is among its details. */
 export function snapshotDamage(what: string, cause?: unknown): StoreError {
-  const message = `Cannot take a snapshot as ${what}`;
+  const message = `The snapshot is corrupt: ${what}`;
   const details = { what };
   return storeError(
     'STORE_CORRUPT',
@@ -188,7 +190,7 @@ export function snapshotDamage(what: string, cause?: unknown): StoreError {
 function otherFormat(format: number): StoreError {
   return storeError(
     'STORE_INVALID',
-    `Cannot take a snapshot as its format is not version ${String(FORMAT_VERSION)}: received ` +
-      `version ${String(format)}. Use the same keelson on both members`,
+    `Unsupported snapshot format version ${String(format)} (supported: ` +
+      `${String(FORMAT_VERSION)}). Run the same keelson version on both members`,
   );
 }

@@ -281,7 +281,7 @@ t.test('a good stream of another state, of another cluster, is refused', async (
   await t.rejects(receive(header, later), { code: 'STORE_CORRUPT', message: /snapshot/ });
   t.throws(
     () => new StateImport({ engine: new MemoryEngine(), clusterId: LEASES[0] as string, header }),
-    { code: 'STORE_INVALID', message: /received one of cluster 00000000000000c1/ },
+    { code: 'STORE_INVALID', message: /got cluster 00000000000000c1/ },
   );
 });
 

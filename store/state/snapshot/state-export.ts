@@ -117,10 +117,7 @@ export class StateExport {
 
   #checkOpen(): void {
     if (!this.#isClosed) return;
-    throw storeError(
-      'STORE_STOPPED',
-      'Cannot go on with a snapshot as its state is in use no more',
-    );
+    throw storeError('STORE_STOPPED', 'Snapshot export aborted: the state was closed or replaced');
   }
 
   /** Fills `encoded` with whole records of about `bytesMax`. */

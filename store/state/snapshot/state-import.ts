@@ -44,8 +44,8 @@ export class StateImport {
     if (found.clusterId !== clusterId || found.schema !== SCHEMA_VERSION) {
       throw storeError(
         'STORE_INVALID',
-        `Cannot take a snapshot but of cluster ${clusterId} in layout ${SCHEMA_VERSION}: received ` +
-          `one of cluster ${found.clusterId} in layout ${found.schema}`,
+        `Snapshot mismatch: expected cluster ${clusterId} with layout ${SCHEMA_VERSION}, got ` +
+          `cluster ${found.clusterId} with layout ${found.schema}`,
       );
     }
     this.#writer = new BulkWriter(engine, flushBytes);

@@ -48,7 +48,7 @@ t.test('a restore keeps keys and leases, and gives new members and revisions', a
     [...bench.store.members().members.values()].map(({ name, address }) => ({ name, address })),
     MEMBERS.map(({ name, address }) => ({ name, address })),
   );
-  await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /holds data of/);
+  await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /belongs to cluster/);
 });
 
 t.test('old revisions are compacted, so that no old cache goes on with a wrong view', async (t) => {

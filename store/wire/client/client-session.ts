@@ -94,7 +94,7 @@ export class ClientSession implements ClientConnectionOwner {
   /** Why there is no connection, endpoint by endpoint, for messages. */
   get reason(): string {
     const reasons = [...this.#reasons].map(([address, reason]) => `${address}: ${reason}`);
-    return reasons.length === 0 ? 'none was tried yet' : reasons.join('; ');
+    return reasons.length === 0 ? 'no connection attempted yet' : reasons.join('; ');
   }
 
   /** Where to go from now on; nobody is no answer. */
@@ -120,7 +120,7 @@ export class ClientSession implements ClientConnectionOwner {
   /** A draining connection may have nothing left to answer. */
   settle(connection: ClientConnection): void {
     if (this.#draining.has(connection) && !this.#owner.isUsing(connection)) {
-      connection.close('moved to another replica');
+      connection.close('failed over to another replica');
     }
   }
 
@@ -282,7 +282,7 @@ export class ClientSession implements ClientConnectionOwner {
       silentLooks = connection.frames === frames ? silentLooks + 1 : 0;
       frames = connection.frames;
       if (silentLooks > SESSION_TIMES.silentLooksMax) {
-        connection.close('silent for too long');
+        connection.close('heartbeat timed out');
         return;
       }
       if (silentLooks > 0) connection.write(0, { kind: 'ping' });

@@ -57,7 +57,7 @@ export class WatchTable implements WatchClient {
       deadline: () => this.#host.deadlineMs(),
     });
     if (this.#isClosed) {
-      watch.fail(storeError('STORE_STOPPED', 'Cannot watch as the client is closed'));
+      watch.fail(storeError('STORE_STOPPED', 'Watch failed: the client is closed'));
       return watch;
     }
     const refusal = checkWatch(range, startRevision);

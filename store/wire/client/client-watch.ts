@@ -203,7 +203,7 @@ export class ClientWatch implements KvWatch {
       else this.#asked.set(id, left);
     }
     for (const { reject } of late) {
-      reject(storeError('STORE_TIMEOUT', 'Cannot confirm progress of a watch in time'));
+      reject(storeError('STORE_TIMEOUT', 'Watch progress request timed out'));
     }
     return this.#due.length > 0 || this.#asked.size > 0;
   }
@@ -242,5 +242,5 @@ export class ClientWatch implements KvWatch {
 }
 
 function closedError(): StoreError {
-  return storeError('STORE_STOPPED', 'Cannot confirm progress as the watch is closed');
+  return storeError('STORE_STOPPED', 'Progress request failed: the watch is closed');
 }

@@ -65,7 +65,7 @@ function ask(
       },
     });
     const cancel = clock.after(timeoutMs, () =>
-      connection.close(`no answer within ${timeoutMs} ms`),
+      connection.close(`no response within ${timeoutMs} ms`),
     );
   });
 }

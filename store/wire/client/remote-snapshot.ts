@@ -48,7 +48,7 @@ class RemoteSnapshot implements SnapshotReading {
   }
 
   close(): void {
-    this.#questions.close('the snapshot is not wanted any more');
+    this.#questions.close('snapshot download closed');
   }
 }
 
@@ -92,7 +92,7 @@ class Questions {
       this.#lastId += 1;
       this.#question = { id: this.#lastId, body, resolve, reject };
       const { clock, silenceMs } = this.#options;
-      this.#cancel = clock.after(silenceMs, () => this.close(`no answer within ${silenceMs} ms`));
+      this.#cancel = clock.after(silenceMs, () => this.close(`no response within ${silenceMs} ms`));
       if (this.#connection.isReady) this.#send();
     });
   }
@@ -111,12 +111,12 @@ class Questions {
     if (question?.id !== id) return;
     if (body.kind === 'failure') {
       this.#fail(fromWireFailure(body.failure));
-      this.close('it was refused');
+      this.close('request rejected');
     } else if (body.kind === 'snapshot') {
       this.#cancel();
       this.#question = undefined;
       question.resolve(body);
-    } else this.close(`the replica answered with ${body.kind}`);
+    } else this.close(`unexpected ${body.kind} response`);
   }
 
   #fail(error: StoreError): void {
@@ -129,5 +129,5 @@ class Questions {
 }
 
 function unreachable(address: string, reason: string): StoreError {
-  return storeError('STORE_UNREACHABLE', `Cannot read a snapshot from ${address}: ${reason}`);
+  return storeError('STORE_UNREACHABLE', `Snapshot download from ${address} failed: ${reason}`);
 }

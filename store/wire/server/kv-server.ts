@@ -65,7 +65,7 @@ export class KvServer {
       onAnswer: (kind, outcome) => this.#answers.add(kind, outcome),
       onIdle: () => this.#checkDrained(),
       onMalformed: ({ remoteAddress }, error) =>
-        logger.warn('closed a link after a malformed frame', {
+        logger.warn('closed a connection after a malformed frame', {
           remoteAddress,
           error: error.message,
         }),

@@ -54,7 +54,7 @@ export class ServedSnapshot {
   read(): Promise<Answer> {
     return this.#alone(async () => {
       const reading = this.#reading;
-      if (reading === undefined) throw refusal('none was opened on this connection');
+      if (reading === undefined) throw refusal('no snapshot is open on this connection');
       const bytes = await reading.next();
       return { kind: 'snapshot', revision: reading.revision, bytes: bytes ?? EMPTY_BYTES };
     });
@@ -67,7 +67,7 @@ export class ServedSnapshot {
   }
 
   async #alone(work: () => Promise<Answer>): Promise<Answer> {
-    if (this.#isBusy) throw refusal('the answer before has not come');
+    if (this.#isBusy) throw refusal('the previous request is still in flight');
     this.#isBusy = true;
     try {
       return await work();
@@ -78,5 +78,5 @@ export class ServedSnapshot {
 }
 
 function refusal(why: string): Error {
-  return storeError('STORE_INVALID', `Cannot read a snapshot as ${why}`);
+  return storeError('STORE_INVALID', `Invalid snapshot request: ${why}`);
 }

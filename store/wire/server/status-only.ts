@@ -23,7 +23,7 @@ export function serveStatusOnly(link: Link, clock: Clock, status: MemberStatus):
     cork.touch();
   };
   const failure = toWireFailure(
-    storeError('STORE_STOPPED', `Cannot serve as ${status.name} builds its state anew`),
+    storeError('STORE_STOPPED', `${status.name} is unavailable while it rebuilds its state`),
   );
   const refuse = ({ id, body }: ClientMessage): void => {
     write(0, { kind: 'goodbye' });
