@@ -6,7 +6,7 @@
 /** The first pattern that a path begins with decides its layer. */
 const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
-  ['base/http2/', 2],
+  ['base/http/', 2],
   ['base/', 0],
   ['raft/core/', 1],
   ['raft/testing/', 1],
@@ -115,7 +115,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   // What speaks WebSocket needs the types of the server that carries its upgrades.
   [
     /^node:https?2?$/,
-    /^(base\/node\/(http2?-.+|ws-.+)|(apiserver\/http\/server|store\/etcd\/grpc)\/.+)\.ts$/,
+    /^(base\/node\/(http2?-.+|ws-.+)|(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\/.+)\.ts$/,
   ],
   [
     /^node:(crypto|tls)$/,

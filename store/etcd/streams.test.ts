@@ -1,7 +1,6 @@
 /** Streams and connections of etcd's API: watches, what is wrong or too much, and plain HTTP. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
-import { connect } from 'node:net';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -11,7 +10,6 @@ import type { Revision } from '../kv';
 import { ALL_KEYS, EtcdCaller, idOf, SERVED, withEtcd } from '../testing/etcd-member';
 import type { LeaderHealth } from '../wire';
 import { MessageFramer, MessageReader } from './grpc';
-import { encodeHeaders } from '../../base/http2';
 import { KV, Watch, type Of } from './proto';
 
 type WatchResponse = Of<typeof Watch.watch.response>;
@@ -158,7 +156,7 @@ t.test('bad input has a status of its own, and the server lives', async (t) => {
   t.match(await send(KV.put.path, '0000200001'), /^8 grpc: received message larger than max/);
   t.match(await send(KV.put.path, '0100000000'), /^12 grpc: compressed/);
   t.match(await send(KV.put.path, '00000000020aff'), /^13 grpc: error unmarshalling request/);
-  t.match(await send(KV.put.path, ''), /^13 grpc: a call has one request: received none/);
+  t.match(await send(KV.put.path, ''), /^13 grpc: expected one request message, received none/);
   t.match(await send(KV.put.path, '00000000030a0161'.repeat(2)), /^13 .*received several/);
   t.match(await caller.ask(KV.range, ALL_KEYS), { count: 0 }, 'and none of them was done');
   const cut = session.request({ ':method': 'POST', ':path': KV.put.path, 'content-type': 'x' });
@@ -201,27 +199,19 @@ t.test('answers that nobody reads take no more memory than there is for them', a
 
 t.test('requests that never come to their end take no more memory either', async (t) => {
   const { address } = await withEtcd(t, {}, 4 * 1024 * 1024);
-  const socket = connect(Number(address.split(':')[1]), '127.0.0.1');
-  t.teardown(() => socket.destroy());
-  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-  const frame = (type: number, streamId: number, payload: Uint8Array): void => {
-    const head = Buffer.from([0, 0, 0, type, type === 1 ? 4 : 0, 0, 0, 0, streamId]);
-    head.writeUIntBE(payload.length, 0, 3);
-    socket.write(Buffer.concat([head, payload]));
-  };
+  const session = connectHttp2(`http://${address}`);
+  t.teardown(() => session.destroy());
   const head = { ':method': 'POST', ':path': KV.put.path, 'content-type': 'application/grpc' };
-  for (let streamId = 1; streamId < 9; streamId += 2) {
-    frame(1, streamId, encodeHeaders(head));
-    // A message of 1.5 MiB, of which the last byte does not come.
-    frame(0, streamId, Buffer.from('0000180000', 'hex'));
-    for (let i = 0; i < 95; i++) frame(0, streamId, new Uint8Array(16_384));
-  }
-  let answer = '';
-  while (!answer.includes('too many requests')) {
-    const [piece] = (await once(socket, 'data')) as [Buffer];
-    answer += piece.toString('latin1');
-  }
-  t.match(answer, /grpc-status\x018/);
+  const responses = [1, 2, 3, 4].map(() => {
+    const stream = session.request(head);
+    // A message of 1.5 MiB whose last byte never comes.
+    stream.write(Buffer.from('0000180000', 'hex'));
+    stream.write(new Uint8Array(0x180000 - 1));
+    return once(stream, 'response');
+  });
+  t.match(await Promise.race(responses), [
+    { 'grpc-status': '8', 'grpc-message': 'etcdserver: too many requests' },
+  ]);
 });
 
 t.test('nor do those in JSON, nor bodies that nobody wants', async (t) => {

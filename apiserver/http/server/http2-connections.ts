@@ -1,17 +1,13 @@
-/**
- * Connections over HTTP/2, as Go's clients open them. On node's own server a request cost more than
- * over HTTP/1.1; on `base/http2` those of one connection share its reads and writes
- * (`docs/performance.md`).
- */
+/** The API server's HTTP/2 connections, which Go's clients use. */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/ports/clock';
 import type { CommonDeadline } from '../../../base/async/common-deadline';
-import { Http2Connection, type Http2Headers, type Http2Stream } from '../../../base/http2';
+import { Http2Connection, type Http2Headers, type Http2Stream } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
-import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
+import { Http2Exchange } from './http2-exchange';
 
 /** What they share. */
 export interface Http2ConnectionsOptions {
@@ -23,7 +19,6 @@ export interface Http2ConnectionsOptions {
   readonly unread: CommonDeadline;
 }
 
-const SECOND_MS = 1_000;
 /** What a request may send before anybody reads it, as with node's own server. */
 const WINDOW_BYTES = 64 * 1024;
 /** A client for whose connection more waits gets no further answers before it has read some. */
@@ -32,16 +27,11 @@ const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 /** All of one server. */
 export class Http2Connections {
   readonly #options: Http2ConnectionsOptions;
-  readonly #exchangeOptions: ExchangeOptions;
   readonly #connections = new Set<Http2Connection>();
   #isClosing = false;
-  #date = '';
-  #dateMs = -SECOND_MS;
 
   constructor(options: Http2ConnectionsOptions) {
     this.#options = options;
-    const { handle, unread } = options;
-    this.#exchangeOptions = { handle, unread, date: () => this.#now() };
   }
 
   /** Takes over a connection whose client has chosen HTTP/2. */
@@ -52,8 +42,9 @@ export class Http2Connections {
     const connection: Http2Connection = new Http2Connection(socket, {
       clock,
       streamsMax: limits.http2StreamsMax,
+      idleMs: limits.idleConnectionMsMax,
       windowBytes: WINDOW_BYTES,
-      // No value has a line feed, and the name of a group may have commas (K69).
+      // A group name may contain commas; Node passes on no value with a line feed (K69).
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
       onStream: (stream, headers) => {
         if (queuedBytes > QUEUED_BYTES_MAX) stream.reset('refusedStream');
@@ -63,11 +54,6 @@ export class Http2Connections {
       onClose: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
-    socket.setTimeout(limits.idleConnectionMsMax);
-    // Given to setTimeout it would be called once, perhaps during a quiet watch.
-    socket.on('timeout', () => {
-      if (connection.isIdle) connection.close();
-    });
     // Its handshake took longer than the stop.
     if (this.#isClosing) connection.close();
   }
@@ -84,28 +70,16 @@ export class Http2Connections {
     headers: Http2Headers,
     peer: Peer,
   ): Http2Exchange {
-    const exchange = new Http2Exchange(stream, this.#exchangeOptions);
+    const exchange = new Http2Exchange(stream, this.#options);
     if (stream.isClosed) return exchange;
     exchange
       .serve(headers, peer, () => connection.close())
       .catch((error: unknown) => {
         const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
         const path = headers[':path'];
-        this.#options.logger.error('an answer could not be written', { path, cause });
+        this.#options.logger.error('failed to write a response', { path, cause });
         stream.reset('internalError');
       });
     return exchange;
-  }
-
-  /** Made once a second. */
-  #now(): string {
-    const { clock } = this.#options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.#dateMs >= SECOND_MS) {
-      this.#dateMs = nowMs;
-      // eslint-disable-next-line no-restricted-globals -- the time is the clock's
-      this.#date = new Date(clock.wallMs()).toUTCString();
-    }
-    return this.#date;
   }
 }

@@ -1,12 +1,12 @@
 /** One request over HTTP/2: its body as it comes, and the answer as fast as the client takes it. */
 import type { CommonDeadline } from '../../../base/async/common-deadline';
 import {
-  encodeHeaders,
+  utf8HeaderValue,
   type Http2Headers,
   type Http2Stream,
   type StreamReader,
-} from '../../../base/http2';
-import { sharedAbortController } from '../../../base/async/shared-abort';
+} from '../../../base/http';
+import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import type { Peer } from './client-certificate';
@@ -18,8 +18,6 @@ export interface ExchangeOptions {
   readonly handle: ApiHandler;
   /** Of answers that nobody reads (K20). */
   readonly unread: CommonDeadline;
-  /** The present time as HTTP writes it. */
-  readonly date: () => string;
 }
 
 /** Whoever reads a body. */
@@ -31,10 +29,15 @@ interface BodyReader {
 
 /** What waits for a client before the next piece of a stream is asked for. */
 const QUEUED_BYTES_MAX = 64 * 1024;
-/** The client may send its body. */
-const CONTINUE = encodeHeaders({ ':status': '100' });
-/** Every answer ends in a close: an abort without a reason would make an error each time. */
-const CLOSED = new Error('The client is gone');
+/** HTTP/2 forbids these headers (RFC 9113 8.2.2). */
+const CONNECTION_HEADERS = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
+const NO_BYTES = Buffer.alloc(0);
 
 /** Between a stream and the handler. */
 export class Http2Exchange implements StreamReader {
@@ -42,11 +45,13 @@ export class Http2Exchange implements StreamReader {
   readonly #stream: Http2Stream;
   readonly #controller = sharedAbortController();
   /** What has come of it, and room for more. Copied: a piece may hold many times its memory. */
-  #body: Buffer = Buffer.alloc(0);
+  #body: Buffer = NO_BYTES;
   #bytes = 0;
   #hasBody = false;
   /** The answer has begun: what still comes is dropped. */
   #isAnswered = false;
+  /** The handler has returned a whole response, so there is nothing left to abort. */
+  #isHandlerDone = false;
   #reader: BodyReader | undefined;
   /** Whoever waits until the client has taken what was sent. */
   #taken: (() => void) | undefined;
@@ -89,11 +94,11 @@ export class Http2Exchange implements StreamReader {
   }
 
   onClose(): void {
-    this.#controller.abort(CLOSED);
+    if (!this.#isHandlerDone) this.#controller.abort(ABORTED);
     this.#taken?.();
     // A client that goes away is no fault of ours.
     if (!this.#hasBody) {
-      this.#reader?.reject(badRequest('the request ended inside its body'));
+      this.#reader?.reject(badRequest('the request body is incomplete'));
     }
   }
 
@@ -121,7 +126,7 @@ export class Http2Exchange implements StreamReader {
       this.#reader = { bytesMax, resolve, reject };
       if (this.#stream.isClosed && !this.#hasBody) this.onClose();
       else if (headers['expect'] === '100-continue' && this.#bytes === 0 && !this.#hasBody) {
-        this.#stream.respond(CONTINUE);
+        this.#stream.sendContinue();
       } else this.#read(this.#reader);
     });
   }
@@ -134,17 +139,16 @@ export class Http2Exchange implements StreamReader {
 
   async #answer({ status, headers, body }: ApiResponse, isHead: boolean): Promise<void> {
     this.#isAnswered = true;
-    this.#body = Buffer.alloc(0);
+    this.#isHandlerDone = body instanceof Uint8Array;
+    this.#body = NO_BYTES;
     this.#reader = undefined;
     const stream = this.#stream;
-    const date = this.#options.date();
-    const all: Record<string, string | readonly string[]> = { ':status': String(status), date };
+    const all: Record<string, string | string[]> = { ':status': String(status) };
     for (const name in headers) {
-      // HTTP/1.1's alone: here a connection is given up as a whole (RFC 9113 8.2.2).
-      if (name !== 'connection') all[name] = headers[name] ?? '';
+      if (!CONNECTION_HEADERS.has(name)) all[name] = utf8HeaderValue(headers[name] ?? '');
     }
     if (body instanceof Uint8Array) all['content-length'] = String(body.length);
-    stream.respond(encodeHeaders(all));
+    stream.respond(all);
     if (body instanceof Uint8Array) {
       if (!isHead) stream.write(body);
     } else if (isHead || this.#isOver()) {

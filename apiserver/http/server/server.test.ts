@@ -180,7 +180,7 @@ t.test('a client that goes away inside its body is a bad request, not a fault', 
   request.write('{');
   await arrival;
   request.destroy();
-  t.match(await failure, { code: 400, message: 'the request ended inside its body' });
+  t.match(await failure, { code: 400, message: 'the request body is incomplete' });
 });
 
 t.test('a client that does not read is not read ahead for (K20)', async (t) => {

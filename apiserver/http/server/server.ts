@@ -10,12 +10,14 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
-import { sharedAbortController } from '../../../base/async/shared-abort';
+import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
+import { HEADER_BYTES_MAX, utf8HeaderValue } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
+import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
 import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
 import { errorResponse } from '../encoding/respond';
@@ -55,7 +57,7 @@ export interface ListenOptions {
 /** A listening API server. */
 export class ApiHttpServer {
   readonly #options: ApiHttpServerOptions;
-  readonly #server: Server;
+  readonly #server: Server<typeof Http1Request>;
   readonly #sockets = new Set<Socket>();
   /** Those among them whose end nothing but {@link ApiHttpServer.close} brings about. */
   readonly #http1Sockets = new Set<Socket>();
@@ -72,6 +74,8 @@ export class ApiHttpServer {
     this.#server = createServer(
       {
         ALPNProtocols: ['h2', 'http/1.1'],
+        IncomingMessage: Http1Request,
+        maxHeaderSize: HEADER_BYTES_MAX,
         cert: options.certificate,
         key: options.key,
         ca: options.clientCa,
@@ -163,11 +167,13 @@ export class ApiHttpServer {
   }
 
   /**
-   * A request for another protocol, whose connection is for it alone. A watch may answer by
-   * WebSocket; everything else is answered as if nothing had been asked for.
+   * Serves a WebSocket handshake. Only a watch accepts it; any other request gets an ordinary
+   * response, after which the connection closes.
    */
   #upgrade(upgrade: UpgradeRequest): void {
     const { request, socket } = upgrade;
+    // Node has removed its own listener.
+    socket.on('error', () => socket.destroy());
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
@@ -183,7 +189,7 @@ export class ApiHttpServer {
     const { handle, logger } = this.#options;
     const controller = sharedAbortController();
     this.#busy.add(controller);
-    const abort = (): void => controller.abort(CLOSED);
+    const abort = (): void => controller.abort(ABORTED);
     response.on('close', abort);
     // A broken connection shows itself by 'close' too; without a listener it would throw.
     response.on('error', abort);
@@ -194,15 +200,18 @@ export class ApiHttpServer {
       const answer = peer.isCertificateWrong
         ? errorResponse({ request: apiRequest }, unauthorized())
         : await handle(apiRequest);
-      const isWebSocket = upgrade?.request.headers.upgrade?.toLowerCase() === 'websocket';
-      if (isWebSocket && answer.hasMessages === true && !(answer.body instanceof Uint8Array)) {
+      if (
+        upgrade !== undefined &&
+        answer.hasMessages === true &&
+        !(answer.body instanceof Uint8Array)
+      ) {
         upgrade.socket.once('close', abort);
         response.detachSocket(upgrade.socket);
         await this.#options.sendMessages(upgrade, answer.body);
       } else await this.#write(answer, request, response, controller.signal);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      logger.error('an answer could not be written', { path: request.url, cause });
+      logger.error('failed to write a response', { path: request.url, cause });
       response.destroy();
     } finally {
       response.off('close', abort);
@@ -232,7 +241,8 @@ export class ApiHttpServer {
       return;
     }
     // K33: the client sees the headers before the first event.
-    response.flushHeaders();
+    // `flushHeaders` would encode them as UTF-8 a second time.
+    response.write(Buffer.alloc(0));
     for await (const chunk of answer.body) {
       // Gone meanwhile: leaving the loop tells the stream so.
       if (isAborted(signal)) return;
@@ -259,9 +269,6 @@ export class ApiHttpServer {
     this.#unread.end(due);
   }
 }
-
-/** Every answer ends in a 'close': an abort without a reason would make an error each time. */
-const CLOSED = new Error('The client is gone');
 
 function requestOf(
   request: IncomingMessage,
@@ -305,7 +312,7 @@ function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Arra
     };
     request.on('data', onData);
     // A client that goes away is no fault of ours, whatever node calls it.
-    const onGone = (): void => reject(badRequest('the request ended inside its body'));
+    const onGone = (): void => reject(badRequest('the request body is incomplete'));
     request.once('error', onGone);
     request.once('close', onGone);
     request.once('end', () => {
@@ -321,11 +328,11 @@ function writeHead(
   { status, headers, body }: ApiResponse,
   isLast: boolean,
 ): void {
-  const { connection, ...all }: Record<string, string | readonly string[]> = headers;
+  const all: OutgoingHttpHeaders = {};
+  for (const name in headers) all[name] = utf8HeaderValue(headers[name] ?? '');
   if (body instanceof Uint8Array) all['content-length'] = String(body.length);
-  if (isLast) all['connection'] = 'close';
-  else if (connection !== undefined) all['connection'] = connection;
-  response.writeHead(status, all as OutgoingHttpHeaders);
+  if (isLast) all.connection = 'close';
+  response.writeHead(status, all);
 }
 
 function settled(

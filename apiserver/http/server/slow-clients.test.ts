@@ -2,7 +2,14 @@
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
 import t from 'tap';
-import { encodeHeaders } from '../../../base/http2';
+import {
+  FLAG,
+  frame,
+  FRAME,
+  frameParser,
+  PREFACE,
+  requestFields,
+} from '../../../base/testing/http2-frames';
 import { echo, startServer, Stream } from '../../testing/test-server';
 import { open1, open2, session2, textOf, type Target } from '../../testing/tls-client';
 
@@ -104,29 +111,26 @@ t.test('HTTP/2: a body of a hundred thousand pieces is one body', async (t) => {
   const socket = connect({ host: '127.0.0.1', port, ca, ALPNProtocols: ['h2'] });
   t.teardown(() => socket.destroy());
   await once(socket, 'secureConnect');
-  const frame = (type: number, flags: number, id: number, payload: Uint8Array): Buffer => {
-    const head = Buffer.alloc(9);
-    head.writeUIntBE(payload.length, 0, 3);
-    head.set([type, flags], 3);
-    head.writeUInt32BE(id, 5);
-    return Buffer.concat([head, payload]);
-  };
-  const headers = encodeHeaders({ ':method': 'POST', ':path': '/', ':scheme': 'https' });
-  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-  socket.write(Buffer.concat([frame(4, 0, 0, Buffer.alloc(0)), frame(1, 4, 1, headers)]));
-  const piece = frame(0, 0, 1, Buffer.from('x'));
-  const received: Buffer[] = [];
-  socket.on('data', (data: Buffer) => received.push(data));
-  // In parts that its window admits.
-  for (let i = 0; i < 5; i++) {
-    const before = received.length;
-    socket.write(Buffer.concat(Array.from({ length: 33_000 }, () => piece)));
-    while (i < 4 && received.length === before) await once(socket, 'data');
+  let window = 65_535;
+  let response = '';
+  socket.on(
+    'data',
+    frameParser(({ type, streamId, payload }) => {
+      if (type === FRAME.windowUpdate && streamId === 1) window += payload.readUInt32BE();
+      if (type === FRAME.data) response += payload.toString();
+    }),
+  );
+  socket.write(PREFACE);
+  socket.write(frame(FRAME.headers, FLAG.endHeaders, 1, requestFields('POST')));
+  const pieces = Buffer.concat(Array<Buffer>(15_000).fill(frame(FRAME.data, 0, 1, '78')));
+  for (let i = 0; i < 11; i++) {
+    while (window < 15_000) await once(socket, 'data');
+    window -= 15_000;
+    socket.write(pieces);
   }
-  socket.write(frame(0, 1, 1, Buffer.alloc(0)));
-  const text = (): string => Buffer.concat(received).toString('latin1');
-  while (!text().includes('165000')) await once(socket, 'data');
-  t.pass('and the server lives');
+  socket.write(frame(FRAME.data, FLAG.endStream, 1));
+  while (response === '') await once(socket, 'data');
+  t.equal(response, '165000');
 });
 
 t.test('HTTP/2: who asks whether to send a body is told to', async (t) => {

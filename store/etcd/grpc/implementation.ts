@@ -129,5 +129,5 @@ class OneRequest<Request> implements Receiver<Request> {
 }
 
 function wrongCount(received: string): GrpcError {
-  return new GrpcError('internal', `grpc: a call has one request: received ${received}`);
+  return new GrpcError('internal', `grpc: expected one request message, received ${received}`);
 }

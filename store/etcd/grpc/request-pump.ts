@@ -3,7 +3,7 @@
  * that is busy or while its answers wait for a reader: so a caller makes the server hold a piece of
  * the stream, and no more.
  */
-import type { Http2Stream, StreamReader } from '../../../base/http2';
+import type { Http2Stream, StreamReader } from '../../../base/http';
 import type { MessageType } from '../proto';
 import type { HeldBytes } from './held-bytes';
 import type { Receiver } from './implementation';

@@ -1,6 +1,6 @@
 /** One call on an HTTP/2 stream: frames out, and the trailers that say how it ended. */
 import type { Cancel, Clock } from '../../../base/ports/clock';
-import { encodeHeaders, type Http2Headers, type Http2Stream } from '../../../base/http2';
+import type { Http2Headers, Http2Stream } from '../../../base/http';
 import type { HeldBytes } from './held-bytes';
 import type { Call, Implementation, OnAnswer } from './implementation';
 import type { MessageFramer } from './message-frames';
@@ -20,9 +20,6 @@ export interface ServerCallOptions {
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
-/** Of nearly all answers. */
-const PACKED_HEADERS = encodeHeaders(HEADERS);
-const PACKED_SUCCESS = encodeHeaders({ ...trailersOf(undefined) });
 /** A stream that holds so much has a reader that does not keep up. */
 const CONGESTED_BYTES = 1024 * 1024;
 /** The longest that a timer waits. */
@@ -79,7 +76,7 @@ export class ServerCall implements Call<object> {
 
   send(message: object): void {
     if (this.#method === undefined || this.#hasEnded) return;
-    if (!this.#stream.hasResponded) this.#stream.respond(PACKED_HEADERS);
+    if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
     const pieces = this.#options.framer.pieces(this.#method.response, message);
     for (const piece of pieces) this.#stream.write(piece);
   }
@@ -89,12 +86,8 @@ export class ServerCall implements Call<object> {
     const failure = error === undefined ? undefined : this.#options.toGrpcError(error);
     this.#hasEnded = true;
     if (this.#method) this.#options.onAnswer(this.#method, failure?.code ?? 'ok');
-    const { hasResponded } = this.#stream;
-    if (failure === undefined && hasResponded) this.#stream.end(PACKED_SUCCESS);
-    else {
-      const trailers = { ...trailersOf(failure) };
-      this.#stream.end(encodeHeaders(hasResponded ? trailers : { ...HEADERS, ...trailers }));
-    }
+    const trailers = trailersOf(failure);
+    this.#stream.end(this.#stream.hasResponded ? { ...trailers } : { ...HEADERS, ...trailers });
   }
 
   /** The stream is over. */

@@ -10,7 +10,7 @@ import {
   type Http2Headers,
   type Http2Stream,
   type StreamReader,
-} from '../../../base/http2';
+} from '../../../base/http';
 import type { HeldBytes } from './held-bytes';
 import type { Implementation, OnAnswer } from './implementation';
 import { MessageFramer } from './message-frames';
@@ -60,7 +60,7 @@ export class GrpcServer {
 
   /** Takes over a connection whose client speaks HTTP/2. */
   accept(socket: Socket): void {
-    if (this.#isStopping) {
+    if (this.#isStopping || socket.destroyed) {
       socket.destroy();
       return;
     }
@@ -111,10 +111,14 @@ export class GrpcServer {
     const receiver = implementation.open(call);
     const { messageBytesMax, memory } = this.#options;
     const onClose = (): void => void this.#calls.delete(call);
-    const joined = { stream, type: request, call, receiver };
-    const pump = new RequestPump({ ...joined, messageBytesMax, memory, onClose });
-    // A refusal may have come before anybody could hear that the stream is closed.
-    if (stream.isClosed) pump.onClose();
-    return pump;
+    return new RequestPump({
+      stream,
+      type: request,
+      call,
+      receiver,
+      messageBytesMax,
+      memory,
+      onClose,
+    });
   }
 }

@@ -1,12 +1,7 @@
 /** A request that is no gRPC, and the way to answer it, in HTTP of either version. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
-import {
-  encodeHeaders,
-  StreamDuplex,
-  type Http2Headers,
-  type Http2Stream,
-} from '../../../base/http2';
+import { StreamDuplex, type Http2Headers, type Http2Stream } from '../../../base/http';
 import type { Call } from './implementation';
 
 /** One request. */
@@ -46,7 +41,7 @@ export function exchangeOfHttp2(
     headers,
     body,
     respond: (status, fields) => {
-      stream.respond(encodeHeaders({ ':status': String(status), ...fields }));
+      stream.respond({ ':status': status, ...fields });
       return body;
     },
     onClose: (run) => body.once('close', run),

@@ -11,8 +11,8 @@ const LEFT_MAX = 1_024;
 /** In the order in which they leave. */
 export class SendQueue {
   readonly #pieces: Uint8Array[] = [];
-  /** How often each waits; most answers never do. */
-  #counts: Map<Uint8Array, number> | undefined;
+  /** How often each piece is queued. */
+  readonly #counts = new Map<Uint8Array, number>();
   #first = 0;
   #heldBytes = 0;
 
@@ -21,15 +21,22 @@ export class SendQueue {
     return this.#heldBytes;
   }
 
-  /** The next to leave. */
-  get first(): Uint8Array | undefined {
-    return this.#pieces[this.#first];
+  get length(): number {
+    return this.#pieces.length - this.#first;
+  }
+
+  /** Returns the first pieces, up to the one that reaches `bytes`, without removing them. */
+  peek(bytes: number): Uint8Array[] {
+    let end = this.#first;
+    for (let left = bytes; left > 0 && end < this.#pieces.length; end++) {
+      left -= this.#pieces[end]?.length ?? 0;
+    }
+    return this.#pieces.slice(this.#first, end);
   }
 
   push(piece: Uint8Array): void {
-    const counts = (this.#counts ??= new Map<Uint8Array, number>());
-    const count = counts.get(piece) ?? 0;
-    counts.set(piece, count + 1);
+    const count = this.#counts.get(piece) ?? 0;
+    this.#counts.set(piece, count + 1);
     this.#heldBytes += PLACE_BYTES + (count === 0 ? piece.length : 0);
     this.#pieces.push(piece);
   }
@@ -38,9 +45,9 @@ export class SendQueue {
   shift(): void {
     const piece = this.#pieces[this.#first];
     if (piece === undefined) return;
-    const count = this.#counts?.get(piece) ?? 0;
-    if (count > 1) this.#counts?.set(piece, count - 1);
-    else this.#counts?.delete(piece);
+    const count = this.#counts.get(piece) ?? 0;
+    if (count > 1) this.#counts.set(piece, count - 1);
+    else this.#counts.delete(piece);
     this.#heldBytes -= PLACE_BYTES + (count > 1 ? 0 : piece.length);
     this.#first += 1;
     if (this.#first === this.#pieces.length || this.#first === LEFT_MAX) {
@@ -51,7 +58,7 @@ export class SendQueue {
 
   clear(): void {
     this.#pieces.length = 0;
-    this.#counts = undefined;
+    this.#counts.clear();
     this.#first = this.#heldBytes = 0;
   }
 }

@@ -16,7 +16,7 @@ export class StreamDuplex extends Duplex implements StreamReader {
   }
 
   onData(piece: Uint8Array): void {
-    if (this.push(piece)) this.#stream.grant();
+    if (this.push(new Uint8Array(piece))) this.#stream.grant();
   }
 
   onEnd(): void {

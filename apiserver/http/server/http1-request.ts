@@ -1,0 +1,19 @@
+/** Decides which HTTP/1.1 requests take over their connection. */
+import { IncomingMessage } from 'node:http';
+
+/**
+ * Node stops parsing, and so loses the body, whenever `upgrade` is true. Only WebSockets are
+ * served, so an offer of another protocol such as `h2c` is ignored (RFC 9110 7.8). Node 20 has no
+ * `shouldUpgradeCallback` for this.
+ */
+export class Http1Request extends IncomingMessage {
+  get upgrade(): boolean {
+    if (this.method !== 'GET') return this.method === 'CONNECT';
+    const { upgrade, connection = '' } = this.headers;
+    return upgrade?.toLowerCase() === 'websocket' && /\bupgrade\b/i.test(connection);
+  }
+
+  set upgrade(_isOffered: boolean) {
+    // Node assigns its own decision here.
+  }
+}

@@ -1,0 +1,159 @@
+/** Unusual but legitimate uses of HTTP: early responses, long headers, many resets, upgrades. */
+import { execFile, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { constants } from 'node:http2';
+import { Readable } from 'node:stream';
+import { connect } from 'node:tls';
+import t from 'tap';
+import { FLAG, frame, FRAME, PREFACE, requestFields } from '../../../base/testing/http2-frames';
+import { echo, startServer, Stream } from '../../testing/test-server';
+import { get1, open1, open2, session2, textOf } from '../../testing/tls-client';
+
+const curlVersion = spawnSync('curl', ['--version'], { encoding: 'utf8' });
+const hasCurl = curlVersion.status === 0 && curlVersion.stdout.includes('HTTP2');
+const needsCurl = { skip: hasCurl ? false : 'curl with HTTP/2 support is not installed' };
+
+/** Returns the response body, HTTP version, status and curl's exit code. */
+function curlPost(url: string, bytes: number): Promise<string> {
+  const options = ['-sk', '--http2', '--noproxy', '*', '-w', ' %{http_version} %{http_code}'];
+  return new Promise((resolve) => {
+    const curl = execFile('curl', [...options, '--data-binary', '@-', url], (error, stdout) =>
+      resolve(`${stdout} exit ${error?.code ?? 0}`),
+    );
+    curl.stdin?.end(Buffer.alloc(bytes, 'x'));
+  });
+}
+
+t.test('curl receives an error that is sent before its upload ends', needsCurl, async (t) => {
+  const forbidden = { status: 403, headers: {}, body: Buffer.from('forbidden') };
+  const { port } = await startServer(t, (request) =>
+    request.path === '/forbidden' ? Promise.resolve(forbidden) : echo(request),
+  );
+  const url = `https://127.0.0.1:${port}`;
+  for (let i = 0; i < 5; i++) {
+    t.equal(await curlPost(`${url}/forbidden`, 70_000), 'forbidden 2 403 exit 0');
+    t.match(await curlPost(url, 4_000_000), /RequestEntityTooLarge.* 2 413 exit 0$/s);
+  }
+});
+
+t.test('70 kB of headers are served, and too many fail only their request', async (t) => {
+  const watch = new Stream();
+  const target = await startServer(t, (request) =>
+    request.path === '/watch' ? watch.handle(request) : echo(request),
+  );
+  const session = await session2(target, { maxSendHeaderBlockLength: 1024 * 1024 });
+  t.teardown(() => session.destroy());
+  const { stream } = await open2(session, '/watch');
+  const query = `labelSelector=${'name-12'.repeat(10_000)}`;
+  const path = `/?${query}`;
+  t.ok((await textOf(session.request({ ':path': path }))).includes(query), 'HTTP/2');
+  t.ok((await get1(target, { path })).text.includes(query), 'HTTP/1.1');
+  const oversized = session.request({ ':path': path, more: 'a'.repeat(30_000) });
+  await t.rejects(once(oversized, 'response'), { code: 'ERR_HTTP2_STREAM_ERROR' });
+  watch.push('still open');
+  watch.end();
+  t.equal(await textOf(stream), 'still open');
+});
+
+t.test('a client that cancels 6,000 watches keeps its other watch', async (t) => {
+  const watch = new Stream();
+  const target = await startServer(t, (request) =>
+    (request.path === '/watch' ? watch : new Stream()).handle(request),
+  );
+  let session = await session2(target);
+  t.teardown(() => session.destroy());
+  const text = textOf((await open2(session, '/watch')).stream);
+  const openAndCancel = async () => {
+    const { stream } = await open2(session, '/');
+    stream.resume().close(constants.NGHTTP2_CANCEL);
+  };
+  let cancelled = 0;
+  while (cancelled < 6_000) {
+    // As Go's client does after a graceful GOAWAY: reconnect, and retry what was not processed.
+    if (session.closed) session = await session2(target);
+    for (const result of await Promise.allSettled(Array.from({ length: 100 }, openAndCancel))) {
+      if (result.status === 'fulfilled') cancelled += 1;
+      else if (!String(result.reason).includes('REFUSED_STREAM')) throw result.reason;
+    }
+  }
+  watch.push('still open');
+  watch.end();
+  t.equal(await text, 'still open');
+});
+
+t.test('a request that offers an upgrade keeps its body', async (t) => {
+  const target = await startServer(t, echo);
+  for (const upgrade of ['h2c', 'websocket']) {
+    for (const chunked of [false, true]) {
+      const headers = { connection: 'Upgrade', upgrade };
+      const { text } = await get1(target, { method: 'POST', headers, body: 'hello', chunked });
+      t.match(JSON.parse(text), { body: 'hello' }, `${upgrade}, chunked: ${chunked}`);
+    }
+  }
+});
+
+t.test('a body that is cut off by a reset is never taken as complete', async (t) => {
+  for (const code of ['00000000', '00000008']) {
+    let onRequest: (seen: { body: Promise<unknown> }) => void = () => undefined;
+    const arrived = new Promise<{ body: Promise<unknown> }>((resolve) => (onRequest = resolve));
+    const { port, authority: ca } = await startServer(t, (request) => {
+      onRequest({ body: request.readBody(16) });
+      return new Promise(() => undefined);
+    });
+    const socket = connect({ host: '127.0.0.1', port, ca, ALPNProtocols: ['h2'] }).resume();
+    socket.write(PREFACE);
+    socket.write(frame(FRAME.headers, FLAG.endHeaders, 1, requestFields('POST')));
+    socket.write(frame(FRAME.data, 0, 1, '7b7d'));
+    const { body } = await arrived;
+    socket.write(frame(FRAME.reset, 0, 1, code));
+    await t.rejects(body, { code: 400 });
+    socket.destroy();
+  }
+});
+
+t.test('a response that fails halfway is an error at the client', async (t) => {
+  const body = new Readable({ read: () => undefined });
+  const target = await startServer(t, () => Promise.resolve({ status: 200, headers: {}, body }));
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const { stream } = await open2(session, '/');
+  body.push('half');
+  await once(stream, 'data');
+  body.destroy(new Error('broken'));
+  await t.rejects(once(stream, 'close'), /INTERNAL_ERROR/);
+});
+
+t.test('response headers are UTF-8, and HEAD has no body', async (t) => {
+  const warning = 'größe 名';
+  const target = await startServer(t, ({ path }) => {
+    const body = path === '/whole' ? Buffer.from('x') : Readable.from([Buffer.from('x')]);
+    return Promise.resolve({ status: 200, headers: { warning }, body });
+  });
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const bytes = Buffer.from(warning).toString('latin1');
+  for (const path of ['/whole', '/streamed']) {
+    t.equal((await get1(target, { path })).headers.warning, bytes);
+    t.equal((await open2(session, path)).headers['warning'], bytes);
+    t.equal(await textOf(session.request({ ':method': 'HEAD', ':path': path })), '');
+  }
+});
+
+t.test('AbortSignal.any sees a client disconnect', async (t) => {
+  const signals: AbortSignal[] = [];
+  const target = await startServer(t, (request) => {
+    signals.push(AbortSignal.any([request.signal]));
+    return new Stream().handle(request);
+  });
+  const { abort } = await open1(target);
+  const session = await session2(target);
+  await open2(session, '/');
+  const aborted = signals.map((signal) => once(signal, 'abort'));
+  abort();
+  session.destroy();
+  await Promise.all(aborted);
+  t.match(
+    signals.map((signal) => signal.reason as unknown),
+    [{ name: 'AbortError' }, { name: 'AbortError' }],
+  );
+});

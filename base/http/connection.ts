@@ -1,0 +1,142 @@
+/**
+ * A `node:http2` server session on a socket from a shared port. Node implements the protocol; this
+ * adds the limits it lacks: held headers, reset and SETTINGS floods, and clients that never close.
+ */
+import {
+  constants,
+  performServerHandshake,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { Socket } from 'node:net';
+import type { Cancel, Clock } from '../ports/clock';
+import { HEADER_BYTES_MAX, headerListBytes, joinHeaders, type Http2Headers } from './headers';
+import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
+import { Http2Stream, type StreamReader } from './stream';
+import { TokenBucket } from './token-bucket';
+
+/** Limits and callbacks of a connection. */
+export interface Http2ConnectionOptions extends SessionLimits {
+  readonly clock: Clock;
+  /** Closes the connection after this long without a request. Default: never. */
+  readonly idleMs?: number;
+  /** Returns the separator for repeated values of a header. Default `, `. */
+  readonly separator?: (name: string) => string;
+  /** Called for each request; returns its reader. */
+  readonly onStream: (stream: Http2Stream, headers: Http2Headers) => StreamReader;
+  /** Reports a change in the bytes queued for the client. */
+  readonly onQueued: (bytes: number) => void;
+  readonly onClose: () => void;
+}
+
+/** Headers of all open requests: four times what 16,384 gRPC calls need. */
+const HELD_HEADER_BYTES_MAX = 16 * 1024 * 1024;
+/**
+ * The connection's receive window. Node stops reading while a write is blocked, so with a Node
+ * client both sides deadlock unless all that the client may send fits into the TCP buffers.
+ */
+const WINDOW_BYTES = 256 * 1024;
+/** Time for a client to read the last responses, and then to close its side. */
+const FLUSH_MS = 30_000;
+const LINGER_MS = 1_000;
+
+const ignore = (): void => undefined;
+
+/** One client connection. */
+export class Http2Connection {
+  readonly #socket: Socket;
+  readonly #options: Http2ConnectionOptions;
+  readonly #session: ServerHttp2Session;
+  readonly #resets: TokenBucket;
+  #openStreams = 0;
+  #heldHeaderBytes = 0;
+  #lastActiveMs: number;
+  #cancelTimer: Cancel = ignore;
+
+  constructor(socket: Socket, options: Http2ConnectionOptions) {
+    this.#socket = socket;
+    this.#options = options;
+    this.#resets = new TokenBucket(options.clock, RESET_RATE);
+    this.#lastActiveMs = options.clock.monotonicMs();
+    const session = performServerHandshake(socket, sessionOptions(options));
+    this.#session = session;
+    session.setLocalWindowSize(WINDOW_BYTES);
+    // Protocol and network errors concern the client only; 'close' follows.
+    session.on('error', ignore);
+    session.on('stream', (stream: ServerHttp2Stream, _headers, _flags, raw: string[] = []) => {
+      this.#accept(stream, raw);
+    });
+    const settings = new TokenBucket(options.clock, SETTINGS_RATE);
+    session.on('remoteSettings', () => {
+      if (!settings.take()) session.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    });
+    socket.once('end', () => this.destroy());
+    socket.once('finish', () => this.#after(LINGER_MS, () => this.destroy()));
+    socket.once('close', () => {
+      this.#cancelTimer();
+      options.onClose();
+    });
+    this.#checkIdle();
+  }
+
+  /** Sends GOAWAY, and closes when the open requests have ended. */
+  close(): void {
+    this.#session.close();
+  }
+
+  /** Closes at once. */
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  #accept(native: ServerHttp2Stream, raw: readonly string[]): void {
+    native.on('error', ignore);
+    if (native.closed) {
+      native.destroy();
+      this.#countReset();
+      return;
+    }
+    const headerBytes = headerListBytes(raw);
+    if (headerBytes > HEADER_BYTES_MAX) {
+      // Node applies the limit only after the client has acknowledged our SETTINGS.
+      native.respond({ ':status': 431 }, { endStream: true });
+      return;
+    }
+    if (this.#heldHeaderBytes + headerBytes > HELD_HEADER_BYTES_MAX) {
+      native.close(constants.NGHTTP2_REFUSED_STREAM);
+      return;
+    }
+    const { clock, onStream, separator } = this.#options;
+    this.#openStreams += 1;
+    this.#heldHeaderBytes += headerBytes;
+    native.on('close', () => {
+      this.#openStreams -= 1;
+      this.#heldHeaderBytes -= headerBytes;
+      this.#lastActiveMs = clock.monotonicMs();
+      if (native.aborted || native.rstCode !== constants.NGHTTP2_NO_ERROR) this.#countReset();
+    });
+    const stream = new Http2Stream(native, this.#options);
+    stream.attach(onStream(stream, joinHeaders(raw, separator)));
+  }
+
+  /** Also counts resets that a client provokes with invalid frames, which nghttp2 does not. */
+  #countReset(): void {
+    if (!this.#resets.take()) this.close();
+  }
+
+  /** Polls, because Node reports the end of a session only once the client has read everything. */
+  #checkIdle(): void {
+    const { clock, idleMs = Infinity } = this.#options;
+    const isIdle = this.#openStreams === 0;
+    const leftMs = isIdle ? this.#lastActiveMs + idleMs - clock.monotonicMs() : idleMs;
+    if (leftMs <= 0) this.close();
+    if (isIdle && (this.#session.closed || this.#session.destroyed)) {
+      this.#after(FLUSH_MS, () => this.destroy());
+    } else this.#after(Math.min(leftMs, FLUSH_MS), () => this.#checkIdle());
+  }
+
+  #after(ms: number, run: () => void): void {
+    this.#cancelTimer();
+    if (!this.#socket.destroyed) this.#cancelTimer = this.#options.clock.after(ms, run);
+  }
+}

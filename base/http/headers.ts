@@ -1,0 +1,43 @@
+/** Conversions between Node's header representation and ours, and the header size limit. */
+
+/** Request headers by lower-case name, pseudo-headers included. */
+export type Http2Headers = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Limit on the headers of one request. nghttp2 closes the whole connection when one field exceeds
+ * 64 KiB after Huffman coding, which is about this much text. Clients that honour the advertised
+ * limit, as Go's do, fail only the oversized request.
+ */
+export const HEADER_BYTES_MAX = 80 * 1024;
+
+/** Half of the 32 bytes that each field counts besides its name and value (RFC 9113 6.5.2). */
+const OVERHEAD_BYTES = 16;
+
+/** Returns the size of a list of alternating names and values. */
+export function headerListBytes(raw: readonly string[]): number {
+  return raw.reduce((bytes, text) => bytes + text.length + OVERHEAD_BYTES, 0);
+}
+
+/** Builds headers from alternating names and values, joining repeated fields. */
+export function joinHeaders(
+  raw: readonly string[],
+  separator: (name: string) => string = () => ', ',
+): Http2Headers {
+  const headers = Object.create(null) as Record<string, string | undefined>;
+  for (let at = 0; at < raw.length; at += 2) {
+    const name = raw[at] ?? '';
+    const value = raw[at + 1] ?? '';
+    const earlier = headers[name];
+    headers[name] = earlier === undefined ? value : earlier + separator(name) + value;
+  }
+  return headers;
+}
+
+/** Encodes a response header so that Node, which writes Latin-1, puts UTF-8 on the wire. */
+export function utf8HeaderValue(value: string | readonly string[]): string | string[] {
+  return typeof value === 'string' ? byteString(value) : value.map(byteString);
+}
+
+function byteString(text: string): string {
+  return /[\u0080-\uffff]/.test(text) ? Buffer.from(text).toString('latin1') : text;
+}

@@ -1,0 +1,308 @@
+/** The server's end of HTTP/2, with node's own as the client, and with clients that do not behave. */
+import { once } from 'node:events';
+import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import t, { type Test } from 'tap';
+import { RealClock } from '../node';
+import { SeededRandom } from '../ports/random';
+import {
+  field,
+  FLAG,
+  frame,
+  FRAME,
+  frameParser,
+  PREFACE,
+  requestFields,
+} from '../testing/http2-frames';
+import { SendQueue } from './send-queue';
+import { Http2Connection, StreamDuplex, type Http2Headers } from '.';
+
+/** Sends each body back, and its headers as the body where there is none. */
+async function startEcho(t: Test): Promise<number> {
+  const sockets = new Set<Socket>();
+  let queuedBytes = 0;
+  const server = createServer((socket) => {
+    sockets.add(socket);
+    new Http2Connection(socket, {
+      clock: new RealClock(),
+      onClose: () => sockets.delete(socket),
+      onQueued: (bytes) => (queuedBytes += bytes),
+      onStream: (stream, headers) => {
+        const duplex = new StreamDuplex(stream);
+        duplex.on('error', () => undefined);
+        stream.respond({ ':status': '200', 'x-long': 'y'.repeat(300) });
+        if (headers[':method'] === 'POST') duplex.pipe(duplex);
+        else duplex.end(JSON.stringify(headers));
+        return duplex;
+      },
+    });
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(async () => {
+    const closed = [...sockets].map((socket) => once(socket.destroy(), 'close'));
+    await Promise.all([...closed, new Promise((resolve) => server.close(resolve))]);
+    await new Promise(setImmediate);
+    if (queuedBytes !== 0) throw new Error(`${queuedBytes} bytes still wait for somebody`);
+  });
+  return (server.address() as AddressInfo).port;
+}
+
+function openSession(t: Test, port: number): ClientHttp2Session {
+  const session = connectHttp2(`http://127.0.0.1:${port}`, {
+    maxSessionMemory: 200,
+    settings: { initialWindowSize: 2 ** 24 },
+  });
+  t.teardown(() => session.destroy());
+  return session;
+}
+
+t.test('headers arrive as a client packs them: new, remembered, and forgotten again', async (t) => {
+  const session = openSession(t, await startEcho(t));
+  const random = new SeededRandom('headers');
+  const text = (length: number): string =>
+    String.fromCharCode(...Array.from({ length }, () => 0x21 + random.below(0x5e)));
+  for (let i = 0; i < 200; i++) {
+    const sent: Record<string, string> = { ':path': `/${i % 7}`, authorization: 'token' };
+    // The longest take more than a frame, and more than a server remembers.
+    for (let j = 0; j < 5; j++) sent[`x-${random.below(20)}`] = text(i === 99 ? 6_000 : j * 9);
+    const stream = session.request(sent);
+    const [headers] = (await once(stream, 'response')) as [Record<string, string>];
+    t.equal(headers['x-long']?.length, 300);
+    const received = JSON.parse(Buffer.concat(await stream.toArray()).toString()) as Http2Headers;
+    t.match(received, sent);
+  }
+});
+
+t.test('every letter arrives, packed', async (t) => {
+  const session = openSession(t, await startEcho(t));
+  const sent: Record<string, string> = { ':path': '/' };
+  // Beside so many short codes the longest one still saves bytes, and so it is used.
+  for (let letter = 0x21; letter <= 0xff; letter++) {
+    if (letter !== 0x7f) sent[`x-${letter}`] = `${'e'.repeat(20)}${String.fromCharCode(letter)}e`;
+  }
+  const stream = session.request(sent);
+  t.match(JSON.parse(Buffer.concat(await stream.toArray()).toString()), sent);
+});
+
+t.test('bodies larger than every window come back whole, side by side', async (t) => {
+  const session = openSession(t, await startEcho(t));
+  await once(session, 'connect');
+  session.setLocalWindowSize(2 ** 30);
+  const bodies = Array.from({ length: 64 }, (_, i) => Buffer.alloc(1_000_000 + i, i + 1));
+  const echo = async (body: Buffer): Promise<void> => {
+    const stream = session.request({ ':method': 'POST', ':path': '/' });
+    stream.end(body);
+    t.ok(Buffer.concat(await stream.toArray()).equals(body));
+  };
+  await Promise.all(bodies.map(echo));
+});
+
+const GET = requestFields('GET');
+const POST = requestFields('POST');
+const request = (fields: string, id = 1) => frame(FRAME.headers, FLAG.endBoth, id, fields);
+const open = (fields = POST, id = 1) => frame(FRAME.headers, FLAG.endHeaders, id, fields);
+const settings = (payload: string) => frame(FRAME.settings, 0, 0, payload);
+const lastData = (payload: string) => frame(FRAME.data, FLAG.endStream, 1, payload);
+const PING = frame(FRAME.ping, 0, 0, '00'.repeat(8));
+const repeat = (length: number, make: (id: number) => Buffer[]) =>
+  Buffer.concat(Array.from({ length }, (_, i) => make(2 * i + 1)).flat());
+
+/** Sends frames; returns the first GOAWAY, or what happens to stream `id`, or `closed`. */
+function outcomeOf(port: number, frames: readonly Buffer[], id = 1): Promise<string> {
+  const socket = connect(port, '127.0.0.1');
+  socket.on('error', () => undefined);
+  socket.write(Buffer.concat([PREFACE, ...frames]));
+  let bodies = '';
+  return new Promise<string>((resolve) => {
+    socket.once('close', () => resolve('closed'));
+    socket.on(
+      'data',
+      frameParser(({ type, flags, streamId, payload }) => {
+        if (type === FRAME.goAway) resolve(`GOAWAY ${payload.readUInt32BE(4)}`);
+        if (type === FRAME.data) bodies += payload.toString();
+        if (streamId !== id) return;
+        if (type === FRAME.reset) resolve(`RST_STREAM ${payload.readUInt32BE()}`);
+        else if ((flags & FLAG.endStream) !== 0) resolve(`served ${bodies}`);
+      }),
+    );
+  }).finally(() => socket.destroy());
+}
+
+type Case = readonly [name: string, ...frames: Buffer[]];
+
+const MALFORMED_REQUESTS: readonly Case[] = [
+  [
+    'a body longer than content-length',
+    open(POST + field('content-length', '1')),
+    lastData('6162'),
+  ],
+  ['a body shorter than content-length', open(POST + field('content-length', '3')), lastData('61')],
+  ['an upper-case name', request(GET + field('X-Name', 'a'))],
+  ['a connection header', request(GET + field('connection', 'close'))],
+  ['te other than trailers', request(GET + field('te', 'gzip'))],
+  ['no :method', request(GET.replace(field(':method', 'GET'), ''))],
+  ['no :scheme', request(GET.replace(field(':scheme', 'https'), ''))],
+  ['no :path', request(GET.replace(field(':path', '/'), ''))],
+  ['two :path', request(GET + field(':path', '/b'))],
+  ['a late pseudo-header', request(field('x', 'a') + GET)],
+  ['an unknown pseudo-header', request(GET + field(':other', 'a'))],
+  ['a response pseudo-header', request(GET + field(':status', '200'))],
+  ['HEADERS inside a body', open(), open()],
+];
+
+const MALFORMED_FRAMES: readonly Case[] = [
+  ['SETTINGS_ENABLE_PUSH of 2', settings('000200000002')],
+  ['SETTINGS_MAX_FRAME_SIZE too small', settings('000500000001')],
+  ['SETTINGS_MAX_FRAME_SIZE too large', settings('000501000000')],
+  ['SETTINGS_INITIAL_WINDOW_SIZE too large', settings('000480000000')],
+  ['a SETTINGS ack with a payload', frame(FRAME.settings, 1, 0, '000200000000')],
+  ['truncated SETTINGS', settings('0001')],
+  ['PRIORITY on stream 0', frame(FRAME.priority, 0, 0, '0000000110')],
+  ['PRIORITY of the wrong size', frame(FRAME.priority, 0, 1, '00000000')],
+  ['PRIORITY that depends on itself', frame(FRAME.priority, 0, 1, '0000000110')],
+  ['an even stream id', request(GET, 2)],
+  ['HEADERS on stream 0', request(GET, 0)],
+  ['DATA before HEADERS', lastData('00')],
+  ['DATA after END_STREAM', request(POST), lastData('00')],
+  ['CONTINUATION without HEADERS', frame(FRAME.continuation, FLAG.endHeaders, 1, GET)],
+  ['an interrupted header block', frame(FRAME.headers, 0, 1, GET), PING],
+  ['PING on a stream', frame(FRAME.ping, 0, 1, '00'.repeat(8))],
+  ['PING of the wrong size', frame(FRAME.ping, 0, 0, '00'.repeat(9))],
+  ['RST_STREAM on an idle stream', frame(FRAME.reset, 0, 1, '00000008')],
+  ['WINDOW_UPDATE of 0', frame(FRAME.windowUpdate, 0, 0, '00000000')],
+  ['a connection window overflow', frame(FRAME.windowUpdate, 0, 0, '7fffffff')],
+  ['a stream window overflow', open(), frame(FRAME.windowUpdate, 0, 1, '7fffffff')],
+  ['PUSH_PROMISE', frame(FRAME.pushPromise, FLAG.endHeaders, 1, '00000002')],
+  ['padding longer than its frame', open(), frame(FRAME.data, FLAG.padded, 1, '05')],
+  ['an oversized frame', open(), lastData('00'.repeat(16_385))],
+  ['HPACK: an unknown index', request('ff80808001')],
+  ['HPACK: an endless integer', request('ff'.repeat(9))],
+  ['HPACK: a truncated string', request('000a61')],
+  ['HPACK: EOS in a string', request('0084ffffffff00')],
+  ['HPACK: zero padding', request('00810000')],
+  ['HPACK: an oversized table', request('3fe2ff03')],
+];
+
+t.test('malformed requests and frames are rejected (RFC 9113)', async (t) => {
+  const port = await startEcho(t);
+  t.match(await outcomeOf(port, [request(GET)]), /^served \{/, 'a valid request');
+  // Whether the stream or the connection fails depends on the version of nghttp2.
+  for (const [name, ...frames] of [...MALFORMED_REQUESTS, ...MALFORMED_FRAMES]) {
+    t.match(await outcomeOf(port, frames), /^(RST_STREAM|GOAWAY) [1-9]/, name);
+  }
+});
+
+t.test('malformed input that Node ignores never reaches a handler', async (t) => {
+  const port = await startEcho(t);
+  const marked = GET + field('x', 'marker');
+  const cases: readonly Case[] = [
+    ['a line feed in a value', request(GET + field('x', 'a\nmarker'))],
+    ['a NUL in a value', request(GET + field('x', 'a\0marker'))],
+    ['a decreasing stream id', request(GET, 3), request(marked, 1)],
+  ];
+  const last = request(GET, 5);
+  t.match(await outcomeOf(port, [request(marked), last], 5), 'marker', 'a valid request');
+  for (const [name, ...frames] of cases) {
+    t.notMatch(await outcomeOf(port, [...frames, last], 5), 'marker', name);
+  }
+});
+
+t.test('floods end the connection', async (t) => {
+  const port = await startEcho(t);
+  const begin = frame(FRAME.headers, 0, 1, GET);
+  const more = (fields: string) => [frame(FRAME.continuation, 0, 1, fields)];
+  const cancel = (id: number) => frame(FRAME.reset, 0, id, '00000008');
+  const overflow = (id: number) => frame(FRAME.windowUpdate, 0, id, '7fffffff');
+  const cases: readonly Case[] = [
+    ['CONTINUATION', begin, repeat(20, () => more(field('x', 'y'.repeat(100)).repeat(100)))],
+    ['empty CONTINUATION', begin, repeat(10_000, () => more(''))],
+    ['rapid reset', repeat(20_000, (id) => [open(POST, id), cancel(id)])],
+    ['provoked resets', repeat(20_000, (id) => [open(POST, id), overflow(id)])],
+    ['SETTINGS', repeat(500, (id) => [settings(`00040000000${id % 4}`)])],
+  ];
+  for (const [name, ...frames] of cases) {
+    t.match(await outcomeOf(port, frames, -1), /^(GOAWAY|closed)/, name);
+  }
+});
+
+t.test('an HPACK bomb is not served', async (t) => {
+  // One field of 1 KiB enters the table, and is then repeated at one byte each.
+  const bomb = `4001617f8107${'62'.repeat(1_024)}${'be'.repeat(100)}`;
+  t.equal(await outcomeOf(await startEcho(t), [request(GET + bomb)]), 'served ', 'no echo');
+});
+
+t.test('answers for which there is no room cost nothing until there is', async (t) => {
+  const port = await startEcho(t);
+  const socket = connect(port, '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  socket.write(PREFACE);
+  // No stream may be sent anything, the connection may: a byte more each time.
+  socket.write(frame(4, 0, 0, '000400000000'));
+  socket.write(repeat(10_000, (id) => [request(GET, id)]));
+  socket.write(Buffer.concat(Array<Buffer>(20_000).fill(frame(8, 0, 0, '00000001'))));
+  const session = openSession(t, port);
+  const stream = session.request({ ':path': '/' });
+  t.match(Buffer.concat(await stream.toArray()).toString(), /:path/, 'others are served');
+  socket.write(frame(8, 0, 1, '00001000'));
+  let received = '';
+  socket.on('data', (piece: Buffer) => (received += piece.toString('latin1')));
+  while (!received.includes('{":method"')) await once(socket, 'data');
+});
+
+t.test(
+  'headers of open calls are held up to a limit; then there is room for other calls',
+  async (t) => {
+    const session = openSession(t, await startEcho(t));
+    const call = async (): Promise<{
+      readonly answer: string;
+      readonly end: () => Promise<void>;
+    }> => {
+      const headers = { ':method': 'POST', ':path': '/', 'x-long': 'x'.repeat(60_000) };
+      const stream = session.request(headers);
+      const end = async (): Promise<void> => {
+        stream.end();
+        await stream.toArray();
+      };
+      const told = once(stream, 'response').then(
+        () => 'served',
+        (error: unknown) => String(error),
+      );
+      return { answer: await told, end };
+    };
+    // 18 MB.
+    const calls = await Promise.all(Array.from({ length: 300 }, call));
+    const served = calls.filter(({ answer }) => answer === 'served');
+    t.equal(served.length, Math.floor((16 * 1024 * 1024) / 60_300), 'of 60 KB each');
+    t.match(calls.at(-1)?.answer, /REFUSED_STREAM/);
+    await Promise.all(served.map(({ end }) => end()));
+    t.equal((await call()).answer, 'served');
+  },
+);
+
+t.test('a PING flood closes the connection', async (t) => {
+  const socket = connect(await startEcho(t), '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  socket.on('error', () => undefined);
+  socket.write(PREFACE);
+  const pings = Buffer.concat(Array<Buffer>(4_096).fill(PING));
+  // Nothing is read here, and what the system holds for a socket is soon full.
+  while (!socket.destroyed) await new Promise((resolve) => socket.write(pings, resolve));
+  t.pass('the server has gone');
+});
+
+t.test('a chunk that is queued many times counts once', (t) => {
+  const queue = new SendQueue();
+  const shared = Buffer.alloc(100_000);
+  const chunks = Array.from({ length: 3_000 }, (_, i) => [Buffer.from(`${i}`), shared]).flat();
+  for (const chunk of chunks) queue.push(chunk);
+  t.ok(queue.heldBytes < 600_000, `of 300 MB: ${queue.heldBytes}`);
+  t.equal(queue.peek(150_000).length, 4, 'a batch counts it each time');
+  const isInOrder = chunks.every((chunk) => {
+    const [first] = queue.peek(1);
+    queue.shift();
+    return first === chunk;
+  });
+  t.same([isInOrder, queue.length, queue.heldBytes], [true, 0, 0]);
+  t.end();
+});

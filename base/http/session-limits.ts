@@ -1,0 +1,51 @@
+/** The limits that `node:http2` enforces for us, and those that are tied to them. */
+import type { ServerOptions } from 'node:http2';
+import { HEADER_BYTES_MAX } from './headers';
+import type { Rate } from './token-bucket';
+
+/**
+ * Stream resets after which a connection is closed gracefully: open watches continue, and the
+ * client sends new requests on a new connection. This must happen before nghttp2's own limit, which
+ * is a connection error. Node 20 fixes that one at 1,000 and 33 per second.
+ */
+export const RESET_RATE: Rate = process.versions.node.startsWith('20.')
+  ? { burst: 500, perSecond: 30 }
+  : { burst: 5_000, perSecond: 500 };
+
+/** Each SETTINGS frame may change the windows of all streams. */
+export const SETTINGS_RATE: Rate = { burst: 100, perSecond: 10 };
+
+/** Options that Node 20 ignores. */
+interface NewerOptions {
+  readonly streamResetBurst: number;
+  readonly streamResetRate: number;
+  readonly strictFieldWhitespaceValidation: boolean;
+}
+
+/** The limits in which servers differ. */
+export interface SessionLimits {
+  /** Concurrent requests; further ones wait at the client. Default 16,384. */
+  readonly streamsMax?: number;
+  /** The flow-control window of a request body. Default 256 KiB. */
+  readonly windowBytes?: number;
+}
+
+/** Returns the options of a server session. */
+export function sessionOptions(limits: SessionLimits): ServerOptions & NewerOptions {
+  return {
+    settings: {
+      maxConcurrentStreams: limits.streamsMax ?? 16_384,
+      initialWindowSize: limits.windowBytes ?? 256 * 1024,
+      maxHeaderListSize: HEADER_BYTES_MAX,
+    },
+    // Impersonation sends one field per group. The size limit is reached first.
+    maxHeaderListPairs: HEADER_BYTES_MAX / 32,
+    // In MB. Queued responses count, so at the default of 10 one large list would fail all other
+    // requests. The servers apply lower limits through `onQueued`.
+    maxSessionMemory: 1_024,
+    streamResetBurst: 2 * RESET_RATE.burst,
+    streamResetRate: 2 * RESET_RATE.perSecond,
+    // Otherwise Node silently drops a field whose value starts or ends with a space.
+    strictFieldWhitespaceValidation: false,
+  };
+}

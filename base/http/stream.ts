@@ -1,0 +1,215 @@
+/**
+ * One request on a `node:http2` stream, with memory accounting in both directions. Unlike Node's
+ * stream, it may be used after the client has reset it, and never reports a truncated body as
+ * complete.
+ */
+import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import { Readable } from 'node:stream';
+import type { Clock } from '../ports/clock';
+import { SendQueue } from './send-queue';
+
+/** The consumer of a request. */
+export interface StreamReader {
+  /** A chunk of the body. It shares memory with the socket's read buffer: copy it to keep it. */
+  onData(chunk: Uint8Array): void;
+  /** The body is complete. */
+  onEnd(): void;
+  /** Everything queued for the client has been sent. */
+  onDrain(): void;
+  /** The response is complete, or the stream was reset. Nothing follows. */
+  onClose(): void;
+}
+
+interface StreamOptions {
+  readonly clock: Clock;
+  readonly onQueued: (bytes: number) => void;
+}
+
+const RESET_CODES = {
+  cancel: constants.NGHTTP2_CANCEL,
+  internalError: constants.NGHTTP2_INTERNAL_ERROR,
+  refusedStream: constants.NGHTTP2_REFUSED_STREAM,
+} as const;
+
+/** Body bytes delivered without a call of `grant`. */
+const READ_AHEAD_BYTES = 64 * 1024;
+/** Handed to Node at a time: it copies a shared chunk for each time that it is written. */
+const BATCH_BYTES = 256 * 1024;
+/**
+ * How long the rest of a request body is discarded after the response, before the stream is reset
+ * (RFC 9113 8.1). curl loses a response that arrives together with the reset.
+ */
+const DISCARD_MS = 1_000;
+
+/** The server's side of a stream. */
+export class Http2Stream {
+  readonly #native: ServerHttp2Stream;
+  readonly #options: StreamOptions;
+  readonly #queue = new SendQueue();
+  #reader: StreamReader | undefined;
+  #ungrantedBytes = 0;
+  #reportedBytes = 0;
+  #trailers: OutgoingHttpHeaders | undefined;
+  #isWriting = false;
+  #isEnding = false;
+  #isClosed = false;
+
+  constructor(native: ServerHttp2Stream, options: StreamOptions) {
+    this.#native = native;
+    this.#options = options;
+    native.on('close', () => this.#close());
+    // After a reset with NO_ERROR, Node would wait for the body to be read, then emit 'end'.
+    native.on('aborted', () => process.nextTick(() => native.destroy()));
+    native.on('end', () => {
+      if (native.closed) native.destroy();
+      else this.#reader?.onEnd();
+    });
+    native.on('data', (chunk: Buffer) => this.#receive(chunk));
+  }
+
+  /** Memory held by response data that the client has not yet taken. */
+  get queuedBytes(): number {
+    return this.#queue.heldBytes;
+  }
+
+  /** Whether the reader's `onClose` is past. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  get hasResponded(): boolean {
+    return this.#native.headersSent;
+  }
+
+  /** Sets the reader, before any data arrives. */
+  attach(reader: StreamReader): void {
+    if (!this.#isClosed) this.#reader = reader;
+  }
+
+  /** Asks for more of the request body. */
+  grant(): void {
+    this.#ungrantedBytes = 0;
+    this.#native.resume();
+  }
+
+  /** Sends `100 Continue`. */
+  sendContinue(): void {
+    if (!this.#native.closed) this.#native.additionalHeaders({ ':status': 100 });
+  }
+
+  /** Sends the response headers. */
+  respond(headers: OutgoingHttpHeaders, { hasTrailers = false } = {}): void {
+    const native = this.#native;
+    if (native.closed) return;
+    native.respond(headers, { waitForTrailers: hasTrailers });
+    if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
+  }
+
+  /** Queues a chunk of the response. The caller must not change it afterwards. */
+  write(chunk: Uint8Array): void {
+    if (this.#isEnding || this.#native.writableEnded || chunk.length === 0) return;
+    this.#queue.push(chunk);
+    this.#report();
+    this.#scheduleFlush();
+  }
+
+  /** Ends the response. Without an earlier `respond`, `trailers` are its only headers. */
+  end(trailers?: OutgoingHttpHeaders): void {
+    if (this.#isEnding || this.#native.closed) return;
+    this.#isEnding = true;
+    this.#trailers = trailers;
+    if (!this.hasResponded) this.#native.respond(trailers, { endStream: true });
+    this.grant();
+    this.#scheduleFlush();
+  }
+
+  /** Resets the stream, unless the response is complete. */
+  reset(code: keyof typeof RESET_CODES): void {
+    if (this.#isClosed) return;
+    const native = this.#native;
+    // `close` would first end the response normally, so that a truncated one could look complete.
+    if (native.headersSent) native.destroy(new Error(`The stream was reset: ${code}`));
+    else native.close(RESET_CODES[code]);
+    this.#close();
+  }
+
+  #receive(chunk: Buffer): void {
+    if (this.#isEnding || this.#isClosed) return;
+    this.#ungrantedBytes += chunk.length;
+    this.#reader?.onData(chunk);
+    if (this.#ungrantedBytes < READ_AHEAD_BYTES) return;
+    this.#native.push = pushCopy;
+    this.#native.pause();
+  }
+
+  /** Deferred, so that the chunks of one tick and the end of the stream share frames. */
+  #scheduleFlush(): void {
+    if (this.#isWriting) return;
+    this.#isWriting = true;
+    process.nextTick(() => this.#flush());
+  }
+
+  #flush(): void {
+    const native = this.#native;
+    if (native.closed) return;
+    const batch = this.#queue.peek(BATCH_BYTES);
+    const last = batch.pop();
+    if (last === undefined) {
+      this.#isWriting = false;
+      if (this.#isEnding) this.#finish();
+      else this.#reader?.onDrain();
+      return;
+    }
+    const count = batch.length + 1;
+    native.cork();
+    for (const chunk of batch) native.write(chunk);
+    native.write(last, () => {
+      for (let i = 0; i < count; i++) this.#queue.shift();
+      this.#report();
+      this.#flush();
+    });
+    if (this.#isEnding && count === this.#queue.length) native.end();
+    else native.uncork();
+  }
+
+  #finish(): void {
+    const native = this.#native;
+    if (!native.writableEnded) native.end();
+    // A gRPC client keeps its side of a streaming call open until it sees the reset.
+    if (!native.readableEnded) this.#resetAfter(this.#trailers === undefined ? DISCARD_MS : 1);
+    this.#close();
+  }
+
+  #resetAfter(ms: number): void {
+    const native = this.#native;
+    const cancel = this.#options.clock.after(ms, () => {
+      native.off('close', cancel);
+      // A reset would overtake the last frame of the response, if that is still queued.
+      if (native.state.localClose === 0) this.#resetAfter(Math.min(2 * ms, DISCARD_MS));
+      else native.close();
+    });
+    native.on('close', cancel);
+  }
+
+  #close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#queue.clear();
+    this.#report();
+    const reader = this.#reader;
+    this.#reader = undefined;
+    reader?.onClose();
+  }
+
+  #report(): void {
+    const change = this.#queue.heldBytes - this.#reportedBytes;
+    if (change === 0) return;
+    this.#reportedBytes += change;
+    this.#options.onQueued(change);
+  }
+}
+
+/** Each chunk that a paused stream buffers, even of one byte, would retain a 64 KiB read buffer. */
+function pushCopy(this: Readable, chunk: Uint8Array | null): boolean {
+  return Readable.prototype.push.call(this, chunk === null ? null : new Uint8Array(chunk));
+}
