@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
+import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';
 
@@ -10,6 +11,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
        npm run bench -- etcd [--only PART,...] [--json] [--seconds N]
        npm run bench -- raft [--only PART,...] [--tries N] [--minutes N] [--profile NAME]
        npm run bench -- api [--only PART,...] [--seconds N]
+       npm run bench -- kubernetes [--only PART,...] [--seconds N]
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
@@ -17,6 +19,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
   raft    failover and recovery times; parts: ${Object.keys(RAFT_PARTS).join(', ')}
   api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
+  kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
+          (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
 
   --only PART   these parts (default: all)
   --json        print JSON (store and etcd only)
@@ -27,6 +31,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   --profile NAME  measure failover and partitions for one profile: up, default or fast
   --minutes N   how long elections are counted under full load (default 10)`;
 
+const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes'];
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes'] as const;
 
 async function main(): Promise<number> {
@@ -45,7 +50,7 @@ async function main(): Promise<number> {
     },
   });
   const name = positionals[0] ?? '';
-  if (values.help || positionals.length !== 1 || !['store', 'etcd', 'raft', 'api'].includes(name)) {
+  if (values.help || positionals.length !== 1 || !BENCHMARKS.includes(name)) {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
@@ -62,6 +67,9 @@ async function main(): Promise<number> {
     if (parts === undefined) return 2;
     const amounts = { seconds, keys: number('keys'), versions: number('versions') };
     await benchStore(name, parts, amounts, { json });
+  } else if (name === 'kubernetes') {
+    const parts = partsOf(KUBERNETES_PARTS, only);
+    return parts === undefined ? 2 : benchKubernetes(parts, seconds);
   } else if (name === 'api') {
     const parts = partsOf(API_PARTS, only);
     if (parts === undefined) return 2;

@@ -31,10 +31,7 @@ export interface ApiCluster {
 /** Starts three replicas and an API server, with users beside the administrator. */
 export async function startApiCluster(users: readonly string[]): Promise<ApiCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
-  const tokens = join(directory, 'tokens');
-  // `system:masters` is exempt from limits, and with them from what is measured.
-  const all = ['root', ...users].map((user) => `${user},${user},,`);
-  writeFileSync(tokens, `${all.join('\n')}\n`.replace('root,root,,', 'root,root,,system:masters'));
+  const tokens = writeTokenFile(directory, users);
   const args = ['up', '--data-dir', directory, '--port', '0', '--token-file', tokens];
   const child = spawn(process.execPath, [KEELSON, ...args], {
     // By the channel it learns that this process is gone, however that ended.
@@ -56,20 +53,33 @@ export async function startApiCluster(users: readonly string[]): Promise<ApiClus
   const url = /https:\/\/[^ ]+:\d+/.exec(output)?.[0] ?? '';
   const authority = readFileSync(join(directory, 'pki', 'api-ca.crt'), 'utf8');
   const target = (token: string): ApiTarget => ({ url, authority, token });
-  const root = new ApiClient(target('root'));
-  const path = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings';
-  const apiGroup = 'rbac.authorization.k8s.io';
-  const status = await root.send('POST', path, {
-    metadata: { name: 'bench' },
-    roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: users.map((name) => ({ apiGroup, kind: 'User', name })),
-  });
-  root.close();
-  if (status !== 201) throw new Error(`Cannot create the RBAC binding: status ${String(status)}`);
+  await grantAdmin(target('root'), users);
   const processes = [...output.matchAll(/^ {2}(\S+) .* process (\d+)$/gm)];
   const pids = processes.map(([, , pid]) => Number(pid));
   const apiServer = Number(processes.find(([, name]) => name?.startsWith('apiserver'))?.[2]);
   return { directory, apiServer, pids, target, close };
+}
+
+/** Writes a token file for `users` and the administrator `root`; returns its path. */
+export function writeTokenFile(directory: string, users: readonly string[]): string {
+  const path = join(directory, 'tokens');
+  // `system:masters` is exempt from limits, and with them from what is measured.
+  const lines = ['root,root,,system:masters', ...users.map((user) => `${user},${user},`)];
+  writeFileSync(path, `${lines.join('\n')}\n`);
+  return path;
+}
+
+/** Binds `users` to the role `cluster-admin`. */
+export async function grantAdmin(root: ApiTarget, users: readonly string[]): Promise<void> {
+  const client = new ApiClient(root);
+  const apiGroup = 'rbac.authorization.k8s.io';
+  const status = await client.send('POST', `/apis/${apiGroup}/v1/clusterrolebindings`, {
+    metadata: { name: 'bench' },
+    roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: users.map((name) => ({ apiGroup, kind: 'User', name })),
+  });
+  client.close();
+  if (status !== 201) throw new Error(`Creating a ClusterRoleBinding returned status ${status}`);
 }
 
 /** One connection of one user. */
@@ -79,6 +89,8 @@ export class ApiClient {
 
   constructor({ url, authority, token }: ApiTarget) {
     this.#session = connect(url, { ca: authority });
+    // Its open streams report the error.
+    this.#session.on('error', () => undefined);
     this.#token = token;
   }
 
