@@ -8,7 +8,7 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { Cancel, Clock } from '../ports/clock';
 import { HEADER_BYTES_MAX, headerListBytes, joinHeaders, type Http2Headers } from './headers';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
@@ -44,7 +44,7 @@ const ignore = (): void => undefined;
 
 /** One client connection. */
 export class Http2Connection {
-  readonly #socket: Socket;
+  readonly #socket: Duplex;
   readonly #options: Http2ConnectionOptions;
   readonly #session: ServerHttp2Session;
   readonly #resets: TokenBucket;
@@ -53,7 +53,7 @@ export class Http2Connection {
   #lastActiveMs: number;
   #cancelTimer: Cancel = ignore;
 
-  constructor(socket: Socket, options: Http2ConnectionOptions) {
+  constructor(socket: Duplex, options: Http2ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
     this.#resets = new TokenBucket(options.clock, RESET_RATE);

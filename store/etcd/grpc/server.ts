@@ -7,6 +7,7 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import { certifiedNameOf } from './certified-name';
 import {
   Http2Connection,
+  withMaskedAuthority,
   type Http2Headers,
   type Http2Stream,
   type StreamReader,
@@ -64,9 +65,10 @@ export class GrpcServer {
       socket.destroy();
       return;
     }
+    socket.setNoDelay(true);
     const certifiedName = (): string | undefined => certifiedNameOf(socket);
     const callOptions = { ...this.#callOptions, certifiedName };
-    const connection = new Http2Connection(socket, {
+    const connection = new Http2Connection(withMaskedAuthority(socket), {
       clock: this.#options.clock,
       onStream: (stream, headers) => this.#serve(stream, headers, callOptions),
       onQueued: (bytes) => this.#options.memory.hold(bytes),
