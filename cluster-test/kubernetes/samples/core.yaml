@@ -150,3 +150,28 @@ event-new:
   type: Normal
   deprecatedCount: 0
   deprecatedSource: { component: '' }
+lease:
+  apiVersion: coordination.k8s.io/v1
+  kind: Lease
+  spec:
+    holderIdentity: one
+    leaseDurationSeconds: 15
+    leaseTransitions: 1
+    acquireTime: '2015-01-01T00:00:00.000000Z'
+    renewTime: '2015-01-01T00:00:01.500000Z'
+    strategy: OldestEmulationVersion
+priorityclass:
+  apiVersion: scheduling.k8s.io/v1
+  kind: PriorityClass
+  value: 1000
+  globalDefault: false
+  description: important
+  preemptionPolicy: Never
+runtimeclass:
+  apiVersion: node.k8s.io/v1
+  kind: RuntimeClass
+  handler: runsc
+  overhead: { podFixed: { cpu: 100m } }
+  scheduling:
+    nodeSelector: { beta.kubernetes.io/os: linux }
+    tolerations: [{ key: sandbox, operator: Equal, value: a, effect: NoSchedule }]
