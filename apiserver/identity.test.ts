@@ -138,7 +138,7 @@ t.test('TokenReview tells whose token it is and for whom (K68, K70)', async (t) 
       '[invalid bearer token, token audiences ["vault"] is invalid for the target audiences ' +
       `["${ISSUER}"]]`,
   });
-  t.same((await review({ token: 'x' })).json.status, { error: 'invalid bearer token' });
+  t.same((await review({ token: 'x' })).json.status, { error: 'invalid bearer token', user: {} });
   t.match((await review({})).json, { code: 400 });
 });
 

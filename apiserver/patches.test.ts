@@ -62,7 +62,7 @@ t.test('patches: merge, JSON, their faults, and what is refused (K52)', async (t
   });
   t.equal(
     (await api.patch(`${CM}/a`, 'merge', { data: { s: 5 } })).status,
-    400,
+    422,
     'the result is typed',
   );
 });

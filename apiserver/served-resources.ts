@@ -124,6 +124,7 @@ export class Storages {
       selectable,
       leases,
       metrics,
+      format: definition.builtin?.format,
       ...(transformer === undefined ? {} : { transformer }),
     });
     if (this.#options.withoutCache) return storage;

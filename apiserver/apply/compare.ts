@@ -6,7 +6,7 @@ import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { MEMBER, nodeOf, type FieldSet } from './field-set';
 import { itemsByName, namedItems, onlyItem } from './list-items';
-import { fieldTypeOf, isMerged, type ListType, type MapType, type MergeType } from './merge-type';
+import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
 /** The fields that differ between two objects; none is in two of the sets. */
 export interface Changes {
@@ -19,8 +19,13 @@ export interface Changes {
 /** Compares two objects of one type. */
 export function compareObjects(type: MergeType, old: JsonObject, now: JsonObject): Changes {
   const comparison = new Comparison();
-  if (type.map !== undefined) comparison.fields(type.map, old, now);
+  if (type.map !== undefined) comparison.fields(type.map, withMetadata(old), withMetadata(now));
   return comparison;
+}
+
+/** Every object has metadata, so no write adds or removes the field itself. */
+function withMetadata(object: JsonObject): JsonObject {
+  return { ...object, metadata: object['metadata'] ?? emptyObject };
 }
 
 const emptyObject: JsonObject = {};
@@ -41,14 +46,7 @@ class Comparison implements Changes {
   #field(map: MapType, name: string, old: JsonObject, now: JsonObject): void {
     const before = Object.hasOwn(old, name) ? old[name] : undefined;
     const after = Object.hasOwn(now, name) ? now[name] : undefined;
-    if (before === after) return;
-    const type = fieldTypeOf(map, name);
-    const isThere =
-      (before === undefined || after === undefined) && isMerged(type) && map.isAlwaysThere(name);
-    // A null that was written is a value: in the place of another one it is a change, no removal.
-    const empty = isThere ? null : undefined;
-    const [from = empty, to = empty] = [before, after];
-    this.#value(`f:${name}`, type, from, to);
+    if (before !== after) this.#value(`f:${name}`, fieldTypeOf(map, name), before, after);
   }
 
   #value(name: string, type: MergeType, old: Json | undefined, now: Json | undefined): void {

@@ -1,7 +1,7 @@
 /** The items of a list that is merged, by the names they have in a field set (K55). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json } from '../machinery/object';
-import { keyName, valueName } from './field-set';
+import { keyName, valueName, type FieldSet } from './field-set';
 import type { ListType } from './merge-type';
 
 /** A list item and its name. */
@@ -45,7 +45,7 @@ function setName(item: Json): string {
   throw new UnnamedItem('not supported: associative list with lists as elements');
 }
 
-/** All items with their names; one that has none, which can only be old, is known by its place. */
+/** All items with their names; one that has none is known by its place. */
 export function namedItems(list: ListType, items: readonly Json[]): readonly NamedItem[] {
   return items.map((item, index) => {
     try {
@@ -55,6 +55,14 @@ export function namedItems(list: ListType, items: readonly Json[]): readonly Nam
       return { name: `i:${String(index)}`, item };
     }
   });
+}
+
+/** Whether a set has an item that is known only by its place. */
+export function hasUnnamedItem(set: FieldSet): boolean {
+  for (const name in set) {
+    if (name.startsWith('i:') || hasUnnamedItem(set[name] as FieldSet)) return true;
+  }
+  return false;
 }
 
 /** The items by name: usually one each; of several nobody can say which is which. */

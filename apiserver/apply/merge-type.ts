@@ -34,8 +34,6 @@ export interface MapType {
   field(name: string): MergeType | undefined;
   /** The type of all other fields; undefined: there are no others. */
   readonly values: MergeType | undefined;
-  /** Whether the field is there even when it is empty, so that nobody owns that it exists. */
-  isAlwaysThere(name: string): boolean;
 }
 
 /** Types that are written as texts or numbers although they have a definition. */
@@ -52,7 +50,6 @@ const anythingMap: MapType = {
     return anything;
   },
   field: () => undefined,
-  isAlwaysThere: () => false,
 };
 
 /** Anything: objects are merged, everything else is replaced. */
@@ -76,16 +73,6 @@ const objectMeta = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 const headTypes: ReadonlyMap<string, MergeType> = new Map([
   ['kind', { scalar: 'string' }],
   ['apiVersion', { scalar: 'string' }],
-]);
-
-/**
- * Fields of built-in types whose struct Go keeps by value: there is no way to leave them out, no
- * more than a list that is required. Those below a list are not here, they make no difference.
- */
-const embeddedStructs: ReadonlySet<string> = new Set([
-  ...['metadata', 'spec', 'status', 'template', 'jobTemplate', 'strategy', 'updateStrategy'],
-  ...['resources', 'names', 'acceptedNames', 'source', 'deprecatedSource', 'loadBalancer'],
-  ...['daemonEndpoints', 'kubeletEndpoint', 'nodeInfo', 'devices', 'pool'],
 ]);
 
 /** Makes types of schemas; each is made once, when it is first looked at. */
@@ -116,7 +103,6 @@ export class MergeTypes {
         isAtomic: false,
         values: map.values,
         field: (name) => headTypes.get(name) ?? (name === 'metadata' ? metadata : map.field(name)),
-        isAlwaysThere: (name) => name === 'metadata' || map.isAlwaysThere(name),
       },
     };
   }
@@ -167,14 +153,9 @@ export class MergeTypes {
     };
   }
 
-  /** k8s: a key that must be there but is left out has the empty value of its type. */
   #defaultKey(items: StructuralSchema, key: string): Json | undefined {
     const item = items.$ref === undefined ? items : this.#lookup(items.$ref);
-    const field = item?.properties?.[key];
-    if (field?.default !== undefined) return field.default;
-    const isBuiltin = items.$ref !== undefined;
-    if (!isBuiltin || item?.required?.includes(key) !== true) return undefined;
-    return field?.type === 'integer' ? 0 : '';
+    return item?.properties?.[key]?.default;
   }
 
   #map(schema: StructuralSchema): MapType {
@@ -191,11 +172,6 @@ export class MergeTypes {
         if (typeof additionalProperties === 'object') return typeOf(additionalProperties);
         return isAnyKept || additionalProperties === true ? anything : undefined;
       },
-      isAlwaysThere: (name) => {
-        const found = Object.hasOwn(properties, name) ? properties[name] : undefined;
-        if (found?.$ref !== undefined) return embeddedStructs.has(name);
-        return found?.items?.$ref !== undefined && schema.required?.includes(name) === true;
-      },
     };
   }
 }
@@ -208,9 +184,4 @@ function isOpen(schema: StructuralSchema): boolean {
 /** The type of a field or a key of a map; what is not declared holds anything. */
 export function fieldTypeOf(map: MapType, name: string): MergeType {
   return map.field(name) ?? map.values ?? anything;
-}
-
-/** Whether the parts of a value are owned one by one. */
-export function isMerged({ map, list }: MergeType): boolean {
-  return map?.isAtomic === false || list?.isAtomic === false;
 }

@@ -7,6 +7,8 @@ export interface VersionForm {
   readonly type: MergeType;
   fromStored(object: JsonObject): JsonObject;
   toStored(object: JsonObject): JsonObject;
+  /** An object of this version with every field that its JSON always has, even as null. */
+  marshal(object: JsonObject): JsonObject;
 }
 
 /** A resource, seen through the subresource that a request writes. */

@@ -5,11 +5,13 @@
  *
  * Objects are given as they are stored; each entry is judged in the version it was made in.
  */
+import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { compareObjects, type Changes } from './compare';
 import { fieldsOf } from './configuration';
 import { withoutDropped } from './dropped-fields';
 import { difference, intersection, isNothing, union, type FieldSet } from './field-set';
+import { hasUnnamedItem } from './list-items';
 import { capUpdates, ownerId, type ManagedEntry, type Owner } from './managed-fields';
 import { mergeConfiguration } from './merge';
 import { ownedPart, type OwnedKind, type VersionForm } from './owned-kind';
@@ -27,10 +29,10 @@ export interface OwnedWrite {
 class VersionedChanges {
   readonly #kind: OwnedKind;
   readonly #old: JsonObject;
-  readonly #now: JsonObject;
+  readonly #now: (form: VersionForm) => JsonObject;
   readonly #known = new Map<string, Changes | undefined>();
 
-  constructor(kind: OwnedKind, old: JsonObject, now: JsonObject) {
+  constructor(kind: OwnedKind, old: JsonObject, now: (form: VersionForm) => JsonObject) {
     this.#kind = kind;
     this.#old = old;
     this.#now = now;
@@ -44,9 +46,14 @@ class VersionedChanges {
   #compare(apiVersion: string): Changes | undefined {
     const form = this.#kind.version(apiVersion);
     if (form === undefined) return undefined;
-    const [old, now] = [form.fromStored(this.#old), form.fromStored(this.#now)];
+    const [old, now] = [servedAs(form, this.#old), this.#now(form)];
     return compareObjects(form.type, ownedPart(old, this.#kind), ownedPart(now, this.#kind));
   }
+}
+
+/** A stored object as clients see it. One that does not exist yet is its type's zero value. */
+function servedAs(form: VersionForm, stored: JsonObject): JsonObject {
+  return form.marshal(form.fromStored(stored));
 }
 
 /** The entries with what a write changed or removed taken from them. */
@@ -68,10 +75,12 @@ export function trackUpdate(
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
 ): readonly ManagedEntry[] {
   const { kind, owner, entries } = write;
-  const changes = new VersionedChanges(kind, old, now);
+  const changes = new VersionedChanges(kind, old, (form) => servedAs(form, now));
   const own = changes.in(owner.apiVersion);
   const others = withoutChanges(entries, changes);
   if (own === undefined || isNothing(own.set)) return others;
+  // k8s cannot track an object with a list item that lacks its key, and forgets all its managers.
+  if (hasUnnamedItem(own.set)) return [];
   const previous = others.find((entry) => ownerId(entry) === ownerId(owner));
   const fields = previous === undefined ? own.set : union(previous.fields, own.set);
   const entry = { ...owner, time: write.now, fields };
@@ -115,15 +124,21 @@ export function applyConfiguration(
   const others = entries.filter((entry) => entry !== previous);
   const fields = fieldsOf(form.type, ownedPart(configuration, kind));
   const own: ManagedEntry = { ...owner, time: write.now, fields };
-  const merged = form.toStored(mergeConfiguration(form.type, form.fromStored(live), configuration));
+  const served = servedAs(form, live);
+  const merged = form.toStored(mergeConfiguration(form.type, served, configuration));
   const object =
     previous === undefined
       ? merged
       : withoutDropped(kind, merged, { previous, owners: [...others, own] });
-  const changes = new VersionedChanges(kind, live, object);
+  // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
+  const resultIn = (each: VersionForm): JsonObject =>
+    each === form ? each.fromStored(object) : servedAs(each, object);
+  const changes = new VersionedChanges(kind, live, resultIn);
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
-  return { kind: 'applied', object, entries: [...withoutChanges(others, changes), own] };
+  const time = sameJson(served, resultIn(form)) ? previous?.time : write.now;
+  const owners = [...withoutChanges(others, changes), { ...own, time }];
+  return { kind: 'applied', object, entries: owners };
 }
 
 function conflictsOf(

@@ -74,7 +74,7 @@ export function isServedAsStored(definition: ResourceDefinition): boolean {
 export function toServed(definition: ResourceDefinition, stored: StoredObject): ServedObject {
   if (isServedAsStored(definition)) return stored;
   const object = toServedForm(definition, stored.object);
-  return { object, json: encodeJson(object) };
+  return { object, json: encodeJson(definition.builtin?.served.marshal(object) ?? object) };
 }
 
 /** The parsed part of {@link toServed}. */
@@ -99,5 +99,6 @@ export function toStoredForm(
   const converted = definition.conversion?.toStored(object) ?? object;
   const group = definition.storageGroup ?? definition.group;
   const apiVersion = apiVersionOf({ group, version: definition.storageVersion });
-  return { ...converted, kind: definition.kind, apiVersion };
+  const stored = { ...converted, kind: definition.kind, apiVersion };
+  return definition.builtin?.stored.normalize(stored) ?? stored;
 }

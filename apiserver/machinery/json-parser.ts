@@ -22,15 +22,25 @@ export class JsonSyntaxError extends Error {
   }
 }
 
+/** Where Go reads JSON into a struct differently than into a map. */
+export interface JsonParseOptions {
+  /** Makes a `JsonNumber` of a number whose text a double loses: `2.0` is not an integer. */
+  readonly keepsNumberText?: boolean;
+  /** Merges the objects of a field that occurs twice; otherwise the last one wins. */
+  readonly mergesDuplicates?: boolean;
+}
+
 /** One pass over one text. */
 export class JsonParser {
   readonly #text: string;
+  readonly #options: JsonParseOptions;
   readonly #path: (string | number)[] = [];
   #at = 0;
   readonly duplicateFields: string[] = [];
 
-  constructor(text: string) {
+  constructor(text: string, options: JsonParseOptions = {}) {
     this.#text = text;
+    this.#options = options;
   }
 
   /** The value that the whole text is. */
@@ -75,8 +85,10 @@ export class JsonParser {
         if (!this.#isNext(':')) throw this.#invalid('after object key');
         this.#at++;
         this.#path[depth] = name;
-        if (Object.hasOwn(object, name)) this.#addDuplicate();
-        setField(object, name, this.#value());
+        const isDuplicate = Object.hasOwn(object, name);
+        if (isDuplicate) this.#addDuplicate();
+        const add = isDuplicate && this.#options.mergesDuplicates === true ? mergeField : setField;
+        add(object, name, this.#value());
       } while (this.#isAnother('}', 'after object key:value pair'));
     }
     this.#path.pop();
@@ -192,7 +204,9 @@ export class JsonParser {
       const why = `strconv.ParseFloat: parsing ${JSON.stringify(text)}: value out of range`;
       throw new JsonSyntaxError(why, start);
     }
-    return value;
+    if (this.#options.keepsNumberText !== true || typeof value !== 'number') return value;
+    const isExact = isInteger ? Number.isSafeInteger(value) : String(value) === text;
+    return isExact ? value : new JsonNumber(text);
   }
 
   #digits(context: string): void {
@@ -269,6 +283,19 @@ export function setField(object: Record<string, Json>, name: string, value: Json
   } else {
     object[name] = value;
   }
+}
+
+function mergeField(object: Record<string, Json>, name: string, value: Json): void {
+  const earlier = Object.hasOwn(object, name) ? object[name] : undefined;
+  if (isRecord(earlier) && isRecord(value)) {
+    for (const [key, inner] of Object.entries(value)) mergeField(earlier, key, inner);
+  } else {
+    setField(object, name, value);
+  }
+}
+
+function isRecord(value: unknown): value is Record<string, Json> {
+  return value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 function quoteCharacter(character: string): string {

@@ -2,7 +2,7 @@
  * JSON in and out. Bodies of clients go through the exact parser of `json-parser.ts`; what this
  * server wrote itself goes through `JSON.parse`, unless it holds a number that needs its digits.
  */
-import { JsonParser, JsonSyntaxError } from './json-parser';
+import { JsonParser, JsonSyntaxError, type JsonParseOptions } from './json-parser';
 import { bigNumberMark, JsonNumber, type Json, type JsonObject } from './object';
 
 /** What parsing a body gave. */
@@ -31,13 +31,13 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /** Parses a request body: duplicate fields are reported, int64 is exact (K32, K50). */
-export function parseJson(bytes: Uint8Array): JsonParseResult {
-  return parseJsonText(decoder.decode(bytes));
+export function parseJson(bytes: Uint8Array, options?: JsonParseOptions): JsonParseResult {
+  return parseJsonText(decoder.decode(bytes), options);
 }
 
 /** {@link parseJson} of a text. */
-export function parseJsonText(text: string): JsonParseResult {
-  const parser = new JsonParser(text);
+export function parseJsonText(text: string, options?: JsonParseOptions): JsonParseResult {
+  const parser = new JsonParser(text, options);
   try {
     const value = parser.parse();
     return { kind: 'parsed', value, duplicateFields: parser.duplicateFields };

@@ -224,6 +224,7 @@ t.test('merge patch, the examples of RFC 7386', (t) => {
     [{ a: [{ b: 'c' }] }, { a: [1] }, { a: [1] }],
     [{ e: null }, { a: 1 }, { e: null, a: 1 }],
     [[1, 2], { a: 'b', c: null }, { a: 'b' }],
+    [{}, { a: [{ b: null }, null] }, { a: [{}, null] }],
     [{}, { a: { bb: { ccc: null } } }, { a: { bb: {} } }],
   ];
   for (const [document, patch, expected] of cases) {
@@ -242,23 +243,26 @@ t.test('quantities get their canonical form (K32)', (t) => {
     '1.1Gi': '1181116006400m',
     '100000': '100k',
     '1e3': '1e3',
-    '1E3': '1e3',
+    '1E3': '1E3',
+    '1.100': '1.100',
+    '1e200': '100e198',
+    '100Ei': '9223372036854775807',
     '1E': '1E',
     '0': '0',
     '0Gi': '0',
     '-1500m': '-1500m',
     '.5': '500m',
-    '5.': '5',
+    '5.': '5.',
     '0.1n': '1n',
     '512Mi': '512Mi',
     '1023': '1023',
-    '99999999999999999999': '9223372036854775807',
+    '99999999999999999999': '99999999999999999999',
     '1Gb': undefined,
     '': undefined,
-    '.': undefined,
+    '.': '0',
     ten: undefined,
     '1 Gi': undefined,
-    ['1'.padStart(quantityLengthMax, '0')]: '1',
+    ['1000'.padStart(quantityLengthMax, '0')]: '1k',
     ['1'.padStart(quantityLengthMax + 1, '0')]: undefined,
   };
   for (const [text, expected] of Object.entries(cases)) {
@@ -290,7 +294,10 @@ t.test('times are UTC in whole seconds, micro times have six digits', (t) => {
   t.equal(formatTime(0), '1970-01-01T00:00:00Z');
   t.equal(canonicalTime('2024-02-29T23:59:59.999Z'), '2024-02-29T23:59:59Z');
   t.equal(canonicalTime('2020-01-01T01:02:03+02:00'), '2019-12-31T23:02:03Z');
-  t.equal(canonicalMicroTime('2020-01-01T00:00:00.5Z'), '2020-01-01T00:00:00.500000Z');
+  t.equal(canonicalMicroTime('2020-01-01T00:00:00,500000Z'), '2020-01-01T00:00:00.500000Z');
+  t.equal(canonicalMicroTime('2020-01-01T00:00:00.5Z'), undefined);
+  t.equal(canonicalTime('2023-04-31T00:00:00Z'), undefined);
+  t.equal(canonicalTime('9999-12-31T23:59:59-01:00'), undefined);
   t.equal(canonicalTime('2023-02-29T00:00:00Z'), undefined);
   t.equal(canonicalTime('yesterday'), undefined);
   t.equal(

@@ -14,8 +14,7 @@ export interface Quantity {
   readonly family: Family;
 }
 
-/** The text of the 400 for what is no quantity. */
-export const quantityFormatText =
+const quantityFormatText =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
 /** Longer texts are none: nobody writes so many digits, and exact arithmetic takes its time. */
@@ -47,17 +46,18 @@ const decimalSuffixes = new Map([...decimalPowers].map(([suffix, power]) => [pow
 const binarySuffixes = ['', ...binaryPowers.keys()];
 
 const nano = 1_000_000_000n;
-/** 2^63-1: larger values become it. */
+/** 2^63-1: larger values with a binary suffix become it. */
 const nanosMax = 9_223_372_036_854_775_807n * nano;
-/** Exponents beyond this are over the largest or under the smallest value anyway. */
-const exponentMax = 100;
+/** Larger exponents count as this one, which bounds the cost of exact arithmetic. */
+const exponentMax = 1_000;
 
 /** Parses a quantity; undefined if the text is none. */
 export function parseQuantity(text: string): Quantity | undefined {
   const match = pattern.exec(text);
   if (match === null || text.length > quantityLengthMax) return undefined;
   const [, sign = '', whole = '', fraction = '', suffix = ''] = match;
-  if (whole === '' && fraction === '') return undefined;
+  // k8s reads a sign, a point or a suffix without digits as zero, but for the largest suffixes.
+  if (text === '' || (whole + fraction === '' && /^[PE]i$/.test(suffix))) return undefined;
   const scale = scaleOf(suffix);
   if (scale === undefined) return undefined;
   // digits * 10^(power - fraction.length) * 2^shift, in billionths.
@@ -69,7 +69,7 @@ export function parseQuantity(text: string): Quantity | undefined {
     const divisor = 10n ** BigInt(-exponent);
     nanos = (nanos + divisor - 1n) / divisor; // Away from zero; the sign comes after.
   }
-  if (nanos > nanosMax) nanos = nanosMax;
+  if (scale.family === 'binary' && nanos > nanosMax) nanos = nanosMax;
   return { nanos: sign === '-' ? -nanos : nanos, family: scale.family };
 }
 
@@ -102,16 +102,15 @@ export function formatQuantity({ nanos, family }: Quantity): string {
     }
     return `${number.toString()}${binarySuffixes[step] ?? ''}`;
   }
-  let number = nanos;
+  const digits = nanos.toString();
+  let end = digits.length;
   let power = -9;
-  while (number % 1000n === 0n && power < 18) {
-    number /= 1000n;
+  while (digits.endsWith('000', end) && power < (family === 'exponent' ? exponentMax - 2 : 18)) {
+    end -= 3;
     power += 3;
   }
-  if (family === 'exponent') {
-    return power === 0 ? number.toString() : `${number.toString()}e${String(power)}`;
-  }
-  return `${number.toString()}${decimalSuffixes.get(power) ?? ''}`;
+  const suffix = family === 'exponent' && power !== 0 ? `e${power}` : decimalSuffixes.get(power);
+  return digits.slice(0, end) + (suffix ?? '');
 }
 
 /** Small or broken numbers are written in decimals: binary suffixes would lose digits. */
@@ -120,8 +119,35 @@ function isWholeAndLarge(nanos: bigint): boolean {
   return size >= 1024n * nano && nanos % nano === 0n;
 }
 
-/** The canonical text of a quantity's text; undefined if it is none. */
+/** The text that k8s writes back for a quantity's text; undefined if it is none. */
 export function canonicalQuantity(text: string): string | undefined {
-  const quantity = parseQuantity(text.trim());
-  return quantity === undefined ? undefined : formatQuantity(quantity);
+  if (/^[1-9]\d{0,2}(?:m|[KMGT]i)?$/.test(text)) return text;
+  const trimmed = text.trim();
+  const quantity = parseQuantity(trimmed);
+  if (quantity === undefined) return undefined;
+  const canonical = keepsSpelling(trimmed) ? trimmed : formatQuantity(quantity);
+  return canonical.length > quantityLengthMax ? undefined : canonical;
+}
+
+/** k8s keeps the text of a short quantity that a rough test takes for canonical: `1.100`, `+1`. */
+function keepsSpelling(text: string): boolean {
+  const [, , whole = '', fraction = '', suffix = ''] = pattern.exec(text) ?? [];
+  const scale = scaleOf(suffix);
+  const significant = whole.replace(/^0+/, '');
+  if (scale === undefined || significant === '') return false;
+  const digits = significant + fraction;
+  if (scale.family === 'binary') {
+    const isShort = digits.length + (Number(scale.shift) * 3) / 10 <= 14;
+    return isShort && fraction === '' && Number(digits) % 8 !== 0;
+  }
+  const power = scale.power - fraction.length;
+  return digits.length <= 18 && power >= -9 && power % 3 === 0 && !digits.endsWith('000');
+}
+
+/** Why a text is not a quantity, in the words of k8s. */
+export function quantityProblem(text: string): string {
+  const suffix = pattern.exec(text.trim())?.[4];
+  if (suffix === undefined || suffix === '') return quantityFormatText;
+  const part = scaleOf(suffix) === undefined ? "quantity's suffix" : 'numeric part of quantity';
+  return `unable to parse ${part}`;
 }

@@ -58,16 +58,27 @@ export function parseTime(text: string): number | undefined {
   return parseTimestamp(text)?.wallMs;
 }
 
+/** Most times are canonical already: a day that every year has, and a time of day in UTC. */
+const plainDate =
+  /^\d{4}-(?!02-29|02-3|(?:0[469]|11)-31)(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])T/;
+const plainClock = /^.{11}(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
+
 /** The form in which k8s `metav1.Time` is stored: UTC, whole seconds. */
 export function canonicalTime(text: string): string | undefined {
+  if (plainDate.test(text) && plainClock.test(text)) return text;
   const time = parseTimestamp(text);
-  return time === undefined ? undefined : formatTime(time.wallMs);
+  return time && withinYears(formatTime(time.wallMs));
 }
 
-/** The form in which k8s `metav1.MicroTime` is stored: UTC, six digits. */
+/** The form in which k8s `metav1.MicroTime` is stored: UTC. It must have six fractional digits. */
 export function canonicalMicroTime(text: string): string | undefined {
-  const time = parseTimestamp(text);
-  return time === undefined ? undefined : formatMicroTime(time.wallMs, time.micros);
+  const time = /[.,]\d{6}[Z+-]/.test(text) ? parseTimestamp(text) : undefined;
+  return time && withinYears(formatMicroTime(time.wallMs, time.micros));
+}
+
+/** An offset can move a time out of the years 0000 to 9999, and no client could read it back. */
+function withinYears(text: string): string | undefined {
+  return pattern.test(text) ? text : undefined;
 }
 
 /** Why a text is no time, in the words of Go's `time.Parse`. */
@@ -87,7 +98,10 @@ export function timeProblem(text: string, layout: 'seconds' | 'micros'): string 
     }
     rest = rest.slice(found.length);
   }
-  rest = rest.replace(/^[.,]\d+/, '');
+  if (layout === 'micros' && !/^[.,]\d{6}/.test(rest)) {
+    return `${head} as "${shape}": cannot parse ${JSON.stringify(rest)} as "${fraction}"`;
+  }
+  rest = rest.replace(layout === 'micros' ? /^[.,]\d{6}/ : /^[.,]\d+/, '');
   const zone = /^(?:Z|[+-]\d\d:\d\d)/.exec(rest)?.[0];
   if (zone === undefined) {
     return `${head} as "${shape}": cannot parse ${JSON.stringify(rest)} as "Z07:00"`;
@@ -99,6 +113,7 @@ export function timeProblem(text: string, layout: 'seconds' | 'micros'): string 
 }
 
 function rangeProblem(text: string): string {
+  if (parseTimestamp(text) !== undefined) return 'year';
   const [, month = 0, , hour = 0, minute = 0, second = 0] = text.split(/[-T:.,Z+]/).map(Number);
   if (month < 1 || month > 12) return 'month';
   if (hour > 23) return 'hour';

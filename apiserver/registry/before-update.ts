@@ -7,7 +7,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { isNamespaceResource } from './finalizers';
 import { NAMESPACE_NAME_LABEL } from './before-create';
 import { withMetadata } from './object-meta';
-import type { ResourceDefinition } from './resource';
+import { normalized, type ResourceDefinition } from './resource';
 import type { ObjectPart, StrategyContext } from './strategy';
 
 /** Which part of an object a write is about. */
@@ -35,7 +35,10 @@ export function beforeUpdate(
     resourceVersion: undefined,
     selfLink: undefined,
   });
-  const prepared = prepare(definition, { object: kept, old, target }, context);
+  const prepared = normalized(
+    definition,
+    prepare(definition, { object: kept, old, target }, context),
+  );
   const isOfSpec = target === 'object' || typeof target === 'object';
   const isNewGeneration = isOfSpec && strategy.changesGeneration(prepared, old);
   return withMetadata(prepared, {

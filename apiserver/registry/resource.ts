@@ -11,7 +11,8 @@ import type {
 } from '../machinery/object';
 import type { TablePrinter } from '../machinery/table';
 import type { ScalePaths } from '../crd/schema';
-import type { DecodeResult, StructuralSchema } from '../schema';
+import type { DecodeResult, KindCodec, StructuralSchema } from '../schema';
+import type { ValueFormat } from '../storage';
 import type { Strategy } from './strategy';
 
 export type { TableColumn } from '../machinery/table';
@@ -38,7 +39,7 @@ export interface VersionConversion {
 export interface CustomVersion {
   readonly schema: StructuralSchema;
   /** Makes an object out of a parsed body, as the typed decoder does for built-in kinds. */
-  decode(value: JsonObject): DecodeResult;
+  decode(value: JsonObject, options?: { readonly keepsNulls: boolean }): DecodeResult;
   /** Where `/scale` finds its numbers; undefined if there is no such subresource. */
   readonly scale: ScalePaths | undefined;
   /** Fields that selectors may name. */
@@ -47,6 +48,13 @@ export interface CustomVersion {
   readonly warning: string | undefined;
   /** Whether its definition is being deleted: no new object is taken. */
   readonly isTerminating: boolean;
+}
+
+/** What only built-in resources have: Go types, which decide the form of their objects (K32). */
+export interface BuiltinVersion {
+  readonly served: KindCodec;
+  readonly stored: KindCodec;
+  readonly format: ValueFormat;
 }
 
 /** A resource in one served version. */
@@ -77,4 +85,14 @@ export interface ResourceDefinition extends GroupResource {
   readonly printer?: TablePrinter;
   /** Set for custom resources alone. */
   readonly custom?: CustomVersion;
+  /** Set for built-in resources alone. */
+  readonly builtin?: BuiltinVersion;
+}
+
+/** An object of the storage version in normal form, in which equal objects have equal JSON. */
+export function normalized(
+  { builtin }: ResourceDefinition,
+  object: KubernetesObject,
+): KubernetesObject {
+  return builtin?.stored.normalize(object) ?? object;
 }

@@ -29,6 +29,7 @@ export function scaleOf(
 ): KubernetesObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;
   const replicasAt = (path: string): Json => valueAt(object, ...path.split('.')) ?? 0;
+  const replicas = replicasAt(paths.specReplicasPath);
   const found = valueAt(object, ...paths.labelSelectorPath.split('.'));
   const selector = typeof found === 'string' ? found : selectorText(found);
   return {
@@ -41,7 +42,7 @@ export function scaleOf(
       ...(resourceVersion === undefined ? {} : { resourceVersion }),
       ...(creationTimestamp === undefined ? {} : { creationTimestamp }),
     },
-    spec: { replicas: replicasAt(paths.specReplicasPath) },
+    spec: replicas === 0 ? {} : { replicas },
     status: {
       replicas: replicasAt(paths.statusReplicasPath),
       ...(selector === '' ? {} : { selector }),

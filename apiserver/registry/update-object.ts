@@ -15,6 +15,7 @@ import { admitNew, prepareNew, ttlOf, type ClaimingContext } from './create-obje
 import { mayBeRemoved } from './finalizers';
 import { withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
+import { normalized } from './resource';
 import {
   admissionAttributes,
   nowText,
@@ -143,15 +144,16 @@ async function changed(
 ): Promise<KubernetesObject> {
   const { definition } = parts;
   // A default that is newer than the stored object is no change of its spec.
-  const old = definition.strategy.applyDefaults(current.object);
+  const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = { now: nowText(parts), user: context.user };
-  const sent = await change.apply(old);
+  const sent = await change.apply(stored);
+  const old = definition.builtin?.stored.comparable(stored, sent) ?? stored;
   checkUid(parts, name, sent, old.metadata.uid ?? '');
   checkVersion(parts, name, sent, current);
   // Nobody owns what a subresource leaves as it is.
   const isPart = typeof change.target === 'object';
   const object = isPart ? change.target.prepare(sent, old, writing) : sent;
-  const applied = owned(parts, change, { old, object }, context);
+  const applied = owned(parts, change, { old: stored, object }, context);
   const admitted = await parts.admission.mutate(
     admissionAttributes(parts, context, {
       operation: 'update',
@@ -174,7 +176,7 @@ async function changed(
   const write = { operation: 'update', name, object: result, oldObject: old } as const;
   await parts.admission.validate(admissionAttributes(parts, context, write));
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
-  return withoutIdleTimes(result, old);
+  return withoutIdleTimes(result, stored);
 }
 
 /** A uid that the client sent must be the stored one; empty if there is no object (K43). */

@@ -21,13 +21,14 @@ function formOf(
   definition: ResourceDefinition,
   typeOf: (definition: ResourceDefinition) => MergeType,
 ): VersionForm {
-  const { conversion } = definition;
+  const { conversion, builtin } = definition;
   let type: MergeType | undefined;
   return {
     get type() {
       return (type ??= typeOf(definition));
     },
     fromStored: (object) => conversion?.fromStored(object as KubernetesObject) ?? object,
+    marshal: (object) => builtin?.served.marshal(object) ?? object,
     toStored: (object) => conversion?.toStored(object as KubernetesObject) ?? object,
   };
 }

@@ -1,126 +1,111 @@
-/** The leaves of decoding: scalars, and the types that have a form of their own in JSON (K32). */
+/** The leaves of decoding: each scalar type's check and canonical form (K32). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
+import { numberOf } from '../machinery/json-parser';
 import { JsonNumber, type Json } from '../machinery/object';
-import { canonicalQuantity, quantityFormatText } from '../machinery/quantity';
+import { canonicalQuantity, quantityProblem } from '../machinery/quantity';
 import { canonicalMicroTime, canonicalTime, timeProblem } from '../machinery/time';
-import type { StructuralSchema } from './structural-schema';
+import type { ScalarType } from './go-types';
 
-/** A value that is not of its type; the message is Go's. Internal to decoding. */
-export class TypeMismatch extends Error {
-  override readonly name = 'TypeMismatch';
+/** A value that its type rejects; the message is Go's. Internal to decoding. */
+export class InvalidValue extends Error {
+  override readonly name = 'InvalidValue';
 }
 
-const int32Max = 2_147_483_647;
+const INT32_MAX = 2_147_483_647;
 
-/** The value of a scalar schema; `mismatch` makes the error for a Go type. */
-export function decodeScalar(
-  schema: StructuralSchema,
-  value: Json,
-  mismatch: (type: string) => TypeMismatch,
-): Json {
-  switch (schema.type) {
-    case 'boolean':
-      if (typeof value !== 'boolean') throw mismatch('bool');
-      return value;
-    case 'integer':
-      return decodeInteger(schema.format ?? 'int32', value, mismatch);
-    case 'number':
+/** Go's zero time, which its JSON shows as null. */
+const ZERO_TIME = /^0001-01-01T00:00:00(?:\.0+)?Z$/;
+
+/**
+ * The canonical form of a scalar that is not null. Returns undefined if the value has the wrong
+ * JSON type, and throws {@link InvalidValue} if it has the wrong content.
+ */
+export function decodeScalar({ kind }: ScalarType, value: Json): Json | undefined {
+  switch (kind) {
+    case 'string':
+      return typeof value === 'string' ? value : undefined;
+    case 'bool':
+      return typeof value === 'boolean' ? value : undefined;
+    case 'int32':
+      return isInt32(value) ? value : undefined;
+    case 'int64':
+      return isInt64(value) ? value : undefined;
+    case 'float64':
       if (value instanceof JsonNumber) return Number(value.text);
-      if (typeof value !== 'number') throw mismatch('float64');
-      return value;
-    default:
-      if (typeof value !== 'string') {
-        throw mismatch(schema.format === 'byte' ? '[]uint8' : 'string');
-      }
-      return schema.format === 'byte' ? decodeBytes(value) : value;
+      return typeof value === 'number' ? value : undefined;
+    case 'intOrString':
+      return typeof value === 'string' || isInt32(value) ? value : undefined;
+    case 'bytes':
+      return typeof value === 'string' ? decodeBase64(value) : decodeByteList(value);
+    case 'quantity':
+      return decodeQuantity(value);
+    case 'time':
+    case 'microTime':
+      return typeof value === 'string' ? decodeTime(value, kind) : undefined;
+    case 'raw':
+      return withPlainNumbers(value);
   }
 }
 
-function decodeInteger(
-  format: string,
-  value: Json,
-  mismatch: (type: string) => TypeMismatch,
-): Json {
-  if (value instanceof JsonNumber && format === 'int64') return value;
-  if (typeof value !== 'number' || !Number.isInteger(value)) throw mismatch(format);
-  if (format === 'int64') {
-    // What is an integer and neither safe nor a JsonNumber did not fit into int64.
-    if (!Number.isSafeInteger(value)) throw mismatch(format);
-    return value;
-  }
-  if (value > int32Max || value < -int32Max - 1) throw mismatch(format);
-  return value;
+function isInt32(value: Json): value is number {
+  if (typeof value !== 'number' || !Number.isInteger(value)) return false;
+  return value <= INT32_MAX && value >= -INT32_MAX - 1;
 }
 
-/** Base64 is checked, and its line breaks are dropped. */
-function decodeBytes(text: string): string {
+function isInt64(value: Json): boolean {
+  if (!(value instanceof JsonNumber)) return Number.isSafeInteger(value);
+  return /^-?\d+$/.test(value.text) && numberOf(value.text, true) instanceof JsonNumber;
+}
+
+/** Base64 is checked, and loses its line breaks and the spare bits of its last character. */
+function decodeBase64(text: string): string {
   const compact = text.replace(/[\r\n]/g, '');
   const body = /^[A-Za-z0-9+/]*/.exec(compact)?.[0] ?? '';
   const padding = compact.slice(body.length);
-  const isRight = (body.length + padding.length) % 4 === 0 && /^={0,2}$/.test(padding);
-  if (isRight) return compact;
-  const at = /^=*$/.test(padding) ? Math.floor(compact.length / 4) * 4 : body.length;
-  throw new TypeMismatch(`illegal base64 data at input byte ${String(at)}`);
+  if (compact.length % 4 === 0 && /^={0,2}$/.test(padding)) return withoutSpareBits(compact);
+  const at = padding === '' ? body.length - (body.length % 4) : body.length;
+  throw new InvalidValue(`illegal base64 data at input byte ${at}`);
 }
 
-const rawTypes: readonly string[] = [
-  '.apiextensions.v1.JSON',
-  '.pkg.runtime.RawExtension',
-  '.meta.v1.FieldsV1',
-  '.meta.v1.Patch',
-];
-
-/** Whether a definition holds any JSON, which is kept as it is. */
-export function isRaw(definition: string): boolean {
-  return rawTypes.some((suffix) => definition.endsWith(suffix));
+/** `YQ==` of `YR==`: valid base64 as an encoder writes it. */
+export function withoutSpareBits(base64: string): string {
+  const end = Buffer.from(base64.slice(-4), 'base64').toString('base64');
+  return base64.endsWith(end) ? base64 : base64.slice(0, -4) + end;
 }
 
-/** The value of a definition with a form of its own; undefined if it is an ordinary struct. */
-export function decodeSpecial(definition: string, value: Json): Json | undefined {
-  if (definition.endsWith('.resource.Quantity')) return decodeQuantity(value);
-  if (definition.endsWith('.intstr.IntOrString')) return decodeIntOrString(value);
-  if (definition.endsWith('.meta.v1.Time')) return decodeTime(value, 'seconds');
-  if (definition.endsWith('.meta.v1.MicroTime')) return decodeTime(value, 'micros');
-  return undefined;
+/** Go also reads `[]byte` from a list of numbers. */
+function decodeByteList(value: Json): string | undefined {
+  const isByte = (item: Json): item is number => isInt32(item) && item >= 0 && item <= 255;
+  if (!isJsonArray(value) || !value.every(isByte)) return undefined;
+  return Buffer.from(value).toString('base64');
 }
 
 function decodeQuantity(value: Json): string {
-  const text = value instanceof JsonNumber ? value.text : value;
-  const isScalar = typeof text === 'string' || typeof text === 'number';
-  const canonical = isScalar ? canonicalQuantity(String(text)) : undefined;
-  if (canonical === undefined) throw new TypeMismatch(quantityFormatText);
+  const scalar = value instanceof JsonNumber ? value.text : value;
+  const text = typeof scalar === 'object' ? '' : String(scalar);
+  const canonical = canonicalQuantity(text);
+  if (canonical === undefined) throw new InvalidValue(quantityProblem(text));
   return canonical;
 }
 
-function decodeIntOrString(value: Json): Json {
-  if (typeof value === 'string') return value;
-  const isInteger = typeof value === 'number' && Number.isInteger(value);
-  if (!isInteger || Math.abs(value) > int32Max) {
-    const found = kindOfJson(value, 'int32');
-    throw new TypeMismatch(`json: cannot unmarshal ${found} into Go value of type int32`);
-  }
-  return value;
+function decodeTime(text: string, kind: 'time' | 'microTime'): string | null {
+  const canonical = kind === 'time' ? canonicalTime(text) : canonicalMicroTime(text);
+  if (canonical !== undefined) return ZERO_TIME.test(canonical) ? null : canonical;
+  throw new InvalidValue(timeProblem(text, kind === 'time' ? 'seconds' : 'micros'));
 }
 
-function decodeTime(value: Json, layout: 'seconds' | 'micros'): string {
-  if (typeof value !== 'string') {
-    const found = kindOfJson(value, 'string');
-    throw new TypeMismatch(`json: cannot unmarshal ${found} into Go value of type string`);
+/** Past decoding, a `JsonNumber` is always an int64. */
+function withPlainNumbers(value: Json): Json {
+  if (value instanceof JsonNumber) return isInt64(value) ? value : Number(value.text);
+  if (isJsonArray(value)) return value.map(withPlainNumbers);
+  if (!isJsonObject(value)) return value;
+  let result = value;
+  for (const name of Object.keys(value)) {
+    const field = value[name];
+    const plain = field && withPlainNumbers(field);
+    if (plain === field) continue;
+    if (result === value) result = { ...value };
+    (result as Record<string, Json | undefined>)[name] = plain;
   }
-  const canonical = layout === 'seconds' ? canonicalTime(value) : canonicalMicroTime(value);
-  if (canonical === undefined) throw new TypeMismatch(timeProblem(value, layout));
-  return canonical;
-}
-
-/** What Go's decoder calls a value; of a number that does not fit it shows the digits. */
-export function kindOfJson(value: Json, wantedType: string): string {
-  if (typeof value === 'string') return 'string';
-  if (typeof value === 'boolean') return 'bool';
-  if (value === null) return 'null';
-  if (value instanceof JsonNumber || typeof value === 'number') {
-    const text = value instanceof JsonNumber ? value.text : String(value);
-    return wantedType.startsWith('int') ? `number ${text}` : 'number';
-  }
-  if (isJsonArray(value)) return 'array';
-  return isJsonObject(value) ? 'object' : 'value';
+  return result;
 }

@@ -1,21 +1,22 @@
 /**
  * Turns parsed bodies into typed objects, as the typed decoder of Kubernetes does (K30, K32, K50):
- * types are checked with Go's texts, unknown fields and nulls are dropped and reported, quantities
- * and times get their canonical form, fields their fixed order, so that equal objects have equal
- * bytes (K44, K78). One walk over value and schema.
+ * types are checked with Go's messages, unknown fields are dropped and reported, and the result is
+ * in the normal form that `normal-form.ts` describes. Every body and every patched object passes
+ * through here, whatever its encoding.
  */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { fieldPath, setField } from '../machinery/json-parser';
-import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';
+import { JsonNumber, type GroupVersionKind, type Json, type JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from './builtin-types';
-import { decodeScalar, decodeSpecial, isRaw, kindOfJson, TypeMismatch } from './decode-scalars';
-import type { SchemaLookup, StructuralSchema } from './structural-schema';
+import { decodeScalar, InvalidValue } from './decode-scalars';
+import type { GoType, StructType, UnionType } from './go-types';
+import { addZeroFields, isOmitted, zeroValue } from './zero-values';
 
 /** What decoding gave. */
 export type DecodeResult =
   | {
       readonly kind: 'decoded';
-      /** Unknown fields and nulls dropped, quantities canonical, fields in a fixed order. */
+      /** In normal form. */
       readonly object: JsonObject;
       /** Texts of strict decoding without the duplicates: `unknown field "spec.zz"` (K50). */
       readonly unknownFields: readonly string[];
@@ -41,15 +42,14 @@ export function decodeTyped(
     const message = `no kind ${JSON.stringify(kind.kind)} is registered for version "${version}"`;
     return { kind: 'invalid', message };
   }
-  const walker = new Walker((each) => types.definition(each));
-  try {
-    const object = walker.decode(name, value);
-    return { kind: 'decoded', object, unknownFields: walker.unknownFields };
-  } catch (error) {
-    if (!(error instanceof TypeMismatch)) throw error;
-    const handled = `${kind.kind} in version ${JSON.stringify(kind.version)} cannot be handled as a`;
-    return { kind: 'invalid', message: `${handled} ${kind.kind}: ${error.message}` };
-  }
+  const result = decodeDefinition(types, name, { value, at: [] });
+  if (result.kind === 'decoded') return result;
+  return { kind: 'invalid', message: decodeErrorPrefix(kind) + result.message };
+}
+
+/** How the message of a body that cannot be decoded begins. */
+export function decodeErrorPrefix({ kind, version }: GroupVersionKind): string {
+  return `${kind} in version ${JSON.stringify(version)} cannot be handled as a ${kind}: `;
 }
 
 /**
@@ -61,132 +61,104 @@ export function decodeDefinition(
   name: string,
   { value, at }: { readonly value: Json; readonly at: readonly (string | number)[] },
 ): DecodeResult {
-  const walker = new Walker((each) => types.definition(each), at);
+  const decoder = new Decoder(at);
   try {
-    if (isJsonObject(value)) {
-      return {
-        kind: 'decoded',
-        object: walker.decode(name, value),
-        unknownFields: walker.unknownFields,
-      };
-    }
-    const type = name.split('.').slice(-2).join('.');
-    const message = `json: cannot unmarshal ${kindOfJson(value, type)} into Go value of type ${type}`;
-    return { kind: 'invalid', message };
+    const object = decoder.struct(types.typeOfDefinition(name), value);
+    return { kind: 'decoded', object, unknownFields: decoder.unknownFields };
   } catch (error) {
-    if (!(error instanceof TypeMismatch)) throw error;
+    if (!(error instanceof InvalidValue)) throw error;
     return { kind: 'invalid', message: error.message };
   }
 }
 
-/** Names that come first in an object, as Kubernetes writes them. */
-const leadingNames = ['kind', 'apiVersion', 'metadata'];
+/** The Go types that custom decoders read first, and that their errors name. */
+const READ_AS: Partial<Record<GoType['kind'], string>> = {
+  intOrString: 'int32',
+  time: 'string',
+  microTime: 'string',
+};
 
-class Walker {
-  readonly #lookup: SchemaLookup;
+class Decoder {
   /** Where the walk is, as strict errors show it: `spec.containers[0].name`. */
   readonly #path: (string | number)[];
   /** The same as Go's type errors show it: fields alone, neither indices nor keys of maps. */
   readonly #goPath: string[] = [];
-  /** Name of the innermost Go struct, for texts. */
-  #struct = '';
+  /** The innermost struct, for messages. */
+  #owner: StructType | undefined;
   readonly unknownFields: string[] = [];
 
-  constructor(lookup: SchemaLookup, at: readonly (string | number)[] = []) {
-    this.#lookup = lookup;
+  constructor(at: readonly (string | number)[]) {
     this.#path = [...at];
   }
 
-  decode(name: string, value: JsonObject): JsonObject {
-    return this.#fields(name, this.#definition(name), value);
-  }
-
-  #definition(name: string): StructuralSchema {
-    const schema = this.#lookup(name);
-    if (schema === undefined) throw new TypeMismatch(`unknown type ${name}`);
-    return schema;
-  }
-
-  /** Undefined for what is to be left out. */
-  #value(schema: StructuralSchema, value: Json): Json | undefined {
-    if (schema.$ref !== undefined) return this.#reference(schema.$ref, value);
-    if (schema.type === undefined) return value;
-    if (schema.type === 'array') return this.#list(schema, value);
-    if (schema.type === 'object') return this.#map(schema, value);
-    return decodeScalar(schema, value, (type) => this.#mismatch(value, type));
-  }
-
-  #reference(name: string, value: Json): Json | undefined {
-    if (isRaw(name)) return value;
-    const special = decodeSpecial(name, value);
-    if (special !== undefined) return special;
-    const union = schemaUnions.get(name.slice(name.lastIndexOf('.') + 1));
-    if (union !== undefined) return this.#union(union, value);
-    if (!isJsonObject(value)) throw this.#mismatch(value, goType({ $ref: name }));
-    return this.#fields(name, this.#definition(name), value);
-  }
-
-  #fields(name: string, schema: StructuralSchema, value: JsonObject): JsonObject {
-    const outer = this.#struct;
-    this.#struct = name.slice(name.lastIndexOf('.') + 1);
-    const found: Record<string, Json> = {};
-    const properties = schema.properties ?? {};
-    for (const [field, each] of Object.entries(value)) {
-      this.#path.push(field);
-      this.#goPath.push(field);
-      const property = Object.hasOwn(properties, field) ? properties[field] : undefined;
-      if (property === undefined) this.#addUnknown();
-      else if (each !== undefined && each !== null) {
-        const decoded = this.#value(property, each);
-        const isRequired = schema.required?.includes(field) === true;
-        if (decoded !== undefined && (isRequired || !isEmptyCollection(property, decoded))) {
-          found[field] = decoded;
-        }
+  struct(type: StructType, value: Json): JsonObject {
+    if (!isJsonObject(value)) throw this.#mismatch(type, value);
+    const outer = this.#owner;
+    this.#owner = type;
+    const object: Record<string, Json> = {};
+    for (const name of Object.keys(value)) {
+      const given = value[name];
+      if (given === undefined) continue;
+      const field = type.byName.get(name);
+      this.#path.push(name);
+      this.#goPath.push(name);
+      if (field === undefined) this.#addUnknown();
+      else if (given !== null) {
+        const decoded = this.#value(field.type, given);
+        if (!isOmitted(field, decoded)) object[name] = decoded;
       }
       this.#path.pop();
       this.#goPath.pop();
     }
-    this.#struct = outer;
-    return inOrder(properties, found);
+    this.#owner = outer;
+    return addZeroFields(type, object);
   }
 
-  #list(schema: StructuralSchema, value: Json): readonly Json[] {
-    if (!isJsonArray(value)) throw this.#mismatch(value, goType(schema));
-    const items = schema.items ?? {};
-    const decoded: Json[] = [];
-    for (const [index, item] of value.entries()) {
-      if (item === null) continue;
-      this.#path.push(index);
-      const each = this.#value(items, item);
-      if (each !== undefined) decoded.push(each);
-      this.#path.pop();
+  #value(type: GoType, value: Json): Json {
+    if (type.kind === 'struct') return this.struct(type, value);
+    if (type.kind === 'union') return this.#union(type, value);
+    if (type.kind === 'slice') {
+      if (!isJsonArray(value)) throw this.#mismatch(type, value);
+      return value.map((item, index) => this.#item(type.item, index, item));
     }
-    return decoded;
+    if (type.kind === 'map') {
+      if (!isJsonObject(value)) throw this.#mismatch(type, value);
+      return this.#map(type.item, value);
+    }
+    const scalar = decodeScalar(type, value);
+    if (scalar === undefined) throw this.#mismatch(type, value);
+    return scalar;
   }
 
-  #map(schema: StructuralSchema, value: Json): JsonObject {
-    if (!isJsonObject(value)) throw this.#mismatch(value, goType(schema));
-    const { additionalProperties } = schema;
-    if (typeof additionalProperties !== 'object') return value;
+  #map(itemType: GoType, map: JsonObject): JsonObject {
     const decoded: Record<string, Json> = {};
-    for (const [key, item] of Object.entries(value).sort(byKey)) {
-      if (item === undefined || item === null) continue;
-      this.#path.push(key);
-      const each = this.#value(additionalProperties, item);
-      if (each !== undefined) setField(decoded, key, each);
-      this.#path.pop();
+    for (const key of Object.keys(map).sort()) {
+      const item = map[key];
+      if (item !== undefined) setField(decoded, key, this.#item(itemType, key, item));
     }
     return decoded;
   }
 
-  /** The three places of a custom resource's schema that take a schema or something else. */
-  #union(union: SchemaUnion, value: Json): Json | undefined {
-    if (union === 'bool' && typeof value === 'boolean') return value;
-    if (union === 'strings' && isJsonArray(value)) return value;
-    if (union === 'list' && isJsonArray(value)) {
-      return this.#list({ type: 'array', items: { $ref: jsonSchemaProps } }, value);
+  /** In a list or map, null keeps its place and is the zero value. */
+  #item(type: GoType, step: string | number, item: Json): Json {
+    if (item === null) return zeroValue(type);
+    this.#path.push(step);
+    const decoded = this.#value(type, item);
+    this.#path.pop();
+    return decoded;
+  }
+
+  #union({ schema, other }: UnionType, value: Json): Json {
+    if (other.kind === 'bool' && !isJsonObject(value)) {
+      if (typeof value !== 'boolean') throw new InvalidValue('boolean or JSON schema expected');
+      return value;
     }
-    return this.#reference(jsonSchemaProps, value);
+    if (!isJsonObject(value) && !isJsonArray(value)) return null;
+    // Go's decoders of these types are not strict: unknown fields below them are not reported.
+    const reported = this.unknownFields.length;
+    const decoded = this.#value(isJsonArray(value) ? other : schema, value);
+    this.unknownFields.length = reported;
+    return decoded;
   }
 
   #addUnknown(): void {
@@ -194,71 +166,22 @@ class Walker {
     this.unknownFields.push(`unknown field ${JSON.stringify(fieldPath(this.#path))}`);
   }
 
-  #mismatch(value: Json, type: string): TypeMismatch {
-    const place = `${this.#struct}.${this.#goPath.join('.')}`;
-    const found = kindOfJson(value, type);
-    return new TypeMismatch(
-      `json: cannot unmarshal ${found} into Go struct field ${place} of type ${type}`,
-    );
+  #mismatch(type: GoType, value: Json): InvalidValue {
+    const owner = this.#owner?.name.replace(/^\w+\./, '');
+    const place = owner === undefined ? 'value' : `struct field ${owner}.${this.#goPath.join('.')}`;
+    const name = READ_AS[type.kind] ?? type.name;
+    const found = describeValue(value, type);
+    return new InvalidValue(`json: cannot unmarshal ${found} into Go ${place} of type ${name}`);
   }
 }
 
-type SchemaUnion = 'bool' | 'list' | 'strings';
-
-const schemaUnions: ReadonlyMap<string, SchemaUnion> = new Map([
-  ['JSONSchemaPropsOrBool', 'bool'],
-  ['JSONSchemaPropsOrArray', 'list'],
-  ['JSONSchemaPropsOrStringArray', 'strings'],
-]);
-
-/** The definition of schemas in schemas. */
-export const jsonSchemaProps =
-  'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps';
-
-/** Empty lists and maps are left out, as Go's `omitempty` does; empty structs say something. */
-function isEmptyCollection(schema: StructuralSchema, value: Json): boolean {
-  if (schema.type === 'array') return isJsonArray(value) && value.length === 0;
-  const isMap = schema.type === 'object' && typeof schema.additionalProperties === 'object';
-  return isMap && isJsonObject(value) && Object.keys(value).length === 0;
-}
-
-function inOrder(
-  properties: Readonly<Record<string, StructuralSchema>>,
-  found: Record<string, Json>,
-): JsonObject {
-  const ordered: Record<string, Json> = {};
-  for (const name of leadingNames) {
-    if (found[name] !== undefined) ordered[name] = found[name];
+/** What Go's decoder calls a value. It shows the digits of a number that does not fit. */
+function describeValue(value: Json, expected: GoType): string {
+  if (value instanceof JsonNumber || typeof value === 'number') {
+    const text = value instanceof JsonNumber ? value.text : String(value);
+    return expected.kind.startsWith('int') ? `number ${text}` : 'number';
   }
-  for (const name of Object.keys(properties)) {
-    if (found[name] !== undefined) setField(ordered, name, found[name]);
-  }
-  return ordered;
-}
-
-/** The Go type of a schema, as texts name it: `[]v1.Container`, `map[string]string`, `int32`. */
-function goType(schema: StructuralSchema): string {
-  if (schema.$ref !== undefined) return schema.$ref.split('.').slice(-2).join('.');
-  switch (schema.type) {
-    case 'array':
-      return `[]${goType(schema.items ?? {})}`;
-    case 'object':
-      return typeof schema.additionalProperties === 'object'
-        ? `map[string]${goType(schema.additionalProperties)}`
-        : 'map[string]interface {}';
-    case 'integer':
-      return schema.format ?? 'int32';
-    case 'number':
-      return 'float64';
-    case 'boolean':
-      return 'bool';
-    case 'string':
-      return schema.format === 'byte' ? '[]uint8' : 'string';
-    default:
-      return 'interface {}';
-  }
-}
-
-function byKey(a: readonly [string, unknown], b: readonly [string, unknown]): number {
-  return a[0] < b[0] ? -1 : 1;
+  if (value === null) return 'null';
+  if (typeof value === 'boolean') return 'bool';
+  return isJsonArray(value) ? 'array' : typeof value;
 }

@@ -1,6 +1,8 @@
 /** Schemas of built-in types: reading, decoding. */
 export * from './builtin-types';
 export * from './decode';
+export { escapeLikeGo } from './go-json';
+export { KindCodec } from './kind-codec';
 export * from './protobuf/envelope';
 export * from './openapi-document';
 export { openapiV2Document } from './openapi-v2';

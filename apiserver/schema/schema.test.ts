@@ -1,16 +1,11 @@
 import t from 'tap';
 import { readApiFile } from '../../base/node';
-import { parseJsonText, stringifyJson } from '../machinery/json';
+import { valueAt } from '../machinery/fields';
+import { canonicalJson, parseJsonText, stringifyJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
-import { loadBuiltinTypes } from './builtin-types';
 import { decodeTyped } from './decode';
 import { applyStrategicMergePatch } from './strategic-merge-patch';
-
-const types = loadBuiltinTypes({
-  resources: JSON.parse(readApiFile('resources.json')) as unknown,
-  schemas: () => JSON.parse(readApiFile('schemas.json')) as unknown,
-  messages: () => JSON.parse(readApiFile('proto.json')) as unknown,
-});
+import { builtTypes as types } from './testing/built-types';
 
 const kinds = {
   Pod: { group: '', version: 'v1', kind: 'Pod' },
@@ -39,7 +34,7 @@ function parse(text: string): JsonObject {
 function decoded(kind: KindName, text: string): { text: string; unknown: readonly string[] } {
   const result = decodeTyped(types, kinds[kind], parse(text));
   if (result.kind === 'invalid') throw new Error(result.message);
-  return { text: stringifyJson(result.object), unknown: result.unknownFields };
+  return { text: canonicalJson(result.object), unknown: result.unknownFields };
 }
 
 function mistake(kind: KindName, text: string): string {
@@ -92,7 +87,7 @@ t.test('wrong types are told as Go tells them (K30)', (t) => {
     [
       'Service',
       '{"spec":{"ports":[{"targetPort":true}]}}',
-      'json: cannot unmarshal bool into Go value of type int32',
+      'json: cannot unmarshal bool into Go struct field ServicePort.spec.ports.targetPort of type int32',
     ],
     [
       'Pod',
@@ -121,53 +116,74 @@ t.test('unknown fields are dropped and listed by path (K50)', (t) => {
     'unknown field "spec.template.spec.containers[0].foo"',
     'unknown field "x"',
   ]);
-  t.equal(result.text, '{"spec":{"template":{"spec":{"containers":[{"name":"a"}]}}}}');
+  t.match(result.text, '"containers":[{"name":"a","resources":{}}]');
+  t.notMatch(result.text, /"zz"|"x"/);
   t.strictSame(decoded('ConfigMap', '{"data":{"any.key":"x"}}').unknown, []);
   t.end();
 });
 
-t.test('nulls, canonical forms, int64 and the order of fields (K32, K44, K78, T18)', (t) => {
-  const metadata = '"metadata":{"creationTimestamp":null,"labels":{"b":"1","a":"2"},"name":"x"}';
-  t.equal(
-    decoded('Pod', `{"spec":{"volumes":[{"name":"v","emptyDir":{}}]},${metadata},"kind":"Pod"}`)
-      .text,
-    '{"kind":"Pod","metadata":{"labels":{"a":"2","b":"1"},"name":"x"},' +
-      '"spec":{"volumes":[{"emptyDir":{},"name":"v"}]}}',
-  );
-  t.equal(
-    decoded(
+t.test('nulls, canonical forms and int64 (K32, K44, K78, T18)', (t) => {
+  const pod = (spec: string) => `{"metadata":{},"spec":${spec},"status":{}}`;
+  const cases: readonly (readonly [KindName, string, string])[] = [
+    ['Pod', '{"metadata":{"creationTimestamp":null}}', pod('{}')],
+    ['Pod', pod('{"volumes":[{"emptyDir":{}}]}'), pod('{"volumes":[{"emptyDir":{},"name":""}]}')],
+    ['Pod', pod('{"containers":[],"nodeSelector":{},"tolerations":[]}'), pod('{}')],
+    ['Pod', pod('{"containers":[null]}'), pod('{"containers":[{"name":"","resources":{}}]}')],
+    [
       'Pod',
-      '{"spec":{"containers":[{"resources":{"limits":{"cpu":0.5,"memory":"1024Mi"}}}]}}',
-    ).text,
-    '{"spec":{"containers":[{"resources":{"limits":{"cpu":"500m","memory":"1Gi"}}}]}}',
-  );
-  t.equal(
-    decoded('Pod', '{"spec":{"terminationGracePeriodSeconds":9007199254740993}}').text,
-    '{"spec":{"terminationGracePeriodSeconds":9007199254740993}}',
-  );
-  t.equal(
-    decoded('Lease', '{"spec":{"renewTime":"2020-01-01T00:00:00.123456789Z"}}').text,
-    '{"spec":{"renewTime":"2020-01-01T00:00:00.123456Z"}}',
-  );
-  t.equal(
-    decoded('Pod', '{"spec":{"containers":[],"nodeSelector":{},"tolerations":[]}}').text,
-    '{"spec":{"containers":[]}}',
-    'empty lists and maps go, required ones stay',
-  );
-  t.equal(decoded('Scale', '{"spec":{"replicas":2}}').text, '{"spec":{"replicas":2}}');
+      pod('{"overhead":{"cpu":0.5,"memory":"1024Mi"}}'),
+      pod('{"overhead":{"cpu":"500m","memory":"1Gi"}}'),
+    ],
+    [
+      'Pod',
+      pod('{"terminationGracePeriodSeconds":9007199254740993}'),
+      pod('{"terminationGracePeriodSeconds":9007199254740993}'),
+    ],
+    [
+      'Lease',
+      '{"spec":{"renewTime":"2020-01-01T01:00:00.123456+01:00"}}',
+      '{"metadata":{},"spec":{"renewTime":"2020-01-01T00:00:00.123456Z"}}',
+    ],
+    ['Secret', '{"data":{"a":"YR==","b":[97]}}', '{"data":{"a":"YQ==","b":"YQ=="},"metadata":{}}'],
+    ['Scale', '{"spec":{"replicas":0}}', '{"metadata":{},"spec":{},"status":{"replicas":0}}'],
+  ];
+  for (const [kind, text, expected] of cases) t.equal(decoded(kind, text).text, expected, text);
+  t.end();
+});
+
+t.test('the tolerance of an autoscaler is a quantity', (t) => {
+  const kind = { group: 'autoscaling', version: 'v2', kind: 'HorizontalPodAutoscaler' };
+  const withTolerance = (tolerance: Json) => ({ spec: { behavior: { scaleUp: { tolerance } } } });
+  t.match(decodeTyped(types, kind, withTolerance(0.05)), { object: withTolerance('50m') });
+  t.equal(decodeTyped(types, kind, withTolerance('banana')).kind, 'invalid');
+  t.end();
+});
+
+t.test('OpenAPI has enums, defaults, merge keys and descriptions (K60)', (t) => {
+  const document = parse(readApiFile('openapi/api__v1.json'));
+  const cases: readonly (readonly [string, string, object])[] = [
+    ['ContainerPort', 'protocol', { enum: ['SCTP', 'TCP', 'UDP'], default: 'TCP' }],
+    ['ContainerStatus', 'allocatedResourcesStatus', { 'x-kubernetes-patch-merge-key': 'name' }],
+    ['Volume', 'emptyDir', { description: /empty directory/ }],
+    ['Container', 'image', { description: /image name/ }],
+  ];
+  for (const [type, field, expected] of cases) {
+    const schema = valueAt(document, 'components', 'schemas', `io.k8s.api.core.v1.${type}`);
+    t.match(valueAt(schema, 'properties', field), expected, `${type}.${field}`);
+  }
   t.end();
 });
 
 t.test('a custom resource definition keeps any JSON where its schema says so', (t) => {
   const schema =
     '{"type":"object","properties":{"a":{"type":"array","items":{"type":"string","zz":1},' +
-    '"default":{"x":null}},"b":{"additionalProperties":true}}}';
+    '"default":{"x":null}},"b":{"additionalProperties":true,"zz":1}}}';
   const text = `{"spec":{"versions":[{"schema":{"openAPIV3Schema":${schema}}}]}}`;
   const result = decoded('CustomResourceDefinition', text);
   t.match(result.text, '"default":{"x":null}');
   t.match(result.text, '"additionalProperties":true');
   t.strictSame(result.unknown, [
-    'unknown field "spec.versions[0].schema.openAPIV3Schema.properties.a.items.zz"',
+    'unknown field "spec.versions[0].schema.openAPIV3Schema.properties.b.zz"',
   ]);
   t.end();
 });

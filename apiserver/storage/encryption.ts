@@ -10,7 +10,7 @@
 import { concatBytes } from '../../base/encoding/bytes';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 import type { EncryptionRule, StoredForm } from './encryption-config';
-import { UndecodableValue } from './object-codec';
+import { UndecodableValue } from './value-format';
 import {
   isEncrypted,
   plainValues,

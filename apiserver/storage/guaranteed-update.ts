@@ -131,7 +131,7 @@ export async function guaranteedUpdate(
       known = await read(resource, path);
       continue;
     }
-    const value = encodeForStore(result.object);
+    const value = encodeForStore(result.object, resource.format);
     const ttlSeconds = result.ttlSeconds ?? options.ttlSeconds;
     if (current?.isStoredAs(value) === true) {
       if (known.isFresh) return current;
@@ -144,15 +144,15 @@ export async function guaranteedUpdate(
     }
     const expected = current?.revision ?? NO_REVISION;
     if (options.dryRun === true) {
-      if (known.isFresh) return writtenObject(path, value, expected);
+      if (known.isFresh) return writtenObject(path, value, expected, resource.format);
       known = await read(resource, path);
       if (known.current?.revision === current?.revision) {
-        return writtenObject(path, value, expected);
+        return writtenObject(path, value, expected, resource.format);
       }
       continue;
     }
     const written = await putValue(resource, { path, value, expected }, ttlSeconds);
-    if (written.succeeded) return writtenObject(path, value, written.revision);
+    if (written.succeeded) return writtenObject(path, value, written.revision, resource.format);
     known = found(resource, written);
   }
 }

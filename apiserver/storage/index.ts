@@ -28,3 +28,4 @@ export { ObjectLeases, type ObjectLeaseLimits } from './object-lease';
 export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 export { SharedParts } from './shared-bytes';
 export { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
+export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';

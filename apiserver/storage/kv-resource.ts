@@ -5,10 +5,11 @@ import type { SelectableField } from '../machinery/field-selector';
 import type { GroupResource } from '../machinery/object';
 import { internalError, type ApiError } from '../machinery/status';
 import type { StorageMetrics } from './metrics';
-import { decodeStored, UndecodableValue, type Decoded } from './object-codec';
+import { decodeStored, type Decoded } from './object-codec';
 import { ObjectKeys } from './object-key';
 import type { ObjectLeases } from './object-lease';
 import type { SharedParts } from './shared-bytes';
+import { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
 import { plainValues, type ValueTransformer } from './value-transformer';
 
 /** A resource as storage needs to know it. */
@@ -30,18 +31,22 @@ export interface KvStorageOptions {
   readonly metrics?: StorageMetrics;
   /** How values lie in the store; as they are unless said otherwise. */
   readonly transformer?: ValueTransformer;
+  /** Set for built-in resources. */
+  readonly format?: ValueFormat | undefined;
 }
 
 /** The options with the keys worked out. */
 export interface KvResource extends KvStorageOptions {
   readonly keys: ObjectKeys;
   readonly transformer: ValueTransformer;
+  readonly format: ValueFormat;
 }
 
 /** Works out the keys of a resource. */
 export function kvResource(options: KvStorageOptions): KvResource {
   const { keyPrefix = '/registry', keySegment, transformer = plainValues } = options;
-  return { ...options, transformer, keys: new ObjectKeys({ keyPrefix, keySegment }) };
+  const format = options.format ?? untypedFormat;
+  return { ...options, transformer, format, keys: new ObjectKeys({ keyPrefix, keySegment }) };
 }
 
 /** The 500 of an undecodable value, naming its key (K81). */
@@ -55,7 +60,11 @@ export function decodePair(resource: KvResource, pair: KeyValue, shared?: Shared
   const path = resource.keys.pathOf(pair.key);
   try {
     const { value, isStale } = resource.transformer.fromStore(pair.key, pair.value);
-    return decodeStored(path, value, pair.modRevision, { isStale, shared });
+    return decodeStored(path, value, pair.modRevision, {
+      isStale,
+      shared,
+      format: resource.format,
+    });
   } catch (error) {
     if (error instanceof UndecodableValue) throw corruptValue(resource, path, error);
     throw error;

@@ -54,17 +54,17 @@ export class KvStorage implements Storage {
     object: KubernetesObject,
     options: WriteOptions = {},
   ): Promise<StoredObject> {
-    const value = encodeForStore(object);
+    const value = encodeForStore(object, this.parts.format);
     const taken = (): Error => alreadyExists(this.resource, nameOfPath(path));
     if (options.dryRun === true) {
       const { keyValue } = await translated(this.parts.kv.get(this.parts.keys.keyOf(path)));
       if (keyValue !== undefined) throw taken();
-      return writtenObject(path, value, NO_REVISION);
+      return writtenObject(path, value, NO_REVISION, this.parts.format);
     }
     const write = { path, value, expected: NO_REVISION };
     const result = await putValue(this.parts, write, options.ttlSeconds);
     if (!result.succeeded) throw taken();
-    return writtenObject(path, value, result.revision);
+    return writtenObject(path, value, result.revision, this.parts.format);
   }
 
   async get(

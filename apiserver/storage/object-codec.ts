@@ -7,21 +7,27 @@
  *   stored   {"kind":"Pod","apiVersion":"v1","metadata":{"name":"a"},"spec":{}}
  *   served   {"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"a"},…
  */
-import { assert, InvariantError } from '../../base/assert';
+import { assert } from '../../base/assert';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
-import { canonicalJson, isJsonObject, parseTrustedJson } from '../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
+import { canonicalJson } from '../machinery/json';
+import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { resourceVersionOf } from './resource-version';
 import { joinBytes, type SharedParts, type SplitBytes } from './shared-bytes';
 import type { StoredObject } from './storage';
+import { parseObject, UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
 
 const HEAD = /^\{"kind":"[^"\\]*","apiVersion":"[^"\\]*","metadata":\{/;
 /** Kind, apiVersion and punctuation of the longest group and kind names fit well into this. */
 const HEAD_BYTES_MAX = 512;
+const CLOSING_BRACE = 0x7d;
 
-/** A stored value that is not an object (K81). */
-export class UndecodableValue extends Error {}
+/** How an object's bytes relate to the store. */
+interface Origin {
+  readonly format: ValueFormat;
+  /** Whether the stored bytes are what this server would write (else an update writes, K78). */
+  readonly isCanonical: boolean;
+}
 
 /** Bytes with the place of the spliced resourceVersion, which is `length` bytes at `offset`. */
 interface Splice {
@@ -39,17 +45,18 @@ export class EncodedObject implements StoredObject {
   #joined: WeakRef<Uint8Array> | undefined;
   readonly #offset: number;
   readonly #length: number;
-  /** Whether the stored bytes are what this server would write (else an update writes, K78). */
+  readonly #format: ValueFormat;
   readonly #isCanonical: boolean;
   #parsed: WeakRef<KubernetesObject> | undefined;
 
-  constructor(path: string, revision: Revision, splice: Splice, isCanonical: boolean) {
+  constructor(path: string, revision: Revision, splice: Splice, origin: Origin) {
     this.path = path;
     this.revision = revision;
     this.#bytes = splice.json;
     this.#offset = splice.offset;
     this.#length = splice.length;
-    this.#isCanonical = isCanonical;
+    this.#format = origin.format;
+    this.#isCanonical = origin.isCanonical;
   }
 
   get json(): Uint8Array {
@@ -87,7 +94,7 @@ export class EncodedObject implements StoredObject {
   get object(): KubernetesObject {
     const parsed = this.#parsed?.deref();
     if (parsed !== undefined) return parsed;
-    const object = parseObject(this.json);
+    const object = this.#format.normalize(parseObject(this.json));
     this.#parsed = new WeakRef(object);
     return object;
   }
@@ -106,17 +113,15 @@ export class EncodedObject implements StoredObject {
   withRevision(revision: Revision): EncodedObject {
     const end = this.#offset + this.#length;
     const parts = [this.json.subarray(0, this.#offset), this.json.subarray(end)] as const;
-    return new EncodedObject(
-      this.path,
-      revision,
-      join(parts[0], revision, parts[1]),
-      this.#isCanonical,
-    );
+    return new EncodedObject(this.path, revision, join(parts[0], revision, parts[1]), {
+      format: this.#format,
+      isCanonical: this.#isCanonical,
+    });
   }
 }
 
 function join(head: Uint8Array, revision: Revision, tail: Uint8Array): Splice {
-  const isEmpty = tail[0] === 0x7d;
+  const isEmpty = tail[0] === CLOSING_BRACE;
   const text = revision === 0 ? '' : `"resourceVersion":"${String(revision)}"`;
   const length = text === '' ? 0 : text.length + (isEmpty ? 0 : 1);
   const json = new Uint8Array(head.length + length + tail.length);
@@ -125,23 +130,6 @@ function join(head: Uint8Array, revision: Revision, tail: Uint8Array): Splice {
   if (length > text.length) json[head.length + text.length] = 0x2c;
   json.set(tail, head.length + length);
   return { json, offset: head.length, length };
-}
-
-function parseObject(json: Uint8Array): KubernetesObject {
-  const value = parseStored(json);
-  if (!isJsonObject(value) || !isJsonObject(value['metadata'])) {
-    throw new UndecodableValue('The stored value is not an object');
-  }
-  return value as KubernetesObject;
-}
-
-function parseStored(json: Uint8Array): Json {
-  try {
-    return parseTrustedJson(json);
-  } catch (error) {
-    if (error instanceof InvariantError) throw error;
-    throw new UndecodableValue('The stored value is not valid JSON', { cause: error });
-  }
 }
 
 /** Where the members of metadata begin, or 0 if the bytes do not begin as this server writes. */
@@ -164,6 +152,7 @@ export interface DecodeOptions {
   readonly isStale?: boolean;
   /** The object is to be kept: it shares what others have as well. */
   readonly shared?: SharedParts | undefined;
+  readonly format?: ValueFormat;
 }
 
 /**
@@ -174,31 +163,43 @@ export function decodeStored(
   path: string,
   value: Uint8Array,
   revision: Revision,
-  { isStale = false, shared }: DecodeOptions = {},
+  { isStale = false, shared, format = untypedFormat }: DecodeOptions = {},
 ): Decoded {
-  const canonicalHead = headLength(value);
-  const bytes = canonicalHead > 0 ? value : encodeForStore(parseObject(value));
-  const head = canonicalHead > 0 ? canonicalHead : headLength(bytes);
-  if (head === 0) throw new UndecodableValue('The stored value has no kind');
-  const splice = join(bytes.subarray(0, head), revision, bytes.subarray(head));
-  const isCanonical = canonicalHead > 0 && !isStale;
-  const encoded = new EncodedObject(path, revision, splice, isCanonical);
-  return {
-    encoded,
-    parsed: parseObject(shared === undefined ? splice.json : encoded.share(shared)),
+  const read = (bytes: Uint8Array, isCanonical: boolean): Decoded => {
+    const head = headLength(bytes);
+    if (head === 0) throw new UndecodableValue('The stored value has no valid kind and apiVersion');
+    const splice = join(bytes.subarray(0, head), revision, bytes.subarray(head));
+    const encoded = new EncodedObject(path, revision, splice, { format, isCanonical });
+    const parsed = parseObject(shared === undefined ? splice.json : encoded.share(shared));
+    return { encoded, parsed };
   };
+  // kube-apiserver ends its JSON with a newline.
+  const isOwn = headLength(value) > 0 && value.at(-1) === CLOSING_BRACE;
+  if (isOwn && format.escape === undefined) {
+    const decoded = read(value, !isStale);
+    if (format.marshal(decoded.parsed) === decoded.parsed) return decoded;
+  }
+  // Another server's value, or one from a release that kept zero values as clients sent them.
+  const current = encodeForStore(isOwn ? parseObject(value) : format.parseForeign(value), format);
+  return read(current, !isStale && equalBytes(current, value));
 }
 
 /** An object that this server has just written: the bytes are known to be good. */
-export function writtenObject(path: string, value: Uint8Array, revision: Revision): EncodedObject {
+export function writtenObject(
+  path: string,
+  value: Uint8Array,
+  revision: Revision,
+  format: ValueFormat,
+): EncodedObject {
   const head = headLength(value);
   assert(head > 0, 'a value that is written has kind, apiVersion and metadata', { path });
   const splice = join(value.subarray(0, head), revision, value.subarray(head));
-  return new EncodedObject(path, revision, splice, true);
+  return new EncodedObject(path, revision, splice, { format, isCanonical: true });
 }
 
 /** The canonical bytes of an object; its resourceVersion is left out (K2). */
-export function encodeForStore(object: KubernetesObject): Uint8Array {
+export function encodeForStore(given: KubernetesObject, format: ValueFormat): Uint8Array {
+  const object = format.marshal(given);
   const { kind = '', apiVersion = '', metadata } = object;
   const parts = [`{"kind":${JSON.stringify(kind)},"apiVersion":${JSON.stringify(apiVersion)}`];
   parts.push(`,"metadata":${canonicalJson(withoutResourceVersion(metadata))}`);
@@ -208,7 +209,8 @@ export function encodeForStore(object: KubernetesObject): Uint8Array {
     parts.push(`,${JSON.stringify(name)}:${canonicalJson(value)}`);
   }
   parts.push('}');
-  return utf8(parts.join(''));
+  const json = parts.join('');
+  return utf8(format.escape?.(json) ?? json);
 }
 
 const HEAD_NAMES = new Set(['kind', 'apiVersion', 'metadata']);

@@ -4,7 +4,7 @@
  * it so.
  */
 import { utf8 } from '../../base/encoding/bytes';
-import { UndecodableValue } from './object-codec';
+import { UndecodableValue } from './value-format';
 
 /** A value as it was read. */
 export interface ReadValue {

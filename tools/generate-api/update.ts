@@ -1,4 +1,4 @@
-/** `npm run update:kubernetes -- DIRECTORY`: rewrites the table of facts from Kubernetes' source. */
+/** `npm run update:kubernetes -- DIRECTORY`: rewrites the table of facts from Go source. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { extractTypes } from './extract-types';

@@ -61,13 +61,14 @@ const same = (object: JsonObject): JsonObject => object;
 
 /** v2 calls `a` what v1 calls `first`. */
 const forms: Readonly<Record<string, VersionForm>> = {
-  v1: { type: storyType, fromStored: same, toStored: same },
+  v1: { type: storyType, fromStored: same, toStored: same, marshal: same },
   v2: {
     type: new MergeTypes(() => undefined).ofObject({
       type: 'object',
       properties: { ...schema.properties, first: number },
     }),
     fromStored: ({ a, ...rest }) => (a === undefined ? rest : { ...rest, first: a }),
+    marshal: same,
     toStored: ({ first, ...rest }) => (first === undefined ? rest : { ...rest, a: first }),
   },
 };

@@ -3,6 +3,7 @@ import { conform, type DecodeMetadata } from '../schema';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
   decodeDefinition,
+  decodeErrorPrefix,
   type BuiltinTypes,
   type DecodeResult,
   type StructuralSchema,
@@ -17,9 +18,9 @@ class BadMetadata extends Error {
 /** The object of a body; kind and apiVersion are those of the version, the caller compared them. */
 export function decodeCustom(
   types: BuiltinTypes,
-  kind: GroupVersionKind,
-  schema: StructuralSchema,
+  { kind, schema }: { readonly kind: GroupVersionKind; readonly schema: StructuralSchema },
   value: JsonObject,
+  options?: { readonly keepsNulls: boolean },
 ): DecodeResult {
   const decodeMetadata: DecodeMetadata = (metadata, at) => {
     const decoded = decodeDefinition(types, objectMeta, { value: metadata, at });
@@ -28,7 +29,7 @@ export function decodeCustom(
   };
   try {
     const metadata = decodeMetadata(value['metadata'] ?? {}, ['metadata']);
-    const { object, unknownFields } = conform(schema, value, decodeMetadata);
+    const { object, unknownFields } = conform(schema, value, decodeMetadata, options);
     return {
       kind: 'decoded',
       object: {
@@ -41,8 +42,6 @@ export function decodeCustom(
     };
   } catch (error) {
     if (!(error instanceof BadMetadata)) throw error;
-    const subject = `${kind.kind} in version ${JSON.stringify(kind.version)}`;
-    const message = `${subject} cannot be handled as a ${kind.kind}: ${error.message}`;
-    return { kind: 'invalid', message };
+    return { kind: 'invalid', message: decodeErrorPrefix(kind) + error.message };
   }
 }

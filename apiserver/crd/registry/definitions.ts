@@ -79,7 +79,7 @@ function resourceOf(
         }),
     custom: {
       ...{ schema, scale, selectableFields, isTerminating },
-      decode: (value) => decodeCustom(types, kind, schema, value),
+      decode: (value, options) => decodeCustom(types, { kind, schema }, value, options),
       warning: deprecationWarningOf(definition, version),
     },
   };

@@ -21,8 +21,9 @@ import { invalidField } from '../../machinery/field-error';
 import { badRequest, invalid, unsupportedMediaType } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import type { CustomVersion } from '../../registry';
-import { decodeTyped, parseProtobuf, type BuiltinTypes } from '../../schema';
+import { decodeTyped, parseProtobuf, PROTOBUF_TYPE, type BuiltinTypes } from '../../schema';
 import type { RequestContext } from '../request-context';
+import { decodeError, type ObjectSource } from './decode-errors';
 import type { FieldValidation } from './write-options';
 
 /** How many bytes of a bad body its error shows. */
@@ -43,6 +44,8 @@ export interface ParseOptions extends BodyType {
 /** What turns a body into an object. */
 export interface DecodeOptions extends ParseOptions {
   readonly fieldValidation: FieldValidation;
+  /** `body` by default. */
+  readonly source?: ObjectSource;
 }
 
 /** A parsed body that is not typed yet, with what the parser noticed. */
@@ -83,20 +86,18 @@ export async function readObject(
 export function decodeObject(
   context: RequestContext,
   parsed: ParsedBody,
-  { types, kind, custom, fieldValidation }: DecodeOptions,
+  { types, kind, custom, fieldValidation, source = 'body' }: DecodeOptions,
 ): KubernetesObject {
   const { value } = parsed;
-  const decoded = custom === undefined ? decodeTyped(types, kind, value) : custom.decode(value);
-  if (decoded.kind === 'invalid') throw badRequest(decoded.message);
+  const decoded =
+    custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
+  if (decoded.kind === 'invalid') throw decodeError({ source, kind, value }, decoded.message);
   const faults = [
     ...parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`),
     ...decoded.unknownFields,
   ];
   if (fieldValidation === 'Strict' && faults.length > 0) {
-    throw badRequest(
-      `${kind.kind} in version ${JSON.stringify(kind.version)} cannot be handled as a ` +
-        `${kind.kind}: strict decoding error: ${faults.join(', ')}`,
-    );
+    throw decodeError({ source, kind, value }, `strict decoding error: ${faults.join(', ')}`);
   }
   if (fieldValidation === 'Warn') for (const fault of faults) context.warnings.add(fault);
   const { metadata } = decoded.object;
@@ -131,12 +132,13 @@ export function bodyMediaType(context: RequestContext): string {
 /** K30: the parser of the body's media type, chosen before a byte is read. */
 function parserFor(context: RequestContext, { types, kind }: ParseOptions): Parser {
   const type = bodyMediaType(context);
-  if (type === 'application/json') return (bytes) => objectOf(parseJson(bytes));
+  const isBuiltin = types.schemaName(kind) !== undefined;
+  const intoStruct = { keepsNumberText: isBuiltin, mergesDuplicates: isBuiltin };
+  if (type === 'application/json') return (bytes) => objectOf(parseJson(bytes, intoStruct));
   if (type === 'application/yaml') return (bytes) => objectOf(parseYaml(bytes));
   // K31: custom resources have no protobuf.
-  const isBuiltin = types.schemaName(kind) !== undefined;
   if (!isBuiltin) throw unsupportedMediaType(['application/json', 'application/yaml']);
-  if (type !== 'application/vnd.kubernetes.protobuf') throw unsupportedMediaType();
+  if (type !== PROTOBUF_TYPE) throw unsupportedMediaType();
   return (bytes) => parseProtobuf(types, kind, bytes);
 }
 
@@ -181,10 +183,10 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
   }
 }
 
-/** An empty list of owners says something (K54); all other empty lists are as good as none. */
+/** An empty list of managers resets them (K54), as `[{}]` does, which the normal form keeps. */
 function forgottenOwners({ metadata }: JsonObject): { readonly managedFields?: Json } {
   const managedFields = isJsonObject(metadata) ? metadata['managedFields'] : undefined;
-  return isJsonArray(managedFields) && managedFields.length === 0 ? { managedFields } : {};
+  return isJsonArray(managedFields) && managedFields.length === 0 ? { managedFields: [{}] } : {};
 }
 
 function goTypeOf(value: Json): string {

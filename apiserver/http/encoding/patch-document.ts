@@ -1,5 +1,5 @@
 /** The body of a PATCH by its media type, and its application to an object (K52, K53). */
-import { isJsonObject, parseJson } from '../../machinery/json';
+import { isJsonArray, isJsonObject, parseJson } from '../../machinery/json';
 import {
   applyJsonPatch,
   parseJsonPatch,
@@ -48,7 +48,9 @@ export async function readPatch(
   const types = PATCH_TYPES.filter((each) => custom === undefined || each !== STRATEGIC_TYPE);
   if (!types.includes(type)) throw unsupportedMediaType(types);
   const bytes = await context.request.readBody(parts.limits.requestBodyBytesMax);
-  const parsed = parseJson(bytes);
+  // The other patches reach Go's decoder as text, where `2.0` is not an integer.
+  const keepsNumberText = custom === undefined && type !== STRATEGIC_TYPE;
+  const parsed = parseJson(bytes, { keepsNumberText });
   if (parsed.kind === 'invalid') throw badRequest(`error decoding patch: ${parsed.message}`);
   const { value, duplicateFields } = parsed;
   context.record.requestObject = value;
@@ -97,6 +99,15 @@ function jsonPatch(value: Json, { limits }: HandlerParts): Patch {
     );
   }
   const parsed = parseJsonPatch(value);
-  if (parsed.kind === 'invalid') throw badRequest(`error decoding patch: ${parsed.message}`);
-  return { type: 'json', operations: parsed.operations, duplicateFields: [] };
+  if (parsed.kind === 'parsed') {
+    return { type: 'json', operations: parsed.operations, duplicateFields: [] };
+  }
+  // k8s checks only the JSON types first, and finds all other faults as it applies the patch.
+  if (isJsonArray(value) && value.every(hasOperationTypes)) throw unprocessablePatch();
+  throw badRequest(`error decoding patch: ${parsed.message}`);
+}
+
+function hasOperationTypes(operation: Json): boolean {
+  if (!isJsonObject(operation)) return operation === null;
+  return ['op', 'path', 'from'].every((name) => typeof (operation[name] ?? '') === 'string');
 }

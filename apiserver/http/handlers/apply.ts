@@ -50,7 +50,7 @@ export async function handleApply(
         const decoded = decodeObject(
           context,
           { value, duplicateFields: [] },
-          { ...type, types: parts.types, fieldValidation: 'Ignore' },
+          { ...type, types: parts.types, fieldValidation: 'Ignore', source: 'apply' },
         );
         checkUrlMatch(context, resource, decoded);
         return definition.strategy.applyDefaults(toStoredForm(definition, decoded));

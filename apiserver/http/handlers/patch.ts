@@ -4,9 +4,9 @@
  * resourceVersion: then it no longer fits and is a 409.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { applyScale, scaleOf } from '../../registry';
+import { KindCodec } from '../../schema';
 import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
 import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../encoding/patch-document';
 import type { ResourceRequestContext } from '../request-context';
@@ -69,13 +69,14 @@ function patched(
   parts: HandlerParts,
   { patch, type, fieldValidation, resource, served }: PatchChange,
 ): KubernetesObject {
-  const target = { object: served, kind: type.kind, types: parts.types };
+  const codec = type.custom === undefined ? new KindCodec(parts.types, type.kind) : undefined;
+  const target = { object: codec?.marshal(served) ?? served, kind: type.kind, types: parts.types };
   const value = withMetadataObject(applyPatch(patch, target));
   checkKind(value, type);
   const object = decodeObject(
     context,
     { value, duplicateFields: patch.duplicateFields },
-    { ...type, types: parts.types, fieldValidation },
+    { ...type, types: parts.types, fieldValidation, source: 'patch' },
   );
   checkUrlMatch(context, resource, object);
   return object;
@@ -94,5 +95,5 @@ function patchedScale(
 
 /** A patch may have removed even the metadata. */
 function withMetadataObject(value: JsonObject): JsonObject {
-  return isJsonObject(value['metadata']) ? value : { ...value, metadata: {} };
+  return { ...value, metadata: value['metadata'] ?? {} };
 }

@@ -1,7 +1,11 @@
 /** POST of a review (K70): answered with 201 and its status, and stored nowhere. */
+import { MergeTypes, withOwners, type Owner, type VersionForm } from '../../apply';
 import type { Review } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
-import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
+import { objectAt } from '../../machinery/fields';
+import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
+import { formatTime } from '../../machinery/time';
+import { KindCodec } from '../../schema';
 import { readObject } from '../encoding/body';
 import { PLAIN } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
@@ -9,6 +13,7 @@ import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import { parseWriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
+import { writeContext } from './write-context';
 
 /** Answers the review of the body. */
 export async function handleReview(
@@ -17,7 +22,8 @@ export async function handleReview(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const representation = representationFor(context, PLAIN);
-  const { fieldValidation, isDryRun } = parseWriteOptions(context.request.query, 'CreateOptions');
+  const options = parseWriteOptions(context.request.query, 'CreateOptions');
+  const { fieldValidation, isDryRun } = options;
   const object = await readObject(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
     kind,
@@ -30,6 +36,41 @@ export async function handleReview(
     parts.isOwn(context.request)
       ? completed
       : admitPosted(context, { kind, object: completed, isDryRun }, parts);
-  const document = await review({ object, user, namespace, name, admit });
+  const result = await review({ object, user, namespace, name, admit });
+  const { fieldManager: manager, subresource } = writeContext(context, options);
+  const owner: Owner = {
+    manager,
+    operation: 'Update',
+    apiVersion: apiVersionOf(kind),
+    subresource,
+  };
+  const { managedFields } = withManager(object, { kind, owner }, parts).metadata;
+  // A review about the caller is returned as a new object, and keeps its empty lists.
+  const document = NEW_OBJECTS.has(kind.kind)
+    ? result
+    : new KindCodec(parts.types, kind).marshal({
+        ...result,
+        metadata: { ...objectAt(result, 'metadata'), managedFields },
+      });
   return documentResponse(context, representation, { status: 201, document });
+}
+
+const NEW_OBJECTS: ReadonlySet<string> = new Set(['SelfSubjectReview', 'SelfSubjectRulesReview']);
+
+/** Kubernetes records the field manager of every created object, even if it is not stored. */
+function withManager(
+  object: KubernetesObject,
+  { kind, owner }: { readonly kind: GroupVersionKind; readonly owner: Owner },
+  { types, clock }: HandlerParts,
+): KubernetesObject {
+  const codec = new KindCodec(types, kind);
+  const mergeTypes = new MergeTypes((name) => types.definition(name));
+  const form: VersionForm = {
+    type: mergeTypes.ofObject({ $ref: types.schemaName(kind) ?? '' }),
+    fromStored: (same) => same,
+    toStored: (same) => same,
+    marshal: (each) => codec.marshal(each),
+  };
+  const owned = { version: () => form, writes: () => true };
+  return withOwners({ kind: owned, owner, now: formatTime(clock.wallMs()) }, undefined, object);
 }

@@ -2,11 +2,12 @@
  * The built-in resources: generated names, scopes and verbs joined with the hand tables (K93).
  * One definition per served version; versions that share storage share the key segment.
  */
-import type { BuiltinResource, BuiltinTypes } from '../../schema';
-import type { ResourceDefinition } from '../resource';
+import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
+import type { BuiltinVersion, ResourceDefinition } from '../resource';
 import { conversionOf, storageOf } from './conversion';
 import { categoriesOf, deprecationOf, keySegmentOf, shortNamesOf } from './names';
 import { printerOf } from './printers';
+import { storedFormat } from './stored-format';
 import { builtinStrategy } from './strategies';
 
 export { ServiceClaims } from './service-claims';
@@ -15,11 +16,12 @@ export { ServiceClaims } from './service-claims';
 export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
   return types.resources
-    .map((resource) => definitionOf(resource, hashes))
+    .map((resource) => definitionOf(types, resource, hashes))
     .sort((a, b) => rankOf(a) - rankOf(b));
 }
 
 function definitionOf(
+  types: BuiltinTypes,
   found: BuiltinResource,
   hashes: ReadonlyMap<string, string>,
 ): ResourceDefinition {
@@ -47,10 +49,17 @@ function definitionOf(
     ...(hash === undefined || !strategy.isStored ? {} : { storageVersionHash: hash }),
     keySegment: keySegmentOf(resource),
     strategy,
+    builtin: builtinVersion(types, found),
     ...(conversion === undefined ? {} : { conversion }),
     ...(printer === undefined ? {} : { printer }),
     ...(deprecation === undefined ? {} : { deprecation }),
   };
+}
+
+function builtinVersion(types: BuiltinTypes, found: BuiltinResource): BuiltinVersion {
+  const storage = { ...found, ...storageOf(found) };
+  const stored = new KindCodec(types, storage);
+  return { served: new KindCodec(types, found), stored, format: storedFormat(storage, stored) };
 }
 
 interface ResourceId {

@@ -38,8 +38,9 @@ export function conform(
   schema: StructuralSchema,
   object: JsonObject,
   decodeMetadata?: DecodeMetadata,
+  options: Pick<WalkOptions, 'keepsNulls'> = {},
 ): Conformed {
-  const walk = new Walk({ decodeMetadata });
+  const walk = new Walk({ ...options, decodeMetadata });
   const conformed = walk.object(schema, object, { isRoot: true, isKept: isOpen(schema) });
   return { object: conformed, unknownFields: walk.unknownFields.sort() };
 }
@@ -71,6 +72,8 @@ interface WalkOptions {
   readonly decodeMetadata?: DecodeMetadata | undefined;
   /** Leave nulls and defaults as they are. */
   readonly isPruningOnly?: boolean;
+  /** Keep a null that no default replaces, for validation to reject: server-side apply does. */
+  readonly keepsNulls?: boolean;
 }
 
 class Walk {
@@ -120,6 +123,7 @@ class Walk {
     const values = typeof additionalProperties === 'object' ? additionalProperties : undefined;
     const own = property ?? values;
     if (value === null && own !== undefined && !this.#mayBeNull(own)) {
+      if (this.#options.keepsNulls === true && own.default === undefined) return null;
       // A property's default comes later, as for one that is not there.
       const fallback = property === undefined ? values?.default : undefined;
       return fallback === undefined ? undefined : this.value(own, fallback, false);

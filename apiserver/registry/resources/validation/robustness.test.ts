@@ -12,7 +12,7 @@ const anyText = fc.oneof(fc.constantFrom(...words), fc.string({ maxLength: 5 }))
 const anyQuantity = fc.constantFrom('0', '-1', '500m', '1Gi');
 const formats: Readonly<Record<string, string>> = {
   byte: 'YQ==',
-  'date-time': '2026-01-01T00:00:00Z',
+  'date-time': '2026-01-01T00:00:00.000000Z',
 };
 const anyNumber = fc.constantFrom(-1, 0, 1, 80, 70_000);
 

@@ -1,0 +1,52 @@
+/**
+ * The stored values of built-in resources (K78). keelson writes JSON. It also reads what
+ * kube-apiserver writes: protobuf for most resources, and an older version for some.
+ */
+import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
+import { escapeLikeGo, isProtobuf, type KindCodec } from '../../schema';
+import { UndecodableValue, untypedFormat, type ValueFormat } from '../../storage';
+import { conversionOf } from './conversion';
+import { crdFromV1beta1 } from './crd-v1beta1';
+
+/** A resource in its storage version. */
+interface StoredResource extends GroupVersionKind {
+  readonly resource: string;
+}
+
+/** The format of a resource whose storage version has this codec. */
+export function storedFormat(stored: StoredResource, codec: KindCodec): ValueFormat {
+  return {
+    marshal: (object) => codec.marshal(object),
+    normalize: (object) => codec.normalize(object),
+    parseForeign: (value) => toStorageVersion(stored, parse(codec, value)),
+    ...(stored.kind === 'ControllerRevision' && { escape: escapeLikeGo }),
+  };
+}
+
+function parse(codec: KindCodec, value: Uint8Array): KubernetesObject {
+  if (!isProtobuf(value)) return untypedFormat.parseForeign(value);
+  const parsed = codec.parseProtobuf(value);
+  if (parsed.kind === 'invalid') throw new UndecodableValue(parsed.message);
+  return { metadata: {}, ...parsed.value };
+}
+
+function toStorageVersion(stored: StoredResource, object: KubernetesObject): KubernetesObject {
+  const apiVersion = apiVersionOf(stored);
+  const { apiVersion: found = apiVersion, kind = stored.kind } = object;
+  const converted = found === apiVersion ? object : convert(stored, found, object);
+  if (kind !== stored.kind || converted === undefined) {
+    throw new UndecodableValue(`Expected ${apiVersion} ${stored.kind}, found ${found} ${kind}`);
+  }
+  return { ...converted, kind, apiVersion };
+}
+
+function convert(
+  { resource }: StoredResource,
+  apiVersion: string,
+  object: KubernetesObject,
+): KubernetesObject | undefined {
+  if (apiVersion === 'apiextensions.k8s.io/v1beta1') return crdFromV1beta1(object);
+  if (apiVersion === 'apiregistration.k8s.io/v1beta1') return object;
+  const [group = '', version = ''] = apiVersion.split('/');
+  return conversionOf({ group, version, resource })?.toStored(object);
+}

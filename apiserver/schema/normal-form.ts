@@ -1,0 +1,95 @@
+/**
+ * The two forms of a built-in object (K32).
+ *
+ * The *marshalled* form is what Go's JSON encoder writes for the typed value. It is what clients
+ * see, what is stored, and what patches and field ownership work on.
+ *
+ * The *normal* form is the same without the fields that are null, so that defaults, validation and
+ * admission have one way to say "not set". Equal Go values have equal normal forms.
+ *
+ * Decoding gives the normal form. The functions here restore either form after the server has
+ * built, converted or read an object. They return their argument wherever nothing changes.
+ */
+import { isJsonArray, isJsonObject } from '../machinery/json';
+import type { Json, JsonObject } from '../machinery/object';
+import { decodeScalar, InvalidValue, withoutSpareBits } from './decode-scalars';
+import type { GoField, GoType, ScalarType, StructType } from './go-types';
+import { isOmitted, unsetValue, zeroValue } from './zero-values';
+
+/** One of the two forms. */
+export type ObjectForm = 'normal' | 'marshalled';
+
+type Draft = Record<string, Json | undefined>;
+
+/**
+ * An object in the given form. Unknown fields stay. A value that is not of its type counts as not
+ * set: one such stored value would make every Go client's list of the resource fail.
+ */
+export function toForm(type: StructType, object: JsonObject, form: ObjectForm): JsonObject {
+  let draft: Draft | undefined;
+  for (const name of Object.keys(object)) {
+    const field = type.byName.get(name);
+    const value = object[name];
+    if (field === undefined || value === undefined) continue;
+    const formed = fieldInForm(field, value, form);
+    if (formed === value) continue;
+    draft ??= { ...object };
+    if (formed === undefined) Reflect.deleteProperty(draft, name);
+    else draft[name] = formed;
+  }
+  for (const field of type.alwaysWritten) {
+    if (object[field.name] !== undefined) continue;
+    const formed = fieldInForm(field, null, form);
+    if (formed !== undefined) (draft ??= { ...object })[field.name] = formed;
+  }
+  return draft ?? object;
+}
+
+function fieldInForm(field: GoField, value: Json, form: ObjectForm): Json | undefined {
+  const { type } = field;
+  const formed = inForm(type, value, form) ?? inForm(type, unsetValue(field) ?? null, form);
+  if (!isOmitted(field, formed)) return formed;
+  return form === 'marshalled' && !field.omitsZero ? null : undefined;
+}
+
+function itemInForm(type: GoType, item: Json, form: ObjectForm): Json {
+  return inForm(type, item, form) ?? inForm(type, zeroValue(type), form);
+}
+
+/** Null for a value that is not set, or not of its type. */
+function inForm(type: GoType, value: Json, form: ObjectForm): Json {
+  if (value === null) return null;
+  if (type.kind === 'struct') return isJsonObject(value) ? toForm(type, value, form) : null;
+  if (type.kind === 'map') return isJsonObject(value) ? mapInForm(type.item, value, form) : null;
+  if (type.kind === 'slice') return isJsonArray(value) ? listInForm(type.item, value, form) : null;
+  if (type.kind !== 'union') return scalarInForm(type, value);
+  return inForm(isJsonObject(value) ? type.schema : type.other, value, form);
+}
+
+function listInForm(type: GoType, list: readonly Json[], form: ObjectForm): Json {
+  const items = list.map((item) => itemInForm(type, item, form));
+  return items.every((item, index) => item === list[index]) ? list : items;
+}
+
+function mapInForm(type: GoType, map: JsonObject, form: ObjectForm): Json {
+  let draft: Draft | undefined;
+  for (const key of Object.keys(map)) {
+    const item = map[key];
+    const formed = item === undefined ? undefined : itemInForm(type, item, form);
+    if (formed === undefined) Reflect.deleteProperty((draft ??= { ...map }), key);
+    else if (formed !== item) (draft ??= { ...map })[key] = formed;
+  }
+  return draft ?? map;
+}
+
+/** Embedded JSON and bytes can be large, and have always been checked by decoding. */
+function scalarInForm(type: ScalarType, value: Json): Json {
+  if (type.kind === 'raw') return value;
+  if (type.kind === 'bytes') return typeof value === 'string' ? withoutSpareBits(value) : null;
+  try {
+    return decodeScalar(type, value) ?? null;
+  } catch (error) {
+    if (error instanceof InvalidValue) return null;
+    throw error;
+  }
+}

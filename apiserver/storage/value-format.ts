@@ -1,0 +1,44 @@
+/** How a resource's objects become stored values, and how other servers' values are read. */
+import { InvariantError } from '../../base/assert';
+import { isJsonObject, parseTrustedJson } from '../machinery/json';
+import type { Json, KubernetesObject } from '../machinery/object';
+
+/** A stored value that is not an object of its resource (K81). */
+export class UndecodableValue extends Error {}
+
+/** The format of one resource's values. */
+export interface ValueFormat {
+  /** The object as it is stored and served. Returns its argument if that is in this form. */
+  marshal(object: KubernetesObject): KubernetesObject;
+  /** A marshalled object as the server works with it. */
+  normalize(object: KubernetesObject): KubernetesObject;
+  /** Reads a value that another server wrote. Throws {@link UndecodableValue}. */
+  parseForeign(value: Uint8Array): KubernetesObject;
+  /** Rewrites the JSON text, for a kind whose clients depend on its exact bytes. */
+  readonly escape?: (json: string) => string;
+}
+
+/** Objects without a Go type, which are stored as they are. */
+export const untypedFormat: ValueFormat = {
+  marshal: (object) => object,
+  normalize: (object) => object,
+  parseForeign: parseObject,
+};
+
+/** Parses stored JSON. Throws {@link UndecodableValue}. */
+export function parseObject(json: Uint8Array): KubernetesObject {
+  const value = parseStored(json);
+  if (!isJsonObject(value) || !isJsonObject(value['metadata'])) {
+    throw new UndecodableValue('The stored value is not an object with metadata');
+  }
+  return value as KubernetesObject;
+}
+
+function parseStored(json: Uint8Array): Json {
+  try {
+    return parseTrustedJson(json);
+  } catch (error) {
+    if (error instanceof InvariantError) throw error;
+    throw new UndecodableValue('The stored value is not valid JSON', { cause: error });
+  }
+}
