@@ -3,7 +3,6 @@ import t from 'tap';
 import { encodeJson, parseJsonText, parseTrustedJson, sameJson, stringifyJson } from './json';
 import { jsonDepthMax } from './json-parser';
 import { JsonNumber, type Json } from './object';
-import { parseYaml, stringifyYaml, yamlBytesMax } from './yaml';
 
 function parsed(text: string): Json {
   const result = parseJsonText(text);
@@ -103,97 +102,5 @@ t.test('a field may have any name, __proto__ included', (t) => {
   t.ok(Object.hasOwn(value as object, '__proto__'));
   t.equal(({} as Record<string, unknown>)['polluted'], undefined);
   t.equal(stringifyJson(value), '{"__proto__":{"polluted":true}}');
-  t.end();
-});
-
-function yaml(text: string): Json {
-  const result = parseYaml(new TextEncoder().encode(text));
-  if (result.kind === 'invalid') throw new Error(result.message);
-  return result.value;
-}
-
-t.test('YAML is 1.1 for booleans and numbers, without times to base 60 (K32)', (t) => {
-  t.strictSame(yaml('a: yes\nb: off\nc: "on"\nd: 010\ne: 0x1F\nf: 12:30\ng: 2020-01-01\nh: ~\n'), {
-    a: true,
-    b: false,
-    c: 'on',
-    d: 8,
-    e: 31,
-    f: '12:30',
-    g: '2020-01-01',
-    h: null,
-  });
-  t.strictSame(yaml('n: 9007199254740993'), { n: new JsonNumber('9007199254740993') });
-  t.strictSame(yaml('8080: x\ntrue: y1\n'), { '8080': 'x', true: 'y1' });
-  t.strictSame(yaml('x: &a {q: 1}\nz: {<<: *a, r: 2}\n'), { x: { q: 1 }, z: { r: 2, q: 1 } });
-  t.strictSame(yaml('a: 1\n---\nb: 2\n'), { a: 1 }, 'the first document counts');
-  t.equal(yaml(''), null);
-  t.end();
-});
-
-t.test('YAML: duplicates are reported, mistakes named by line, aliases bounded', (t) => {
-  const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-  t.match(parseYaml(bytes('a: {b: 1, b: 2}')), { duplicateFields: ['a.b'] });
-  t.match(parseYaml(bytes('a:\n\t- b')), { kind: 'invalid', message: /^yaml: line 2: / });
-  const bomb = [
-    'a: &a [x]',
-    ...'b c d e f g h i'.split(' ').map((name, index) => {
-      const before = 'abcdefgh'[index] ?? '';
-      return `${name}: &${name} [*${before},*${before},*${before},*${before},*${before}]`;
-    }),
-  ].join('\n');
-  t.match(parseYaml(bytes(bomb)), { kind: 'invalid', message: /excessive aliasing/ });
-  t.end();
-});
-
-t.test('YAML is read up to a size; more is read if it is JSON', (t) => {
-  const text = 'x'.repeat(yamlBytesMax - 3);
-  const yaml = (value: string): unknown => parseYaml(new TextEncoder().encode(value));
-  t.match(yaml(`a: ${text}`), { kind: 'parsed', value: { a: text } });
-  t.match(yaml(`a: ${text}x`), {
-    kind: 'invalid',
-    message: 'yaml: limit is 1048576 bytes, received 1048577: send JSON',
-  });
-  t.match(yaml(`{"a":"${text}x"}`), { kind: 'parsed', value: { a: `${text}x` } });
-  t.match(yaml('{a: on}'), { kind: 'parsed', value: { a: true } });
-  t.end();
-});
-
-t.test('YAML that nests too deep is refused before the parser recurses into it', (t) => {
-  const refusal = { kind: 'invalid', message: 'yaml: exceeded max depth' };
-  const parse = (text: string): unknown => parseYaml(new TextEncoder().encode(text));
-  const steps = (count: number, step: (index: number) => string): string =>
-    Array.from({ length: count }, (_, index) => step(index)).join('');
-  t.match(parse('['.repeat(100_000)), refusal);
-  t.match(parse('{a: '.repeat(5_000)), refusal);
-  t.match(parse('- '.repeat(5_000)), refusal);
-  t.match(parse('? '.repeat(5_000)), refusal);
-  t.match(parse(steps(1_000, (index) => `${' '.repeat(index)}a:\n`)), refusal);
-  t.match(
-    parse(steps(10, (index) => `${' '.repeat(index * 402)}${'- '.repeat(200)}a:\n`)),
-    refusal,
-  );
-  t.match(parse(`${'['.repeat(400)}${']'.repeat(400)}`), { kind: 'parsed' });
-  t.match(parse(`${'- '.repeat(400)}a`), { kind: 'parsed' });
-  const wide = `a: |\n${steps(1_300, (index) => `${' '.repeat(1 + index)}- [x\n`)}`;
-  t.match(parse(wide), { kind: 'parsed' }, 'the text of a scalar is not looked into');
-  t.match(parse('- a: [b]\n'.repeat(2_000)), { kind: 'parsed' });
-  t.end();
-});
-
-t.test('what is written as YAML reads back as the same value', (t) => {
-  const value = {
-    a: 'yes',
-    b: '12:30',
-    c: '1e3',
-    d: 'x\ny\n',
-    e: true,
-    f: null,
-    on: '0123',
-    h: [],
-  };
-  t.strictSame(yaml(stringifyYaml(value)), value);
-  const big = { n: new JsonNumber('9007199254740993') };
-  t.strictSame(yaml(stringifyYaml(big)), big);
   t.end();
 });

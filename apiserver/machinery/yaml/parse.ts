@@ -1,0 +1,107 @@
+/** Converts YAML to the JSON value that Kubernetes would make of it, with bounded work. */
+import { decodeTextFile, TextEncodingError } from '../../../base/encoding/text-file';
+import { parseJsonText, type JsonParseResult } from '../json';
+import { fieldPath, jsonDepthMax, numberOf, setField } from '../json-parser';
+import type { Json } from '../object';
+import { YamlError } from './error';
+import { keyName, resolvePlain, resolveTagged, type ScalarValue } from './scalars';
+import { parseFirstDocument, PLAIN_TAG, type YamlNode, type YamlScalar } from './syntax';
+
+/** Other requests wait while YAML is parsed. kubectl, Helm and client libraries send JSON. */
+export const yamlBytesMax = 1024 * 1024;
+
+/** With its aliases expanded, a document may be about as large as the largest JSON request. */
+const EXPANDED_BYTES_MAX = 3 * yamlBytesMax;
+/** What a node takes in JSON beside its text: quotes or brackets, and a separator. */
+const NODE_BYTES = 3;
+const DUPLICATES_MAX = 100;
+
+/** Parses the first document of a YAML text. Duplicate keys are reported as in JSON. */
+export function parseYaml(bytes: Uint8Array): JsonParseResult {
+  try {
+    const text = decodeTextFile(bytes);
+    // All JSON is YAML, and the JSON parser is much faster.
+    const json = text.startsWith('{') ? parseJsonText(text) : undefined;
+    if (json?.kind === 'parsed') return json;
+    if (bytes.length > yamlBytesMax) {
+      throw new YamlError(`limit is ${yamlBytesMax} bytes, received ${bytes.length}: send JSON`);
+    }
+    const root = parseFirstDocument(text);
+    checkExpansion(root);
+    const converter = new JsonConverter();
+    const value = converter.convert(root);
+    return { kind: 'parsed', value, duplicateFields: converter.duplicateFields };
+  } catch (error) {
+    if (!(error instanceof YamlError || error instanceof TextEncodingError)) throw error;
+    return { kind: 'invalid', message: `yaml: ${error.message}`, offset: 0 };
+  }
+}
+
+/** Walks the document as if its aliases were expanded, and stops at the first limit. */
+function checkExpansion(root: YamlNode): void {
+  let bytes = 0;
+  const visit = (node: YamlNode, depth: number): void => {
+    bytes += NODE_BYTES + (node.kind === 'scalar' ? node.text.length : 0);
+    if (bytes > EXPANDED_BYTES_MAX) throw new YamlError('document contains excessive aliasing');
+    if (node.kind === 'scalar') return;
+    if (depth > jsonDepthMax) throw new YamlError('exceeded max depth');
+    if (node.kind === 'list') for (const item of node.items) visit(item, depth + 1);
+    else for (const entry of node.entries) for (const part of entry) visit(part, depth + 1);
+  };
+  visit(root, 1);
+}
+
+class JsonConverter {
+  readonly duplicateFields: string[] = [];
+  readonly #path: (string | number)[] = [];
+
+  convert(node: YamlNode): Json {
+    if (node.kind === 'scalar') return jsonScalar(node);
+    if (node.kind === 'list') return node.items.map((item, index) => this.#child(index, item));
+    const object: Record<string, Json> = {};
+    this.#assign(object, node);
+    return object;
+  }
+
+  #child(step: string | number, node: YamlNode): Json {
+    this.#path.push(step);
+    const value = this.convert(node);
+    this.#path.pop();
+    return value;
+  }
+
+  /** As in Kubernetes, and against the YAML specification, `<<` overwrites the keys before it. */
+  #assign(object: Record<string, Json>, map: YamlNode): void {
+    if (map.kind !== 'map') {
+      throw new YamlError('map merge requires map or sequence of maps as the value');
+    }
+    const names = new Set<string>();
+    for (const [key, value] of map.entries) {
+      if (key.kind !== 'scalar') throw new YamlError('a map key is not a scalar');
+      if (key.text === '<<' && (key.tag === PLAIN_TAG || key.tag.endsWith(':merge'))) {
+        const sources = value.kind === 'list' ? value.items.toReversed() : [value];
+        for (const source of sources) this.#assign(object, source);
+        continue;
+      }
+      const name = keyName(resolve(key));
+      if (names.has(name) && this.duplicateFields.length < DUPLICATES_MAX) {
+        this.duplicateFields.push(fieldPath([...this.#path, name]));
+      }
+      names.add(name);
+      setField(object, name, this.#child(name, value));
+    }
+  }
+}
+
+function resolve({ tag, text }: YamlScalar): ScalarValue {
+  return tag === PLAIN_TAG ? resolvePlain(text) : resolveTagged(tag, text);
+}
+
+function jsonScalar(scalar: YamlScalar): Json {
+  const value = resolve(scalar);
+  if (typeof value === 'bigint') return numberOf(value.toString(), true);
+  if (typeof value === 'number' && !Number.isFinite(value)) {
+    throw new YamlError(`JSON has no value for ${scalar.text}; put it in quotes`);
+  }
+  return value;
+}
