@@ -52,7 +52,9 @@ import {
   builtinResources,
   keptObjects,
   newUid,
+  parseClusterIpRanges,
   type Authorities,
+  type ClusterIpRanges,
   type ResourceDefinition,
 } from './registry';
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
@@ -101,6 +103,8 @@ export interface ApiServerOptions {
   readonly authorities?: Authorities;
   /** Which controllers this server runs when it is elected for them; all by default (K87). */
   readonly controllers?: readonly ControllerName[];
+  /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
+  readonly serviceClusterIpRange?: string | undefined;
   /** Serve reads without a watch cache, straight from the store; false by default. */
   readonly withoutCache?: boolean;
   /** Encrypts what it names before it is stored (K78). */
@@ -135,6 +139,7 @@ export interface ApiServer {
 /** Assembles a server; nothing runs before `start`. */
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const limits = { ...DEFAULT_API_SERVER_LIMITS, ...options.limits };
+  const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
   const types = loadBuiltinTypes({
     resources: readJson(options, 'resources.json'),
     schemas: () => readJson(options, 'schemas.json'),
@@ -164,6 +169,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
   const handle = assemble(options, {
     ...{ definitions, resources, types, limits, parts, storages, shutdown, watches, loopback },
+    clusterIpRanges,
     requestMetrics: apiMetrics(metrics),
     storeSilentMs: () => kv.silentMs,
     isStarted: () => state.isStarted,
@@ -171,7 +177,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   loopback.connect(handle);
   const running = new AbortController();
   const background = new Background();
-  const kept = keptObjects(options.authorities ?? {});
+  const kept = keptObjects(options.authorities ?? {}, clusterIpRanges[0]);
   const controllers = new Controllers({
     ...{ client: loopback, clock: options.clock, logger: options.logger, keptObjects: kept },
     resources,
@@ -215,6 +221,7 @@ interface Assembly {
   readonly shutdown: Shutdown;
   readonly watches: OpenWatches;
   readonly loopback: Loopback;
+  readonly clusterIpRanges: ClusterIpRanges;
   readonly requestMetrics: ApiMetrics;
   readonly storeSilentMs: () => number;
   readonly isStarted: () => boolean;
@@ -234,7 +241,7 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
   const admission = new AdmissionChain(plugins, parts);
   const forStores = { admission, clock, random, limits, typeOf: mergeTypesOf(types) };
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
-  const resources = routedResources(definitions, storages, { ...forStores, computed });
+  const resources = routedResources(definitions, storages, { ...forStores, computed, clusterIpRanges: assembly.clusterIpRanges });
   const discovery = new DiscoveryEndpoint(definitions);
   const openapi = new OpenapiEndpoint(types.openapi, options.readApiFile);
   const custom = customResourcesOf({

@@ -19,6 +19,7 @@ import {
   ServiceClaims,
   versionForms,
   type BeginClaims,
+  type ClusterIpRanges,
   type ResourceDefinition,
 } from './registry';
 import type { BuiltinTypes } from './schema';
@@ -159,12 +160,16 @@ export interface StoreOptions {
 export function routedResources(
   definitions: readonly ResourceDefinition[],
   storages: Storages,
-  options: StoreOptions & { readonly computed: readonly Storage[] },
+  options: StoreOptions & {
+    readonly computed: readonly Storage[];
+    readonly clusterIpRanges: ClusterIpRanges;
+  },
 ): readonly RoutedResource[] {
   const claims = {
     services: storages.of({ group: '', resource: 'services' }),
     addresses: storages.of({ group: 'networking.k8s.io', resource: 'ipaddresses' }),
     nodePorts: storages.nodePorts,
+    clusterIpRanges: options.clusterIpRanges,
     clock: options.clock,
     random: options.random,
   };

@@ -1,6 +1,6 @@
 /** The addresses and node ports of services: given, kept, unique and given back. */
 import t from 'tap';
-import { startTestApi, type TestAnswer, type TestApi } from './testing/test-api';
+import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
 
 const path = '/api/v1/namespaces/default/services';
 const addresses = '/apis/networking.k8s.io/v1/ipaddresses';
@@ -133,4 +133,30 @@ t.test('a service whose creation was cut off can be created again at once', asyn
   const parentRef = { name: 'a', namespace: 'default', resource: 'services' };
   await api.post(addresses, { metadata: { name: '10.96.0.9' }, spec: { parentRef } });
   t.equal((await api.post(path, service('a', { clusterIP: '10.96.0.9' }))).status, 201);
+});
+
+t.test('addresses come from the configured ranges, which may change later', async (t) => {
+  const api = await startTestApi(t, { serviceClusterIpRange: '192.168.0.0/29,fd00::/64' });
+  t.equal((await api.get(`${path}/kubernetes`)).json.spec['clusterIP'], '192.168.0.1');
+  const dual = await api.post(path, service('dual', { ipFamilyPolicy: 'RequireDualStack' }));
+  t.match(dual.json.spec, {
+    ipFamilies: ['IPv4', 'IPv6'],
+    clusterIPs: [/^192\.168\.0\.[2-6]$/, /^fd00::/],
+  });
+  await api.patch(`${path}/dual`, 'merge', { spec: { ipFamilyPolicy: 'SingleStack' } });
+  t.same(await claimed(api), ['dual'], 'the second address is released');
+  const ask = (name: string, clusterIP: string) => api.post(path, service(name, { clusterIP }));
+  t.same((await ask('six', 'fd00::a')).json.spec['ipFamilies'], ['IPv6']);
+  t.match((await ask('same', 'FD00:0::A')).json.message, /already allocated/);
+  t.match((await ask('broadcast', '192.168.0.7')).json.message, /does not match the current range/);
+  for (const name of 'abcd') t.equal((await api.post(path, service(name))).status, 201);
+  t.match((await api.post(path, service('e'))).json.message, /range is full/);
+
+  const next = new TestApi({ serviceClusterIpRange: '10.0.0.0/24' }, api.clock, api.kv);
+  await next.server.start();
+  t.equal((await next.get(`${path}/kubernetes`)).json.spec['clusterIP'], '192.168.0.1');
+  t.match((await next.post(path, service('e'))).json.spec, { clusterIP: /^10\.0\.0\./ });
+  const labelled = await next.patch(`${path}/six`, 'merge', { metadata: { labels: { a: 'b' } } });
+  t.equal(labelled.json.spec['clusterIP'], 'fd00::a');
+  await next.close();
 });

@@ -46,3 +46,13 @@ export interface ApiFileOptions {
   readonly auditLogMaxsize: number;
   readonly auditLogMaxbackup: number;
 }
+
+/** Which admission plugins and controllers an API server runs, and the addresses of Services. */
+export interface ApiFeatureOptions {
+  readonly enableAdmissionPlugins?: readonly string[];
+  readonly disableAdmissionPlugins?: readonly string[];
+  /** Each is `*`, `name` or `-name`; `['*']` by default. */
+  readonly controllers?: readonly string[];
+  /** A CIDR, or two with a comma for dual stack. */
+  readonly serviceClusterIpRange?: string;
+}

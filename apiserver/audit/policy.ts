@@ -15,7 +15,8 @@
  */
 import type { AuthorizationAttributes } from '../auth';
 import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
-import { requiredField } from '../machinery/field-error';
+import { invalidField, requiredField } from '../machinery/field-error';
+import { dnsSubdomainProblems } from '../machinery/name-validation';
 
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
@@ -70,7 +71,7 @@ export class AuditPolicy {
 export function parseAuditPolicy(text: string): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
-  const policy = parseConfig(text, form, ...names);
+  const policy = parseConfig(text, [form], ...names);
   const common = {
     omitStages: stagesOf(policy.omitStages),
     omitManagedFields: policy.omitManagedFields.flag() ?? false,
@@ -87,7 +88,7 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
   );
   const namespaces = rule.namespaces.texts();
   const resources = rule.resources.items().map(resourceRuleOf);
-  const nonResourceUrls = rule.nonResourceURLs.texts();
+  const nonResourceUrls = rule.nonResourceURLs.items().map(urlPatternOf);
   if (nonResourceUrls.length > 0 && resources.length + namespaces.length > 0) {
     const why = 'a rule cannot apply to both regular resources and non-resource URLs';
     throw new ConfigError(`${rule.nonResourceURLs.path}: ${why}`);
@@ -107,11 +108,26 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
 
 function resourceRuleOf(field: ConfigField): ResourceRule {
   const { group, resources, resourceNames } = field.fields('group', 'resources', 'resourceNames');
-  return {
-    group: group.value === undefined || group.value === '' ? '' : group.text(),
-    resources: resources.texts(),
-    resourceNames: resourceNames.texts(),
-  };
+  const rule = { group: groupOf(group), resources: resources.texts(), resourceNames: resourceNames.texts() };
+  if (rule.resourceNames.length > 0 && rule.resources.length === 0) {
+    resources.refuse(requiredField(resources.path, 'resourceNames needs at least one resource'));
+  }
+  return rule;
+}
+
+function groupOf(field: ConfigField): string {
+  if (field.value === undefined || field.value === '') return '';
+  const group = field.text();
+  if (group === '*' || dnsSubdomainProblems(group).length === 0) return group;
+  const detail = 'must be an API group in lower case and without a version, such as "apps"';
+  return field.refuse(invalidField(field.path, group, detail));
+}
+
+function urlPatternOf(field: ConfigField): string {
+  const pattern = field.text();
+  if (pattern === '*' || /^\/[^*]*\*?$/.test(pattern)) return pattern;
+  const detail = "must start with '/', and may have a '*' only at the end";
+  return field.refuse(invalidField(field.path, pattern, detail));
 }
 
 function stagesOf(field: ConfigField): readonly AuditStage[] {
@@ -145,7 +161,7 @@ function fitsResource(
   { group, resources, resourceNames }: ResourceRule,
   target: AuthorizationAttributes['target'] & { readonly kind: 'resource' },
 ): boolean {
-  if (group !== target.group) return false;
+  if (group !== '*' && group !== target.group) return false;
   if (resources.length === 0) return true;
   if (!allows(resourceNames, target.name)) return false;
   const { resource, subresource } = target;

@@ -44,8 +44,8 @@ function request(options: {
 }
 
 const tokens = parseTokenFile(
-  'secret-a,alice,u1,"dev,ops"\n# note\nsecret-b,bob,u2\n',
-  'tokens.csv',
+  // The last entry of a token wins.
+  'secret-a,old,u0,system:masters\nsecret-a,alice,u1,"dev,ops"\n# note\nsecret-b,bob,u2\n',
 );
 const options = {
   authenticators: [new X509Authenticator(), new StaticTokenAuthenticator(tokens)],
@@ -81,10 +81,10 @@ t.test('K67: a credential that is presented but wrong is refused, never anonymou
 });
 
 t.test('a bad token file is refused by line, without showing the line', (t) => {
-  t.throws(() => parseTokenFile('a,b,c\nonly-a-token\n', 'tokens.csv'), {
-    message: /tokens\.csv line 2/,
+  t.throws(() => parseTokenFile('a,b,c\nonly-a-token\n'), {
+    message: /^line 2/,
   });
-  t.doesNotThrow(() => parseTokenFile('', 'tokens.csv'));
+  t.doesNotThrow(() => parseTokenFile(''));
   t.end();
 });
 

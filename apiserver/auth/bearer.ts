@@ -1,7 +1,4 @@
-/**
- * Users by static bearer token (K67). The file has the form that kube-apiserver's
- * `--token-auth-file` has: `token,user,uid[,"group1,group2"]` a line, `#` begins a comment.
- */
+/** Users by static bearer token (K67). */
 import type { ApiRequest } from '../machinery/api-handler';
 import type { AuthenticationResult, Authenticator } from './authenticator';
 import type { UserInfo } from './user';
@@ -12,36 +9,6 @@ export interface StaticToken {
   readonly user: UserInfo;
 }
 
-/** Parses a token file; throws an `Error` that names the line. */
-export function parseTokenFile(text: string, fileName: string): readonly StaticToken[] {
-  const tokens: StaticToken[] = [];
-  for (const [index, raw] of text.split(/\r?\n/).entries()) {
-    const line = raw.trim();
-    if (line === '' || line.startsWith('#')) continue;
-    const match = /^([^,"]+),([^,"]+),([^,"]*)(?:,"([^"]*)"|,([^,"]*))?$/.exec(line);
-    const token = match?.[1]?.trim();
-    const name = match?.[2]?.trim();
-    if (match === null || token === undefined || name === undefined || token === '') {
-      // The line itself is a secret: name its place and not its text.
-      throw new Error(
-        `Cannot read tokens from ${fileName} line ${String(index + 1)}: ` +
-          'expected token,user,uid[,"group1,group2"]',
-      );
-    }
-    const groups = (match[4] ?? match[5] ?? '').split(',').map((group) => group.trim());
-    tokens.push({
-      token,
-      user: {
-        name,
-        uid: (match[3] ?? '').trim(),
-        groups: groups.filter((group) => group !== ''),
-        extra: {},
-      },
-    });
-  }
-  return tokens;
-}
-
 /** Recognises `Authorization: Bearer …` of a fixed set of tokens; others may be of another kind. */
 export class StaticTokenAuthenticator implements Authenticator {
   /**
@@ -50,9 +17,9 @@ export class StaticTokenAuthenticator implements Authenticator {
    */
   readonly #users: ReadonlyMap<string, UserInfo>;
 
-  /** Of tokens that stand there twice the first counts. */
+  /** If a token is listed twice, the last entry wins. */
   constructor(tokens: readonly StaticToken[]) {
-    this.#users = new Map(tokens.toReversed().map(({ token, user }) => [token, user]));
+    this.#users = new Map(tokens.map(({ token, user }) => [token, user]));
   }
 
   authenticate(request: ApiRequest): Promise<AuthenticationResult> {

@@ -16,7 +16,7 @@ export type {
   HeldRules,
   PolicyRule,
 } from './authorizer';
-export { bearerToken, parseTokenFile, StaticTokenAuthenticator, type StaticToken } from './bearer';
+export { bearerToken, StaticTokenAuthenticator, type StaticToken } from './bearer';
 export {
   BOOTSTRAP_CLUSTER_ROLE_BINDINGS,
   BOOTSTRAP_CLUSTER_ROLES,
@@ -35,3 +35,4 @@ export { ServiceAccountAuthenticator } from './service-account-authenticator';
 export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './service-account-tokens';
 export { WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
+export { parseTokenFile } from './token-file';

@@ -103,7 +103,7 @@ export async function keepObject(
     await client.send({ method: 'PATCH', path, body: object, signal });
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
-    await create(client, collectionPath(kept, namespace), object, signal);
+    await create(client, collectionPath(kept, namespace), kept.initial ?? object, signal);
   }
 }
 

@@ -83,7 +83,7 @@ export class TokenSecrets implements Controller {
     const secret = await this.#find(path, signal);
     if (secret === undefined) return;
     const { annotations = {}, uid, resourceVersion } = secret.metadata;
-    const account = `${place}/serviceaccounts/${annotations[ACCOUNT] ?? ''}`;
+    const account = `${place}/serviceaccounts/${encodeURIComponent(annotations[ACCOUNT] ?? '')}`;
     const found = await this.#find(account, signal);
     const accountUid = found?.metadata.uid;
     const isOfAnother = (annotations[ACCOUNT_UID] ?? accountUid) !== accountUid;

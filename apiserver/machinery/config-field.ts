@@ -89,10 +89,16 @@ export class ConfigField {
   }
 }
 
-/** Reads the fields of a file of one kind; throws a {@link ConfigError}. */
+/** The `apiVersion` and `kind` of a configuration file. */
+export interface ConfigType {
+  readonly apiVersion: string;
+  readonly kind: string;
+}
+
+/** Reads a file of the current type, or of an older one. Throws a {@link ConfigError}. */
 export function parseConfig<Name extends string>(
   text: string,
-  { apiVersion, kind }: { readonly apiVersion: string; readonly kind: string },
+  [current, ...older]: readonly [ConfigType, ...ConfigType[]],
   ...names: readonly Name[]
 ): Readonly<Record<Name, ConfigField>> {
   const parsed = parseYaml(utf8(text));
@@ -102,6 +108,7 @@ export function parseConfig<Name extends string>(
     throw new ConfigError(`duplicate field ${JSON.stringify(duplicate)}`);
   const root = new ConfigField('', parsed.value);
   const fields = root.fields<Name | 'apiVersion' | 'kind'>('apiVersion', 'kind', ...names);
+  const { apiVersion, kind } = older.find((type) => type.kind === fields.kind.value) ?? current;
   fields.apiVersion.choice([apiVersion]);
   fields.kind.choice([kind]);
   return fields;

@@ -42,7 +42,7 @@ export type {
   Verb,
   VersionConversion,
 } from './resource';
-export { builtinResources, ServiceClaims } from './resources';
+export { builtinResources, parseClusterIpRanges, ServiceClaims, type ClusterIpRanges } from './resources';
 export { applyScale, SCALE_KIND, scaleOf, scaleProblem } from './scale';
 export type { StoreParts, WriteContext } from './store-parts';
 export { strategyOf, type Strategy, type StrategyContext } from './strategy';

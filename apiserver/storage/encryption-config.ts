@@ -14,6 +14,7 @@
 import { utf8 } from '../../base/encoding/bytes';
 import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
 import { duplicateField, invalidField, requiredField } from '../machinery/field-error';
+import { canonicalName, checkResourceName, wildcardsOf } from './encrypted-resources';
 
 /** One way a value may be stored. */
 export type StoredForm =
@@ -27,19 +28,37 @@ export interface EncryptionRule {
   readonly forms: readonly StoredForm[];
 }
 
-const FORM = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
+const TYPES = [{ apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' }, { apiVersion: 'v1', kind: 'EncryptionConfig' }] as const;
 const SECRET_LENGTHS = [16, 24, 32];
 
 /** Reads the file; throws a `ConfigError` in which no secret occurs. */
 export function parseEncryptionConfig(text: string): readonly EncryptionRule[] {
-  const { resources } = parseConfig(text, FORM, 'resources');
-  const rules = resources.items().map(ruleOf);
+  const { resources } = parseConfig(text, TYPES, 'resources');
+  const rules: EncryptionRule[] = [];
+  for (const item of resources.items()) rules.push(ruleOf(item, rules));
   if (rules.length === 0) resources.refuse(requiredField(resources.path, ''));
-  return rules;
+  const canonical = rules.map((rule) => ({ ...rule, resources: rule.resources.map(canonicalName) }));
+  return [...canonical, ...fallbackRules(rules)];
 }
 
-function ruleOf(field: ConfigField): EncryptionRule {
+/**
+ * keelson 0.1.0 did not match a name with a trailing dot, and stored such a resource under a
+ * wildcard's key or in plain text. Those values stay readable until the dot is removed.
+ */
+function fallbackRules(rules: readonly EncryptionRule[]): readonly EncryptionRule[] {
+  const names = rules.flatMap(({ resources }) => resources);
+  const dotted = names.filter((name) => name !== canonicalName(name)).map(canonicalName);
+  return dotted.map((name) => {
+    const matches = [name, ...wildcardsOf(name)];
+    const used = rules.find(({ resources }) => resources.some((each) => matches.includes(each)));
+    return { resources: [name], forms: used?.forms ?? [{ kind: 'identity' }] };
+  });
+}
+
+function ruleOf(field: ConfigField, earlier: readonly EncryptionRule[]): EncryptionRule {
   const { resources, providers } = field.fields('resources', 'providers');
+  const earlierNames = earlier.flatMap((rule) => rule.resources);
+  for (const item of resources.items()) checkResourceName(item, earlierNames);
   const names = resources.texts();
   if (names.length === 0) resources.refuse(requiredField(resources.path, ''));
   const forms = providers.items().flatMap(formsOf);
@@ -74,7 +93,8 @@ function keysOf(aesgcm: ConfigField): readonly StoredForm[] {
 }
 
 function bytesOf(secret: ConfigField): Uint8Array {
-  const text = secret.text();
+  // Go's base64 decoder skips line breaks, which a block scalar ends with.
+  const text = secret.text().replace(/[\r\n]/g, '');
   const bytes = Buffer.from(text, 'base64');
   const isWhole = bytes.toString('base64').replace(/=+$/, '') === text.replace(/=+$/, '');
   if (isWhole && SECRET_LENGTHS.includes(bytes.length)) return bytes;

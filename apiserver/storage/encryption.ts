@@ -66,13 +66,13 @@ export class Encryption {
     };
   }
 
-  /** The first rule that names the resource counts. */
+  /** The most specific name counts. If several rules list it, the providers of all can read. */
   #formsOf(resource: GroupResource): readonly StoredForm[] {
-    const names = [groupResourceName(resource), `*.${resource.group}`, '*.*'];
-    const rule = this.#rules.find(({ resources }) =>
-      names.some((name) => resources.includes(name)),
-    );
-    return rule?.forms ?? [];
+    for (const name of [groupResourceName(resource), `*.${resource.group}`, '*.*']) {
+      const rules = this.#rules.filter(({ resources }) => resources.includes(name));
+      if (rules.length > 0) return rules.flatMap(({ forms }) => forms);
+    }
+    return [];
   }
 
   #open(forms: readonly StoredForm[], key: Uint8Array, stored: Uint8Array): ReadValue {

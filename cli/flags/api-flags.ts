@@ -1,6 +1,6 @@
-/** Flags of an API server that name files; `keelson up` hands them on to each of its own. */
+/** Flags of an API server; `keelson up` hands them on to each of its own. */
 import { Option } from 'commander';
-import { wholeNumber } from './parsers';
+import { commaList, wholeNumber } from './parsers';
 
 /** The flags of {@link ApiFileOptions}; the names are those of kube-apiserver. */
 export function apiFileOptions(): readonly Option[] {
@@ -17,5 +17,15 @@ export function apiFileOptions(): readonly Option[] {
     new Option('--audit-log-maxbackup <n>', 'rotated audit logs to keep; 0 keeps all')
       .argParser(wholeNumber(0, 1_000_000))
       .default(0),
+  ];
+}
+
+/** The flags of {@link ApiFeatureOptions}; the names are those of Kubernetes. */
+export function apiFeatureOptions(): readonly Option[] {
+  return [
+    new Option('--enable-admission-plugins <names>', 'comma-separated admission plugins to run in addition to the default ones').argParser(commaList),
+    new Option('--disable-admission-plugins <names>', 'comma-separated default admission plugins to turn off').argParser(commaList),
+    new Option('--controllers <names>', "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)").argParser(commaList),
+    new Option('--service-cluster-ip-range <cidr>', 'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)'),
   ];
 }

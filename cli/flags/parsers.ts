@@ -126,3 +126,9 @@ export function issuerUrl(text: string): string {
 export function fileList(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text];
 }
+
+/** Adds the comma-separated values of one flag to those before. An empty flag adds none. */
+export function commaList(text: string, before: readonly string[] = []): readonly string[] {
+  const values = text.split(',').map((value) => value.trim());
+  return [...before, ...values.filter((value) => value !== '')];
+}

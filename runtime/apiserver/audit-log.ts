@@ -10,17 +10,17 @@ import {
   fstatSync,
   openSync,
   readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
 } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
-import { parseAuditPolicy } from '../../apiserver/audit';
+import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
 import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
+import { loadConfigFile } from './config-file';
 
 /** An audit log on a disk. */
 export interface FileAuditLog extends AuditLog {
@@ -39,24 +39,25 @@ export function openAuditLog(
   options: ApiFileOptions,
   context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): FileAuditLog | undefined {
-  const { auditLogPath: path, auditPolicyFile: policyFile } = options;
-  if (path === undefined && policyFile === undefined) return undefined;
-  if (path === undefined || policyFile === undefined) {
-    throw new CommandError('--audit-log-path and --audit-policy-file must be set together.');
+  const { auditLogPath: path } = options;
+  const policy = loadAuditPolicy(options);
+  if (path === undefined || policy === undefined) return undefined;
+  try {
+    const file = new AuditFile(path, options, context);
+    return { policy, write: (line) => file.write(line), close: () => file.close() };
+  } catch (error) {
+    throw new CommandError(`Cannot write the audit log ${path}: ${(error as Error).message}`);
   }
-  const policy = attempt(`load the audit policy ${policyFile}`, () =>
-    parseAuditPolicy(readFileSync(policyFile, 'utf8')),
-  );
-  const file = attempt(`write the audit log ${path}`, () => new AuditFile(path, options, context));
-  return { policy, write: (line) => file.write(line), close: () => file.close() };
 }
 
-function attempt<T>(what: string, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    throw new CommandError(`Cannot ${what}: ${(error as Error).message}`);
+/** Reads the policy that the options name; undefined if they ask for no audit log. */
+export function loadAuditPolicy(options: ApiFileOptions): AuditPolicy | undefined {
+  const { auditLogPath: path, auditPolicyFile: file } = options;
+  if (path === undefined && file === undefined) return undefined;
+  if (path === undefined || file === undefined) {
+    throw new CommandError('--audit-log-path and --audit-policy-file must be set together.');
   }
+  return loadConfigFile('audit policy', file, parseAuditPolicy);
 }
 
 /** A file that is replaced when it is full. */

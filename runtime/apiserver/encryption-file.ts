@@ -5,6 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
+import { decodeTextFile } from '../../base/encoding/text-file';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { aesGcm } from '../../base/node';
@@ -22,14 +23,14 @@ export function openEncryption(
   let known: string;
   let encryption: Encryption;
   try {
-    known = readFileSync(file, 'utf8');
+    known = decodeTextFile(readFileSync(file));
     encryption = new Encryption(aesGcm, parseEncryptionConfig(known));
   } catch (error) {
     throw new CommandError(`Cannot load the encryption configuration ${file}: ${textOf(error)}`);
   }
   const readAgain = (): void => {
     try {
-      const text = readFileSync(file, 'utf8');
+      const text = decodeTextFile(readFileSync(file));
       if (text !== known) {
         known = text;
         encryption.use(parseEncryptionConfig(text));

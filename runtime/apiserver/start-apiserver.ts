@@ -1,12 +1,10 @@
 /** Wires up one stateless Kubernetes API server over the store. */
-import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { standardPlugins } from '../../apiserver/admission';
 import { createApiServer, type ApiServerParts } from '../../apiserver/api-server';
 import {
   allowAllAuthorizer,
   mastersAuthorizer,
-  parseTokenFile,
   rbacAuthorizer,
   ServiceAccountAuthenticator,
   ServiceAccountTokens,
@@ -14,8 +12,8 @@ import {
   unionAuthorizer,
   X509Authenticator,
   type Authorizer,
-  type StaticToken,
 } from '../../apiserver/auth';
+import { selectControllers } from '../../apiserver/controllers';
 import { ApiHttpServer } from '../../apiserver/http';
 import { CommandError } from '../../base/failure';
 import {
@@ -30,17 +28,18 @@ import {
 } from '../../base/node';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
-import type { AccessOptions, ApiFileOptions, StoreOptions } from '../options';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, StoreOptions } from '../options';
 import { pkiPaths, readPem } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { advertisedAddress } from './advertised';
 import { openApiStorage } from './api-storage';
 import { openAuditLog } from './audit-log';
+import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 
 /** Options of {@link startApiServer}. */
 export interface StartApiServerOptions
-  extends StoreOptions, StorageOptions, AccessOptions, ApiFileOptions {
+  extends StoreOptions, StorageOptions, AccessOptions, ApiFeatureOptions, ApiFileOptions {
   readonly name: string;
   readonly listen: string;
   readonly tlsCert?: string;
@@ -74,7 +73,8 @@ async function assemble(
   defer: Defer,
 ): Promise<Omit<RunningService, 'close'>> {
   const { clock, random, logger } = context;
-  const staticTokens = readTokens(options.tokenFile);
+  checkApiFeatures(options);
+  const staticTokens = loadTokens(options.tokenFile);
   const tokens = openServiceAccountTokens(options);
   const closed = new AbortController();
   defer(() => closed.abort());
@@ -105,7 +105,9 @@ async function assemble(
     authorizer: (server) => authorizerOf(options, server),
     serviceAccountTokens: tokens,
     admissionPlugins: (server) =>
-      standardPlugins({ ...server, certificates: { isCertificate, requestedOrganizations } }),
+      standardPlugins({ ...server, certificates: { isCertificate, requestedOrganizations } }, options),
+ controllers: selectControllers(options.controllers ?? ['*']),
+ serviceClusterIpRange: options.serviceClusterIpRange,
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),
@@ -177,15 +179,4 @@ function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccoun
     const why = (error as Error).message;
     throw new CommandError(`Invalid service account keys in ${files}: ${why}`);
   }
-}
-
-function readTokens(file: string | undefined): readonly StaticToken[] {
-  if (file === undefined) return [];
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new CommandError(`Cannot read the token file ${file}: ${(error as Error).message}`);
-  }
-  return parseTokenFile(text, file);
 }

@@ -1,7 +1,7 @@
 /** Turns a cluster's options into command-line arguments for its child processes. */
 import { extname, resolve } from 'node:path';
 import type { EtcdServers } from '../etcd/servers';
-import type { AccessOptions, ApiFileOptions, RetentionOptions } from '../options';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, RetentionOptions } from '../options';
 
 /** Quota and compaction arguments of a replica. */
 export function retentionArguments(options: RetentionOptions): string[] {
@@ -14,6 +14,16 @@ export function retentionArguments(options: RetentionOptions): string[] {
 /** Authentication and authorization arguments of an API server. */
 export function accessArguments({ authorizationMode, anonymousAuth }: AccessOptions): string[] {
   return ['--authorization-mode', authorizationMode, '--anonymous-auth', String(anonymousAuth)];
+}
+
+/** Admission, controller and Service range arguments of an API server. */
+export function apiFeatureArguments(options: ApiFeatureOptions): string[] {
+  return [
+    ...flag('--enable-admission-plugins', options.enableAdmissionPlugins?.join(',')),
+    ...flag('--disable-admission-plugins', options.disableAdmissionPlugins?.join(',')),
+    ...flag('--controllers', options.controllers?.join(',')),
+    ...flag('--service-cluster-ip-range', options.serviceClusterIpRange),
+  ];
 }
 
 /** Storage arguments of an API server that uses an external etcd. */

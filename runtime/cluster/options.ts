@@ -3,11 +3,11 @@ import { isIPv6 } from 'node:net';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
-import type { AccessOptions, ApiFileOptions, LogOptions, RetentionOptions } from '../options';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, LogOptions, RetentionOptions } from '../options';
 
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
 export interface ClusterOptions
-  extends LogOptions, RetentionOptions, StorageOptions, AccessOptions, ApiFileOptions {
+  extends LogOptions, RetentionOptions, StorageOptions, AccessOptions, ApiFeatureOptions, ApiFileOptions {
   readonly replicas?: number;
   readonly apiservers: number;
   readonly dataDir: string;

@@ -16,6 +16,7 @@ import {
 } from '../data-dir/data-directory';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from '../supervisor/supervisor';
+import { apiFeatureArguments } from './arguments';
 import { readUpFile } from './up-file';
 import { LOOPBACK, type ClusterOptions } from './options';
 
@@ -136,4 +137,15 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
         : `Cannot listen on ${at} (${found}): choose another --bind-address or --port.`,
     );
   }
+}
+
+/** Fails for options that an API server would reject, which no restart could fix. */
+export function checkApiOptions(options: ClusterOptions): void {
+  const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
+  const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
+  if (file === undefined && apiFeatureArguments(options).length === 0) return;
+  // Loaded only when needed: the checks bring in most of the API server.
+  const checks = require('../apiserver/check-options') as typeof import('../apiserver/check-options');
+  checks.checkApiFeatures(options);
+  checks.checkApiFiles(options);
 }

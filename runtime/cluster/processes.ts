@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import type { DataPaths } from '../data-dir/data-directory';
 import type { ChildSpec } from '../supervisor/child-process';
-import { accessArguments, apiFileArguments, etcdArguments, retentionArguments } from './arguments';
+import { accessArguments, apiFeatureArguments, apiFileArguments, etcdArguments, retentionArguments } from './arguments';
 import { apiServerAddress, etcdOf, type ClusterOptions } from './options';
 
 /** What all processes of a cluster share. */
@@ -44,8 +44,8 @@ export function apiServerSpec(
   const storage = etcd === undefined ? [] : etcdArguments(etcd);
   return processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
-    const access = accessArguments(options);
-    return ['--name', name, '--listen', listen, ...storage, ...tokens, ...access, ...files];
+    const settings = [...accessArguments(options), ...apiFeatureArguments(options)];
+    return ['--name', name, '--listen', listen, ...storage, ...tokens, ...settings, ...files];
   });
 }
 

@@ -33,7 +33,7 @@ import {
   servingNames,
   type ClusterOptions,
 } from './options';
-import { awaitFormer, checkPorts, ensureClusterFile, takeDirectory } from './preparation';
+import { awaitFormer, checkApiOptions, checkPorts, ensureClusterFile, takeDirectory } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
@@ -65,6 +65,7 @@ export async function prepareCluster(
   host: ClusterHost = {},
 ): Promise<Cluster> {
   const { log = () => undefined, nodeArgs = [builtPath('bin/keelson.ts')] } = host;
+  checkApiOptions(options);
   const paths = dataPaths(options.dataDir);
   makePrivateDirectory(paths.root);
   makePrivateDirectory(paths.logs);

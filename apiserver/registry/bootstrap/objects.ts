@@ -5,6 +5,7 @@
  */
 import type { GroupVersionResource, KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
+import type { AddressRange } from '../resources';
 
 /** The namespaces that always exist. */
 export const BOOTSTRAP_NAMESPACES: readonly KubernetesObject[] = [
@@ -29,6 +30,8 @@ function priorityClass(name: string, value: number, description: string): Kubern
 export interface KeptObject extends GroupVersionResource {
   /** Without a namespace there is one in each active namespace. */
   readonly object: KubernetesObject;
+  /** What is created, if that has immutable fields which an existing object may keep. */
+  readonly initial?: KubernetesObject;
 }
 
 /** The account of pods that name none. */
@@ -62,26 +65,22 @@ function configMap(
 
 const KUBERNETES = { name: 'kubernetes', namespace: 'default' };
 
-/** k8s: the first address of the range that kubeadm gives to services. */
-const KUBERNETES_SERVICE_IP = '10.96.0.1';
-
-/** The API as a service of the cluster. */
-const KUBERNETES_SERVICE: KeptObject = {
-  ...{ group: '', version: 'v1', resource: 'services' },
-  object: {
+/** The API as a Service. It is created with the first address of the range, and keeps that. */
+function kubernetesService(range: AddressRange): KeptObject {
+  const object = {
     kind: 'Service',
     apiVersion: 'v1',
     metadata: { ...KUBERNETES, labels: { component: 'apiserver', provider: 'kubernetes' } },
     spec: {
       type: 'ClusterIP',
-      clusterIP: KUBERNETES_SERVICE_IP,
-      clusterIPs: [KUBERNETES_SERVICE_IP],
-      ipFamilies: ['IPv4'],
       ipFamilyPolicy: 'SingleStack',
       ports: [{ name: 'https', protocol: 'TCP', port: 443, targetPort: 6443 }],
     },
-  },
-};
+  };
+  const clusterIP = range.nameOf(range.lowest);
+  const initial = { ...object, spec: { ...object.spec, clusterIP, clusterIPs: [clusterIP] } };
+  return { group: '', version: 'v1', resource: 'services', object, initial };
+}
 
 /** Where that service leads: to an API server that listens there. */
 export function kubernetesEndpoints(at: {
@@ -123,10 +122,10 @@ export interface Authorities {
 }
 
 /** What is kept in every cluster; certificates only as far as they are known. */
-export function keptObjects({ serving, clients }: Authorities): readonly KeptObject[] {
+export function keptObjects({ serving, clients }: Authorities, serviceRange: AddressRange): readonly KeptObject[] {
   return [
     DEFAULT_SERVICE_ACCOUNT,
-    KUBERNETES_SERVICE,
+    kubernetesService(serviceRange),
     ...(serving === undefined ? [] : [rootCertificates(serving)]),
     ...(clients === undefined ? [] : [extensionAuthentication(clients)]),
   ];

@@ -11,6 +11,7 @@ import { storedFormat } from './stored-format';
 import { builtinStrategy } from './strategies';
 
 export { ServiceClaims } from './service-claims';
+export { parseClusterIpRanges, type AddressRange, type ClusterIpRanges } from './service-ranges';
 
 /** All built-in resources in discovery order: by group preference, version, name. */
 export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {

@@ -15,20 +15,16 @@ import type { Claims, ClaimingWrite } from '../claims';
 import { newUid } from '../generate-name';
 import { inFieldOrder } from './defaults';
 import { listAt, numberAt, objectAt, textAt } from './fields';
-import { familiesOf, familyErrors } from './service-families';
-import {
-  clusterAddresses,
-  inDrawnOrder,
-  isClusterAddress,
-  nodePorts,
-  type ServiceRange,
-} from './service-ranges';
+import { resolveFamilies, type Families } from './service-families';
+import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './service-ranges';
+import { canonicalIp, familyOf } from './validation/addresses';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
   readonly services: Storage;
   readonly addresses: Storage;
   readonly nodePorts: Storage;
+  readonly clusterIpRanges: ClusterIpRanges;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -55,13 +51,14 @@ export class ServiceClaims implements Claims {
   ): Promise<KubernetesObject> {
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
-    const errors = familyErrors(spec);
+    const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
+    const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
     if (errors.length > 0) throw refused(service, errors);
     const kept = new Set(heldBy(old));
-    const clusterIPs = await this.#addresses(service, kept);
+    const clusterIPs = await this.#addresses(service, families, kept);
     const completed: JsonObject = {
       ...spec,
-      ...familiesOf(spec),
+      ...families,
       clusterIP: clusterIPs[0] ?? '',
       clusterIPs,
       ...(await this.#ports(service, kept)),
@@ -80,22 +77,27 @@ export class ServiceClaims implements Claims {
 
   async #addresses(
     service: KubernetesObject,
+    { clusterIPs: given, ipFamilies }: Families,
     kept: ReadonlySet<string>,
   ): Promise<readonly string[]> {
-    const given = listAt(service, 'spec', 'clusterIPs').map((address) => textAt(address));
-    if (given.length === 0) return [await this.#any(clusterAddresses, service, 'serviceIP')];
-    for (const address of given) {
-      if (address === 'None' || kept.has(address)) continue;
-      const problem = isClusterAddress(address)
-        ? (await this.#claim(address, service))
-          ? undefined
-          : 'provided IP is already allocated'
+    if (given[0] === 'None') return given;
+    const ranges = this.#parts.clusterIpRanges;
+    for (const address of given.map(claimName)) {
+      if (kept.has(address)) continue;
+      const isInRange = ranges.some((range) => range.contains(address));
+      if (isInRange && (await this.#claim(address, service))) continue;
+      const problem = isInRange
+        ? 'provided IP is already allocated'
         : 'the provided network does not match the current range';
-      if (problem === undefined) continue;
       const detail = `failed to allocate IP ${address}: ${problem}`;
       throw refused(service, [invalidField('spec.clusterIPs', given, detail)]);
     }
-    return given;
+    const addresses = [...given];
+    for (const family of ipFamilies.slice(given.length)) {
+      const range = ranges.find((each) => each.family === family);
+      if (range !== undefined) addresses.push(await this.#any(range, service, 'serviceIP'));
+    }
+    return addresses;
   }
 
   /** The fields that hold node ports, where the service has any. */
@@ -164,7 +166,7 @@ export class ServiceClaims implements Claims {
   }
 
   #storageOf(name: string): Storage {
-    return name.includes('.') ? this.#parts.addresses : this.#parts.nodePorts;
+    return isAddressClaim(name) ? this.#parts.addresses : this.#parts.nodePorts;
   }
 
   async #claim(name: string, service: KubernetesObject): Promise<boolean> {
@@ -241,9 +243,9 @@ export class ServiceClaims implements Claims {
 
   #claimObject(name: string, { metadata }: KubernetesObject): KubernetesObject {
     const { name: service = '', namespace = '' } = metadata;
-    const isAddress = name.includes('.');
+    const isAddress = isAddressClaim(name);
     const labels = {
-      'ipaddress.kubernetes.io/ip-family': 'IPv4',
+      'ipaddress.kubernetes.io/ip-family': familyOf(name),
       'ipaddress.kubernetes.io/managed-by': 'ipallocator.k8s.io',
     };
     return {
@@ -260,6 +262,15 @@ export class ServiceClaims implements Claims {
   }
 }
 
+/** An IPv6 address has many spellings, which must all claim the same IPAddress. */
+function claimName(address: string): string {
+  return canonicalIp(address) ?? address;
+}
+
+function isAddressClaim(name: string): boolean {
+  return /[.:]/.test(name);
+}
+
 function isClaimOf(claim: KubernetesObject, service: KubernetesObject | undefined): boolean {
   const { namespace, name, resource } = objectAt(claim, 'spec', 'parentRef');
   const { metadata } = service ?? {};
@@ -271,7 +282,7 @@ function heldBy(service: KubernetesObject | undefined): readonly string[] {
   const spec = objectAt(service, 'spec');
   const ports = listAt(spec, 'ports').map((port) => numberAt(port, 'nodePort'));
   return [
-    ...listAt(spec, 'clusterIPs').map((address) => textAt(address)),
+    ...listAt(spec, 'clusterIPs').map((address) => claimName(textAt(address))),
     ...[...ports, numberAt(spec, 'healthCheckNodePort')].map((port) => String(port ?? 0)),
   ].filter((name) => name !== 'None' && name !== '0' && name !== '');
 }

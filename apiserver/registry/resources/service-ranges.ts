@@ -1,44 +1,89 @@
 /**
- * The addresses and node ports of services, by number. The lower end of each range is for those
- * that people choose; it is given away last (k8s: KEP-3070, calculateRangeOffset).
+ * The ranges that Services get their cluster IPs and node ports from. The lower end of each is
+ * allocated last, so that users can pick fixed values there (k8s: KEP-3070).
  */
+import { fromByteArray, IPv4, IPv6, parse, parseCIDR } from 'ipaddr.js';
 import type { Random } from '../../../base/ports/random';
 
-/** Things that services are given one of. */
+/** Allocatable values, by number. */
 export interface ServiceRange {
-  /** The first of those that are usually given. */
+  /** The first that may be requested. */
+  readonly lowest: number;
+  /** The first above the band that is allocated last. */
   readonly first: number;
   readonly last: number;
-  /** The first that may be asked for. */
-  readonly lowest: number;
   nameOf(number: number): string;
 }
 
-const network = (10 << 24) + (96 << 16);
+/** The addresses of one CIDR, numbered from its network address. */
+export interface AddressRange extends ServiceRange {
+  readonly family: 'IPv4' | 'IPv6';
+  contains(address: string): boolean;
+}
 
-/** 10.96.0.0/12 without its first and last address (k8s: --service-cluster-ip-range of kubeadm). */
-export const clusterAddresses: ServiceRange = {
-  first: network + 257,
-  last: network + 2 ** 20 - 2,
-  lowest: network + 1,
-  nameOf: (number) => [24, 16, 8, 0].map((shift) => (number >>> shift) & 0xff).join('.'),
-};
+/** The primary range, then that of the other family in a dual-stack cluster. */
+export type ClusterIpRanges = readonly [AddressRange, ...AddressRange[]];
 
 /** k8s: --service-node-port-range */
 export const nodePorts: ServiceRange = {
+  lowest: 30_000,
   first: 30_086,
   last: 32_767,
-  lowest: 30_000,
   nameOf: String,
 };
 
-/** Whether an IPv4 address is one that services can have. */
-export function isClusterAddress(address: string): boolean {
-  const number = address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-  return number >= clusterAddresses.lowest && number <= clusterAddresses.last;
+/** kubeadm's default. */
+const DEFAULT_CIDR = '10.96.0.0/12';
+/** Addresses are drawn from no more than this many; the rest of a larger range can be requested. */
+const DRAWN_MAX = 2 ** 24;
+
+/** Parses one CIDR, or one of each family with a comma between. Throws a `RangeError`. */
+export function parseClusterIpRanges(text = DEFAULT_CIDR): ClusterIpRanges {
+  const [first = '', ...rest] = text.split(',').map((cidr) => cidr.trim());
+  const ranges = [addressRange(first), ...rest.map(addressRange)] as const;
+  if (new Set(ranges.map(({ family }) => family)).size === ranges.length) return ranges;
+  throw invalidRange(text, 'has more than one CIDR of an IP family');
 }
 
-/** All of a range, from a drawn one on. */
+function addressRange(cidr: string): AddressRange {
+  const family = cidr.includes(':') ? 'IPv6' : 'IPv4';
+  if (!(family === 'IPv6' ? IPv6.isValidCIDR(cidr) : IPv4.isValidCIDRFourPartDecimal(cidr))) {
+    throw invalidRange(cidr, 'is not a CIDR such as 10.0.0.0/24 or fd00::/108');
+  }
+  const [base, prefixLength] = parseCIDR(cidr);
+  const byteCount = base.toByteArray().length;
+  const size = 1n << BigInt(8 * byteCount - prefixLength);
+  if (size < 8n) throw invalidRange(cidr, 'has fewer than 8 addresses');
+  const network = (bitsOf(base) / size) * size;
+  // The last IPv4 address is for broadcasts.
+  const last = size - (family === 'IPv4' ? 2n : 1n);
+  const reserved = size <= 16n ? 0 : Math.min(Math.max(16, Number(size / 16n)), 256);
+  return {
+    family,
+    lowest: 1,
+    first: reserved + 1,
+    last: Math.min(Number(last), DRAWN_MAX),
+    nameOf(number) {
+      const hex = (network + BigInt(number)).toString(16).padStart(2 * byteCount, '0');
+      return fromByteArray([...Buffer.from(hex, 'hex')]).toString();
+    },
+    contains(text) {
+      const address = parse(text);
+      const offset = bitsOf(address) - network;
+      return address.kind() === base.kind() && offset >= 1n && offset <= last;
+    },
+  };
+}
+
+function bitsOf(address: IPv4 | IPv6): bigint {
+  return BigInt(`0x${Buffer.from(address.toByteArray()).toString('hex')}`);
+}
+
+function invalidRange(text: string, problem: string): RangeError {
+  return new RangeError(`Service cluster IP range ${JSON.stringify(text)} ${problem}.`);
+}
+
+/** Yields all values of a range, from a random one on. */
 export function* inDrawnOrder(range: ServiceRange, random: Random): Generator<string> {
   const size = range.last - range.first + 1;
   const start = random.below(size);

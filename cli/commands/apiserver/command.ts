@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { StartApiServerOptions } from '../../../runtime/apiserver/start-apiserver';
 import type { LogOptions } from '../../../runtime/options';
-import { apiFileOptions } from '../../flags/api-flags';
+import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import { accessOptions, DEFAULT_API_PORT, logOptions, storeOptions } from '../../flags/flags';
 import { address, fileList, issuerUrl, memberName } from '../../flags/parsers';
@@ -50,6 +50,7 @@ export function registerApiServer(program: Command): void {
     });
   const shared = [
     ...accessOptions(),
+    ...apiFeatureOptions(),
     ...apiFileOptions(),
     ...storeOptions(),
     ...storageOptions(),

@@ -1,7 +1,7 @@
 /** Flags and help of `keelson up`. */
 import type { Command } from 'commander';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
-import { apiFileOptions } from '../../flags/api-flags';
+import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import {
   accessOptions,
@@ -70,6 +70,7 @@ export function registerUp(program: Command): void {
   const shared = [
     ...storageOptions(),
     ...accessOptions(),
+    ...apiFeatureOptions(),
     ...apiFileOptions(),
     ...retentionOptions(),
     ...logOptions(),

@@ -1,0 +1,53 @@
+/**
+ * Reads static tokens from a CSV file, as kube-apiserver's `--token-auth-file` does (K67):
+ * `token,user,uid[,"group1,group2"]`. Beyond that, a line that starts with `#` is a comment and
+ * spaces around a field are dropped. Errors name the line and never quote it: it is a secret.
+ */
+import { CsvError, parse } from 'csv-parse/sync';
+import type { StaticToken } from './bearer';
+
+const FORMAT = 'expected token,user,uid[,"group1,group2"]';
+
+/** Returns the tokens in file order. Throws an `Error` that names the line. */
+export function parseTokenFile(text: string): readonly StaticToken[] {
+  const tokens: StaticToken[] = [];
+  const invalid = (line: unknown, problem: string): Error =>
+    new Error(`line ${String(line)}: ${problem}; ${FORMAT}`);
+  try {
+    parse(text, {
+      comment: '#',
+      comment_no_infix: true,
+      record_delimiter: ['\r\n', '\n', '\r'],
+      relax_column_count: true,
+      skip_records_with_empty_values: true,
+      trim: true,
+      on_record: (record, { lines }) => {
+        const problem = problemOf(record);
+        if (problem !== undefined) throw invalid(lines, problem);
+        if (record[0] !== '' && !isHeader(record)) tokens.push(tokenOf(record));
+        return null;
+      },
+    });
+  } catch (error) {
+    throw error instanceof CsvError ? invalid(error['lines'], 'misplaced quote') : error;
+  }
+  return tokens;
+}
+
+function problemOf(record: readonly string[]): string | undefined {
+  if (record.length < 3) return 'fewer than three comma-separated fields';
+  if (record[1] === '') return 'the user name is empty';
+  // Kubernetes would silently drop every group but the first.
+  if (record.slice(4).some((field) => field !== '')) return 'several groups need quotes';
+  return undefined;
+}
+
+/** A spreadsheet's header row must not make "token" a valid credential. */
+function isHeader(record: readonly string[]): boolean {
+  return /^token,user(name)?,uid,groups,*$/i.test(record.join(','));
+}
+
+function tokenOf([token = '', name = '', uid = '', list = '']: readonly string[]): StaticToken {
+  const groups = list.split(',').map((group) => group.trim());
+  return { token, user: { name, uid, groups: groups.filter((group) => group !== ''), extra: {} } };
+}

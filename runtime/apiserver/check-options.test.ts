@@ -1,0 +1,119 @@
+/** Token files, audit policies, encryption configurations and flags, as users write them. */
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
+import { aesGcm } from '../../base/node';
+import type { ClusterOptions } from '../cluster/options';
+import { prepareCluster } from '../cluster/start-cluster';
+import { checkApiFiles, loadTokens } from './check-options';
+
+const directory = t.testdir();
+let count = 0;
+
+function file(content: string | Buffer): string {
+  const path = join(directory, `file-${count++}`);
+  writeFileSync(path, content);
+  return path;
+}
+
+const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
+const secret = Buffer.alloc(32, 1).toString('base64');
+const KEY = `{aesgcm: {keys: [{name: k, secret: "${secret}\\n"}]}}`;
+
+function encryption(...rules: [names: string, provider?: string][]): string {
+  const entries = rules.map(
+    ([names, key = KEY]) => `- {resources: [${names}], providers: [${key}]}`,
+  );
+  const type = 'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration';
+  return `${type}\nresources:\n${entries.join('\n')}`;
+}
+
+const policy = (rule: string) =>
+  `apiVersion: audit.k8s.io/v1\rkind: Policy\rrules: [{level: Metadata, ${rule}}]`;
+
+t.test('a token file is CSV', (t) => {
+  const texts = [
+    '"a#1","alice","1","dev,ops"\nb,"Stone, Bob",2',
+    '\ufeffToken,User,UID,Groups\r\na#1,alice,1,"dev,ops",\r\n,,,,\r\nb,"Stone, Bob",2,,\r\n',
+    ' # it\'s "new\r\r a#1 , alice, 1, "dev, ops" \rb,"Stone, Bob",2\r',
+    utf16('a#1,alice,1,"dev,ops"\n,no-token,3\nb,"Stone, Bob",2\n'),
+  ];
+  for (const text of texts) {
+    t.strictSame(loadTokens(file(text)), [
+      { token: 'a#1', user: { name: 'alice', uid: '1', groups: ['dev', 'ops'], extra: {} } },
+      { token: 'b', user: { name: 'Stone, Bob', uid: '2', groups: [], extra: {} } },
+    ]);
+  }
+  for (const line of ['hush;a;1', 'hush,a,1,dev,ops', 'hush"x,a,1', 'hush,,1']) {
+    t.throws(() => loadTokens(file(`a,b,c\n${line}\n`)), { message: /file-\d+: line 2(?!.*hush)/ });
+  }
+  t.end();
+});
+
+t.test('every accepted spelling of Secrets encrypts them', (t) => {
+  const transformer = (text: string) =>
+    new Encryption(aesGcm, parseEncryptionConfig(text)).transformerOf({
+      group: '',
+      resource: 'secrets',
+    });
+  const [key, value] = [Buffer.from('key'), Buffer.from('{}')];
+  const texts = [
+    encryption(['secrets.']),
+    encryption(['"*."']),
+    encryption(['events', '{identity: {}}'], ['"*.*"']),
+    encryption(['secrets']).replace(/.*\n.*/, 'apiVersion: v1\nkind: EncryptionConfig'),
+  ];
+  for (const text of texts) {
+    const stored = transformer(text).toStore(key, value);
+    t.match(Buffer.from(stored).toString('latin1'), /^k8s:enc:aesgcm:v1:k:/);
+  }
+  const plain = transformer(encryption(['secrets'], ['pods'])).fromStore.bind(null, key, value);
+  t.throws(plain, 'plain text needs the identity provider');
+  t.match(
+    transformer(encryption(['secrets.'])).fromStore(key, value),
+    { isStale: true },
+    'except where 0.1.0 stored it by mistake',
+  );
+  t.end();
+});
+
+t.test('an audit policy may be UTF-16', (t) => {
+  const auditPolicyFile = file(utf16(policy('resources: [{group: "*"}]')));
+  const log = { auditLogPath: 'unused', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
+  t.doesNotThrow(() => checkApiFiles({ ...log, auditPolicyFile }));
+  t.end();
+});
+
+t.test('a cluster with an invalid file or flag fails before it creates anything', async (t) => {
+  const encrypt = (...rules: Parameters<typeof encryption>) => ({
+    encryptionProviderConfig: file(encryption(...rules)),
+  });
+  const audit = (rule: string) => ({ auditLogPath: 'unused', auditPolicyFile: file(policy(rule)) });
+  const cases: [Partial<ClusterOptions>, RegExp][] = [
+    [encrypt(['"*"']), /resources\[0\].resources\[0\]: .* use '\*\.'/],
+    [encrypt(['Secrets']), /lower case/],
+    [encrypt(['"secrets, configmaps"']), /one plural name/],
+    [encrypt(['secrets.*']), /across groups/],
+    [encrypt(['events.events.k8s.io']), /stored as 'events'/],
+    [encrypt(['"*.*"', '{identity: {}}'], ['secrets']), /masked by earlier rule/],
+    [audit('resources: [{group: apps/v1}]'), /without a version/],
+    [audit('resources: [{resourceNames: [a]}]'), /at least one resource/],
+    [audit('nonResourceURLs: [healthz]'), /must start with/],
+    [{ tokenFile: file(Buffer.from('a,jörg,1', 'latin1')) }, /invalid UTF-8/],
+    [{ tokenFile: join(directory, 'missing') }, /ENOENT/],
+    [{ disableAdmissionPlugins: ['priority'] }, /"priority" is unknown. Available: Namespace/],
+    [{ enableAdmissionPlugins: ['MutatingAdmissionWebhook'] }, /does not implement/],
+    [{ enableAdmissionPlugins: ['Priority'], disableAdmissionPlugins: ['Priority'] }, /both/],
+    [{ controllers: ['*', '-gc'] }, /"gc" is unknown/],
+    [{ serviceClusterIpRange: '10.0.0.0' }, /is not a CIDR/],
+    [{ serviceClusterIpRange: '10.0.0.0/30' }, /fewer than 8/],
+    [{ serviceClusterIpRange: '10.0.0.0/24,10.1.0.0/24' }, /more than one/],
+  ];
+  const dataDir = join(directory, 'data');
+  for (const [options, message] of cases) {
+    const preparing = prepareCluster({ dataDir, ...options } as ClusterOptions);
+    await t.rejects(preparing, { name: 'CommandError', message });
+  }
+  t.notOk(existsSync(dataDir));
+});
