@@ -1,4 +1,4 @@
-/** The Kubernetes API server (floor 8): assemble it, and put it on a socket. */
+/** The Kubernetes API server (layer 8): assemble it, and put it on a socket. */
 export { standardPlugins, type PluginSelection } from './admission';
 export {
   createApiServer,

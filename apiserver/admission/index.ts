@@ -1,4 +1,4 @@
-/** Admission (floor 6): the chain and its plugins. */
+/** Admission (layer 6): the chain and its plugins. */
 export { AdmissionChain } from './chain';
 export { isInScope, usageOf, usersOf } from './limits';
 export { policyErrors } from './policy';

@@ -1,4 +1,4 @@
-/** Authentication and authorization (floor 6). */
+/** Authentication and authorization (layer 6). */
 export { ANONYMOUS, authenticate, type AuthenticateOptions } from './authenticate';
 export type { AuthenticationResult, Authenticator } from './authenticator';
 export {

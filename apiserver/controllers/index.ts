@@ -1,4 +1,4 @@
-/** Controllers that run inside an API server (floor 8). */
+/** Controllers that run inside an API server (layer 8). */
 export {
   CONTROLLER_NAMES,
   Controllers,

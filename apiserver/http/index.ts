@@ -1,4 +1,4 @@
-/** The API over HTTP (floor 7): pipeline, router, handlers, and the server with its sockets. */
+/** The API over HTTP (layer 7): pipeline, router, handlers, and the server with its sockets. */
 export type { AuditLog } from './filters/audit-stage';
 export { DiscoveryEndpoint } from './discovery';
 export type { HealthCheck } from './endpoints/health';

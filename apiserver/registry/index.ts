@@ -1,4 +1,4 @@
-/** The verbs of resources (floor 6): definitions, strategies, stores. */
+/** The verbs of resources (layer 6): definitions, strategies, stores. */
 export { NAMESPACE_NAME_LABEL } from './before-create';
 export type { UpdateTarget } from './before-update';
 export type { Application } from './apply-object';
@@ -42,7 +42,12 @@ export type {
   Verb,
   VersionConversion,
 } from './resource';
-export { builtinResources, parseClusterIpRanges, ServiceClaims, type ClusterIpRanges } from './resources';
+export {
+  builtinResources,
+  parseClusterIpRanges,
+  ServiceClaims,
+  type ClusterIpRanges,
+} from './resources';
 export { applyScale, SCALE_KIND, scaleOf, scaleProblem } from './scale';
 export type { StoreParts, WriteContext } from './store-parts';
 export { strategyOf, type Strategy, type StrategyContext } from './strategy';

@@ -209,7 +209,7 @@ t.test('an end is explained by a broken disk of the same process alone', (t) => 
   ];
   const told = (group: 'disks' | 'links'): unknown =>
     unexplainedEnds(ends, [{ ...fault, group }]).map(({ what }) => what);
-  t.same(told('disks'), ['r1 did: too early', 'r2 did: another']);
+  t.same(told('disks'), ['r1 exited: too early', 'r2 exited: another']);
   t.equal(unexplainedEnds(ends, [{ ...fault, group: 'links' }]).length, 3);
   t.end();
 });

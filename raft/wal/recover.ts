@@ -88,8 +88,8 @@ export function checkInstalled(log: LogReader, meta: SnapshotMeta, appliedIndex:
   throw raftError(
     'RAFT_LOG_DAMAGED',
     `The WAL ends at index ${String(log.lastIndex())} and has no record of the store's ` +
-      `snapshot at index ${String(index)} (applied index ${String(appliedIndex)}). ` +
-      `${REPLACE_MEMBER}`,
+      `snapshot at index ${String(index)} (applied index ` +
+      `${String(appliedIndex)}). ${REPLACE_MEMBER}`,
   );
 }
 

@@ -57,8 +57,8 @@ function checkOperations(txn: Txn): StoreError | undefined {
   return storeError(
     'STORE_TOO_MANY_OPERATIONS',
     `Transaction has more than ${String(limit)} ` +
-      `operations${isPath ? ', nested ones included' : ' in all its branches'}: got ` +
-      `${String(count)}`,
+      `operations${isPath ? ', nested ones included' : ' in all its branches'}: ` +
+      `got ${String(count)}`,
   );
 }
 

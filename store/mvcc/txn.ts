@@ -75,8 +75,8 @@ export function checkReadRevision(
 export function compactedError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_COMPACTED',
-    `Revision ${String(revision)} has been compacted: the oldest available revision is ` +
-      `${String(known.compactRevision)}`,
+    `Revision ${String(revision)} has been compacted: the oldest available revision ` +
+      `is ${String(known.compactRevision)}`,
     { details: detailsOf(known) },
   );
 }
@@ -85,8 +85,8 @@ export function compactedError(revision: Revision, known: KnownRevisions): Store
 export function futureError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_FUTURE_REVISION',
-    `Revision ${String(revision)} is a future revision: the current revision is ` +
-      `${String(known.revision)}`,
+    `Revision ${String(revision)} is a future revision: the current revision ` +
+      `is ${String(known.revision)}`,
     { details: detailsOf(known) },
   );
 }

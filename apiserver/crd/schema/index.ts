@@ -1,4 +1,4 @@
-/** CustomResourceDefinitions and the objects they define, as pure functions (floor 1). */
+/** CustomResourceDefinitions and the objects they define, as pure functions (layer 1). */
 export {
   deprecationWarningOf,
   hasCondition,
