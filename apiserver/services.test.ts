@@ -33,7 +33,7 @@ t.test('a service gets an address of its own and gives it back when deleted', as
   });
   const claim = await api.get(`${addresses}/${clusterIP}`);
   t.strictSame(claim.json.spec, {
-    parentRef: { group: '', name: 'a', namespace: 'default', resource: 'services' },
+    parentRef: { name: 'a', namespace: 'default', resource: 'services' },
   });
   t.match((await api.post(path, service('b', { clusterIP }))).json, {
     code: 422,
