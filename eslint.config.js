@@ -13,7 +13,7 @@ const restrictedGlobals = [
 ].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (floors 0 to 8).' }));
 
 module.exports = tseslint.config(
-  { ignores: ['dist/', 'node_modules/', '.tap/', '.cache/'] },
+  { ignores: ['dist/', '**/generated/', 'node_modules/', '.tap/', '.cache/'] },
   ...tseslint.configs.strictTypeChecked,
   {
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: __dirname } },

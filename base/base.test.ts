@@ -1,15 +1,12 @@
-/** The small shared parts: integers, ids, bytes, checksums, wire fields, chance, queues, order. */
+/** The small shared parts: integers, ids, bytes, checksums, chance, queues, order. */
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
-import Protobuf from 'protobufjs';
 import t from 'tap';
 import { assert, InvariantError } from './assert';
 import { BoundedQueue } from './async/bounded-queue';
 import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './encoding/bytes';
 import { pureCrc32 } from './encoding/crc32';
 import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './encoding/hex-id';
-import { ProtoWriter } from './encoding/proto-writer';
-import { ProtoReader } from './encoding/protobuf';
 import { SeededRandom } from './ports/random';
 import { readU64, writeU64 } from './encoding/safe-integer';
 import { Serial } from './async/serial';
@@ -41,64 +38,10 @@ t.test('R90: counters survive u64 and varint exactly; 2^53 is refused', (t) => {
 t.test('R90: ids of 64 bits never pass through a double', (t) => {
   for (const id of ['7fffffffffffffff', '0020000000000001', 'ffffffffffffffff', NO_ID]) {
     t.equal(hexIdFromBytes(hexIdToBytes(id)), id);
-    const bytes = new ProtoWriter().id(1, id).take();
-    const reader = new ProtoReader(bytes);
-    if (id === NO_ID) t.equal(bytes.length, 0, 'zero is left out, as proto3 does');
-    else t.ok(reader.next() && reader.id() === id, id);
   }
   t.notOk(isHexId('ABCDEF0123456789'));
   t.throws(() => hexIdToBytes('12'), RangeError);
   t.match(randomHexId(new SeededRandom('x'), 63), /^[0-7][0-9a-f]{15}$/);
-  t.end();
-});
-
-t.test('wire fields are those of protobufjs', (t) => {
-  const { root } = Protobuf.parse(`syntax = "proto3"; message M {
-    uint64 counter = 1; bool flag = 2; fixed64 id = 3; bytes bytes = 4; string text = 5; M m = 16;
-  }`);
-  const reference = root.lookupType('M');
-  const bytes = new ProtoWriter()
-    .counter(1, 2 ** 53 - 1)
-    .flag(2, true)
-    .id(3, '7fffffffffffffff')
-    .bytes(4, utf8('b'))
-    .text(5, 'ü')
-    .message(16, (m) => m.counter(1, 300))
-    .take();
-  const decoded = reference.toObject(reference.decode(bytes), { longs: String, bytes: Array });
-  t.strictSame(decoded, {
-    counter: '9007199254740991',
-    flag: true,
-    id: '9223372036854775807',
-    bytes: [98],
-    text: 'ü',
-    m: { counter: '300' },
-  });
-  t.same(Uint8Array.from(reference.encode(reference.decode(bytes)).finish()), bytes);
-  const tooLarge = reference.encode(reference.fromObject({ counter: '9007199254740992' })).finish();
-  const reader = new ProtoReader(tooLarge);
-  t.ok(reader.next());
-  t.throws(() => reader.counter(), RangeError, 'a counter of 2^53 is refused');
-  t.throws(() => new ProtoWriter().counter(1, -1), RangeError);
-  t.end();
-});
-
-t.test('R93: random bytes never make a reader do anything but throw a RangeError', (t) => {
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
-      const reader = new ProtoReader(bytes);
-      try {
-        while (reader.next()) {
-          if (reader.wireType === 2) reader.bytes();
-          else if (reader.wireType === 0) reader.counter();
-          else reader.skip();
-        }
-      } catch (error) {
-        if (!(error instanceof RangeError) && !/wire type|index out/.test(String(error)))
-          throw error;
-      }
-    }),
-  );
   t.end();
 });
 

@@ -1,133 +1,113 @@
 /**
- * OpenAPI v2 as protobuf, in which kubectl asks for it: `openapi.v2.Document` of
- * google/gnostic-models. `openapi-v2.proto` beside this file has the part that is written here.
+ * OpenAPI v2 as protobuf, the form that kubectl requests: `openapi.v2.Document` of
+ * google/gnostic-models. `openapi-v2.proto` has the part of it that keelson uses.
  */
-import { ProtoWriter } from '../../base/encoding/proto-writer';
+import type { Given } from '../../base/protobuf';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
 import type { Json, JsonObject } from '../machinery/object';
-
-/** Writes a message's fields. */
-type Write = (writer: ProtoWriter, value: JsonObject) => void;
+import * as proto from './generated/openapi-v2';
 
 /** The bytes of a document as `openapiV2Document` makes it. */
 export function encodeOpenapiV2(document: JsonObject): Uint8Array {
   const { info, paths, definitions } = document;
-  return new ProtoWriter()
-    .text(1, textAt(document, 'swagger'))
-    .message(2, (writer) => writer.text(1, textAt(info, 'title')).text(2, textAt(info, 'version')))
-    .message(8, (writer) => writeNamed(writer, 2, paths, writePathItem))
-    .message(9, (writer) => writeNamed(writer, 1, definitions, writeSchema))
-    .take();
-}
-
-/** A map: one message with name and value for each entry. */
-function writeNamed(writer: ProtoWriter, field: number, map: Json | undefined, write: Write): void {
-  for (const [name, value] of Object.entries(objectAt(map))) {
-    writer.message(field, () => {
-      writer.text(1, name).message(2, () => write(writer, objectAt(value)));
-    });
-  }
-}
-
-/** Fields whose names begin with `x-`; their values are YAML, of which JSON is a part. */
-function writeExtensions(writer: ProtoWriter, field: number, owner: JsonObject): void {
-  for (const [name, value] of Object.entries(owner)) {
-    if (!name.startsWith('x-')) continue;
-    writer.message(field, () => writer.text(1, name).message(2, () => writeAny(writer, value)));
-  }
-}
-
-function writeAny(writer: ProtoWriter, value: Json | undefined): void {
-  writer.text(2, JSON.stringify(value));
-}
-
-function writeTexts(writer: ProtoWriter, field: number, texts: readonly string[]): void {
-  for (const text of texts) writer.textAlways(field, text);
-}
-
-const methods = [
-  [2, 'get'],
-  [3, 'put'],
-  [4, 'post'],
-  [5, 'delete'],
-  [8, 'patch'],
-] as const;
-
-function writePathItem(writer: ProtoWriter, item: JsonObject): void {
-  for (const [field, method] of methods) {
-    if (item[method] === undefined) continue;
-    writer.message(field, () => writeOperation(writer, objectAt(item, method)));
-  }
-  writeParameters(writer, 9, item);
-}
-
-function writeOperation(writer: ProtoWriter, operation: JsonObject): void {
-  writeTexts(writer, 1, textsAt(operation, 'tags'));
-  writer.text(3, textAt(operation, 'description')).text(5, textAt(operation, 'operationId'));
-  writeTexts(writer, 6, textsAt(operation, 'produces'));
-  writeTexts(writer, 7, textsAt(operation, 'consumes'));
-  writeParameters(writer, 8, operation);
-  writer.message(9, () => {
-    writeNamed(writer, 1, operation['responses'], (_, response) => {
-      writer.message(1, () => writeResponse(writer, response));
-    });
-  });
-  writeExtensions(writer, 13, operation);
-}
-
-function writeResponse(writer: ProtoWriter, response: JsonObject): void {
-  writer.text(1, textAt(response, 'description'));
-  if (response['schema'] === undefined) return;
-  writer.message(2, () => {
-    writer.message(1, () => writeSchema(writer, objectAt(response, 'schema')));
+  return proto.Document.encode({
+    swagger: textAt(document, 'swagger'),
+    info: { title: textAt(info, 'title'), version: textAt(info, 'version') },
+    paths: { path: named(paths, pathItemToProto) },
+    definitions: { additionalProperties: named(definitions, schemaToProto) },
   });
 }
 
-/** ParametersItem, Parameter, and for all but bodies NonBodyParameter: a choice in a choice. */
-function writeParameters(writer: ProtoWriter, field: number, owner: JsonObject): void {
-  for (const parameter of objectsAt(owner, 'parameters')) {
-    const place = textAt(parameter, 'in');
-    writer.message(field, () => {
-      writer.message(1, () => {
-        if (place === 'body') writer.message(1, () => writeBodyParameter(writer, parameter));
-        else writer.message(2, () => writePlainParameter(writer, place, parameter));
-      });
-    });
+function pathItemToProto(item: JsonObject): Given<proto.PathItem> {
+  return {
+    get: optional(item['get'], operationToProto),
+    put: optional(item['put'], operationToProto),
+    post: optional(item['post'], operationToProto),
+    delete: optional(item['delete'], operationToProto),
+    patch: optional(item['patch'], operationToProto),
+    parameters: objectsAt(item, 'parameters').map(parameterToProto),
+  };
+}
+
+function operationToProto(operation: JsonObject): Given<proto.Operation> {
+  return {
+    tags: textsAt(operation, 'tags'),
+    description: textAt(operation, 'description'),
+    operationId: textAt(operation, 'operationId'),
+    produces: textsAt(operation, 'produces'),
+    consumes: textsAt(operation, 'consumes'),
+    parameters: objectsAt(operation, 'parameters').map(parameterToProto),
+    responses: { responseCode: named(operation['responses'], responseToProto) },
+    vendorExtension: extensionsOf(operation),
+  };
+}
+
+function responseToProto(response: JsonObject): Given<proto.ResponseValue> {
+  const schema = optional(response['schema'], schemaItemToProto);
+  return { response: { description: textAt(response, 'description'), schema } };
+}
+
+function parameterToProto(parameter: JsonObject): Given<proto.ParametersItem> {
+  const name = textAt(parameter, 'name');
+  const place = textAt(parameter, 'in');
+  if (place === 'body') {
+    const schema = schemaToProto(objectAt(parameter, 'schema'));
+    return { parameter: { bodyParameter: { name, in: place, required: true, schema } } };
   }
+  const plain = {
+    name,
+    in: place,
+    required: isTrueAt(parameter, 'required'),
+    type: textAt(parameter, 'type'),
+    uniqueItems: isTrueAt(parameter, 'uniqueItems'),
+  };
+  const nonBodyParameter = place === 'query' ? { queryParameter: plain } : { pathParameter: plain };
+  return { parameter: { nonBodyParameter } };
 }
 
-function writeBodyParameter(writer: ProtoWriter, parameter: JsonObject): void {
-  writer.text(2, textAt(parameter, 'name')).text(3, 'body').flag(4, true);
-  writer.message(5, () => writeSchema(writer, objectAt(parameter, 'schema')));
-}
-
-function writePlainParameter(writer: ProtoWriter, place: string, parameter: JsonObject): void {
-  const isQuery = place === 'query';
-  writer.message(isQuery ? 3 : 4, () => {
-    writer.flag(1, isTrueAt(parameter, 'required')).text(2, place);
-    writer.text(4, textAt(parameter, 'name')).text(isQuery ? 6 : 5, textAt(parameter, 'type'));
-    writer.flag(isQuery ? 20 : 19, isTrueAt(parameter, 'uniqueItems'));
-  });
-}
-
-function writeSchema(writer: ProtoWriter, schema: JsonObject): void {
+function schemaToProto(schema: JsonObject): Given<proto.Schema> {
   const { default: initial, additionalProperties, type, items, properties } = schema;
-  writer.text(1, textAt(schema, '$ref')).text(2, textAt(schema, 'format'));
-  writer.text(4, textAt(schema, 'description'));
-  if (initial !== undefined) writer.message(5, () => writeAny(writer, initial));
-  writeTexts(writer, 19, textsAt(schema, 'required'));
-  for (const value of textsAt(schema, 'enum')) writer.message(20, () => writeAny(writer, value));
-  if (additionalProperties !== undefined) {
-    writer.message(21, () => {
-      writer.message(1, () => writeSchema(writer, objectAt(additionalProperties)));
-    });
-  }
-  if (type !== undefined) writer.message(22, () => writer.text(1, textAt(type)));
-  if (items !== undefined) {
-    writer.message(23, () => writer.message(1, () => writeSchema(writer, objectAt(items))));
-  }
-  if (properties !== undefined) {
-    writer.message(25, () => writeNamed(writer, 1, properties, writeSchema));
-  }
-  writeExtensions(writer, 31, schema);
+  return {
+    ref: textAt(schema, '$ref'),
+    format: textAt(schema, 'format'),
+    description: textAt(schema, 'description'),
+    default: initial === undefined ? undefined : anyToProto(initial),
+    required: textsAt(schema, 'required'),
+    enum: textsAt(schema, 'enum').map(anyToProto),
+    additionalProperties: optional(additionalProperties, schemaItemToProto),
+    type: optional(type, () => ({ value: [textAt(type)].filter((name) => name !== '') })),
+    items: optional(items, (item) => ({ schema: [schemaToProto(item)] })),
+    properties: optional(properties, (all) => ({
+      additionalProperties: named(all, schemaToProto),
+    })),
+    vendorExtension: extensionsOf(schema),
+  };
+}
+
+function schemaItemToProto(schema: JsonObject): Given<proto.SchemaItem> {
+  return { schema: schemaToProto(schema) };
+}
+
+function extensionsOf(owner: JsonObject): readonly proto.NamedAny[] {
+  return Object.entries(owner)
+    .filter(([name]) => name.startsWith('x-'))
+    .map(([name, value]) => ({ name, value: anyToProto(value) }));
+}
+
+/** Any JSON is valid YAML. */
+function anyToProto(value: Json | undefined): proto.Any {
+  return { yaml: JSON.stringify(value) };
+}
+
+/** gnostic represents a map as a list of names and values. */
+function named<T>(
+  map: Json | undefined,
+  convert: (value: JsonObject) => T,
+): readonly { readonly name: string; readonly value: T }[] {
+  const entries = Object.entries(objectAt(map));
+  return entries.map(([name, value]) => ({ name, value: convert(objectAt(value)) }));
+}
+
+function optional<T>(value: Json | undefined, convert: (value: JsonObject) => T): T | undefined {
+  return value === undefined ? undefined : convert(objectAt(value));
 }

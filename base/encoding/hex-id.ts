@@ -54,23 +54,6 @@ export function writeHexId(target: Uint8Array, offset: number, id: string): void
   if (all < 0) throw new RangeError(`Invalid ID ${JSON.stringify(id)}: expected 16 hex digits`);
 }
 
-const reversed = new Uint8Array(8);
-
-/** Reads eight bytes, the last one first, as an id: protobuf's `fixed64`. */
-export function hexIdFromReversed(bytes: Uint8Array, offset: number): string {
-  for (let i = 0; i < 8; i++) reversed[i] = bytes[offset + 7 - i] as number;
-  return hexIdFromBytes(reversed);
-}
-
-/** Turns eight bytes around: from an id's order to that of protobuf's `fixed64`. */
-export function reverse8(bytes: Uint8Array, offset: number): void {
-  for (let i = 0; i < 4; i++) {
-    const byte = bytes[offset + i] as number;
-    bytes[offset + i] = bytes[offset + 7 - i] as number;
-    bytes[offset + 7 - i] = byte;
-  }
-}
-
 /** The eight bytes of an id. */
 export function hexIdToBytes(id: string): Uint8Array {
   const bytes = new Uint8Array(8);

@@ -9,8 +9,8 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
-import { ProtoWriter } from '../../base/encoding/proto-writer';
-import { ProtoReader } from '../../base/encoding/protobuf';
+import { KV, Watch, type Given, type Method, type RangeRequest } from '../../store/etcd/proto';
+import { RangeCounts, WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Listed, Pair, Watches } from '../store/peer';
 
@@ -29,38 +29,33 @@ export class EtcdClient {
   }
 
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.#call('KV/Put', new ProtoWriter().bytes(1, key).bytes(2, value).take());
+    await this.#call(KV.put, { key, value });
   }
 
   /** All puts in one transaction. */
   async putAll(pairs: readonly Pair[]): Promise<void> {
-    const txn = new ProtoWriter();
-    for (const [key, value] of pairs) {
-      txn.message(2, (operation) =>
-        operation.message(2, (put) => put.bytes(1, key).bytes(2, value)),
-      );
-    }
-    await this.#call('KV/Txn', txn.take());
+    const success = pairs.map(([key, value]) => ({ requestPut: { key, value } }));
+    await this.#call(KV.txn, { success });
   }
 
   /** A linearizable point read; fails if the key is missing, so that no one measures misses. */
   async get(key: Uint8Array): Promise<void> {
-    const { pairs } = await this.#range(new ProtoWriter().bytes(1, key));
+    const { pairs } = await this.#range({ key });
     if (pairs === 0) throw new Error('Cannot read a benchmark key: not found');
   }
 
   /** A linearizable list of the keys with a prefix; a limit of 0 is none. */
   list(prefix: Uint8Array, limit: number): Promise<Listed> {
     const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
-    return this.#range(new ProtoWriter().bytes(1, prefix).bytes(2, end).counter(3, limit));
+    return this.#range({ key: prefix, rangeEnd: end, limit });
   }
 
   /** Compacts at the present revision. */
   async compact(): Promise<void> {
     const key = Buffer.from('/bench/compacted');
     await this.put(key, key);
-    const found = await this.#call('KV/Range', new ProtoWriter().bytes(1, key).take());
-    await this.#call('KV/Compact', new ProtoWriter().counter(1, modRevision(found)).take());
+    const { kvs } = KV.range.response.decode(await this.#call(KV.range, { key }));
+    await this.#call(KV.compact, { revision: kvs[0]?.modRevision });
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */
@@ -69,7 +64,7 @@ export class EtcdClient {
     count: number,
     onEvents: (count: number) => void,
   ): Promise<Watches> {
-    const stream = this.#open('Watch/Watch');
+    const stream = this.#open(Watch.watch.path);
     stream.on('error', () => undefined);
     const frames = new GrpcFrames();
     let missing = count;
@@ -77,20 +72,18 @@ export class EtcdClient {
     const created = new Promise<void>((resolve) => {
       stream.on('data', (chunk: Buffer) => {
         for (const message of frames.take(chunk)) {
-          const { isCreated, events } = readWatchResponse(message);
+          const { created: isCreated, events } = WatchCounts.decode(message);
           if (isCreated && --missing === 0) resolve();
-          if (events > 0) onEvents(events);
+          if (events.length > 0) onEvents(events.length);
           else if (!isCreated) onProgress();
         }
       });
     });
     const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
-    const request = new ProtoWriter()
-      .message(1, (create) => create.bytes(1, prefix).bytes(2, end))
-      .take();
+    const request = Watch.watch.request.encode({ createRequest: { key: prefix, rangeEnd: end } });
     for (let i = 0; i < count; i++) stream.write(grpcFrame(request));
     await created;
-    const ask = grpcFrame(new ProtoWriter().message(3, () => undefined).take());
+    const ask = grpcFrame(Watch.watch.request.encode({ progressRequest: {} }));
     return {
       progress: () => {
         return new Promise((resolve) => {
@@ -105,22 +98,17 @@ export class EtcdClient {
     for (const { session } of this.#places) session.destroy();
   }
 
-  async #range(request: ProtoWriter): Promise<Listed> {
-    const answer = new ProtoReader(await this.#call('KV/Range', request.take()));
-    let [pairs, total] = [0, 0];
-    while (answer.next()) {
-      if (answer.field === 4) total = answer.counter();
-      else {
-        if (answer.field === 2) pairs += 1;
-        answer.skip();
-      }
-    }
-    return { pairs, total };
+  async #range(request: Given<RangeRequest>): Promise<Listed> {
+    const { kvs, count } = RangeCounts.decode(await this.#call(KV.range, request));
+    return { pairs: kvs.length, total: count };
   }
 
-  #call(method: string, message: Uint8Array): Promise<Uint8Array> {
+  #call<T extends object>(
+    method: Method<'unary', T, object>,
+    message: Given<T>,
+  ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      const stream = this.#open(method);
+      const stream = this.#open(method.path);
       const chunks: Buffer[] = [];
       let status = '';
       const look = (headers: IncomingHttpHeaders): void => {
@@ -132,16 +120,16 @@ export class EtcdClient {
       stream.on('error', reject);
       stream.on('end', () => {
         if (status === '0') resolve(Buffer.concat(chunks).subarray(5));
-        else reject(new Error(`Cannot ${method}: etcd answered with gRPC status ${status}`));
+        else reject(new Error(`${method.path} failed with gRPC status ${status}`));
       });
-      stream.end(grpcFrame(message));
+      stream.end(grpcFrame(method.request.encodePooled(message)));
     });
   }
 
-  #open(method: string): ClientHttp2Stream {
+  #open(path: string): ClientHttp2Stream {
     return this.#session().request({
       ':method': 'POST',
-      ':path': `/etcdserverpb.${method}`,
+      ':path': path,
       'content-type': 'application/grpc',
       te: 'trailers',
     });
@@ -161,30 +149,4 @@ function dial(endpoint: string): ClientHttp2Session {
   // Each request fails by itself; the next one dials again.
   session.on('error', () => undefined);
   return session;
-}
-
-/** Of the one pair of an answer: ids make the header's numbers too large for a `ProtoReader`. */
-function modRevision(answer: Uint8Array): number {
-  const reader = new ProtoReader(answer);
-  while (reader.next() && reader.field !== 2) reader.skip();
-  const pair = reader.message();
-  while (pair.next() && pair.field !== 3) pair.skip();
-  return pair.counter();
-}
-
-function readWatchResponse(message: Uint8Array): {
-  readonly isCreated: boolean;
-  readonly events: number;
-} {
-  const response = new ProtoReader(message);
-  let isCreated = false;
-  let events = 0;
-  while (response.next()) {
-    if (response.field === 3) isCreated = response.flag();
-    else {
-      if (response.field === 11) events += 1;
-      response.skip();
-    }
-  }
-  return { isCreated, events };
 }

@@ -102,7 +102,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^level$|^classic-level$/, /^store\/engine\/level-engine\.ts$/],
   [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
-  [/^protobufjs/, /(^base\/protobuf\.ts$)|(\/codec\.ts$)/],
+  [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
   [/^@peculiar\//, /^base\/node\/certificates\.ts$/],
   [/^commander$/, /^cli\//],
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],

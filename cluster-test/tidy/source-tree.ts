@@ -69,6 +69,7 @@ function collect(root: string, folder: string, paths: string[]): void {
   }
   for (const entry of entries) {
     const path = `${folder}/${entry.name}`;
+    if (entry.name === 'generated') continue;
     if (entry.isDirectory()) collect(root, path, paths);
     else if (entry.name.endsWith('.ts')) paths.push(path);
   }

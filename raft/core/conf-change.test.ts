@@ -1,7 +1,6 @@
 /** Changes of the membership as pure functions, and their bytes (R51, R53). */
-import { join } from 'node:path';
-import protobuf from 'protobufjs';
 import t from 'tap';
+import { loadProto } from '../../base/testing/load-proto';
 import { change, memberId, memberIds } from '../testing';
 import { isJoint, LEAVE_JOINT, membersOf, nextConfState, type ConfChange } from './conf-change';
 import { decodeConfChange, encodeConfChange } from './conf-change-codec';
@@ -88,7 +87,7 @@ t.test('what does not fit is refused', (t) => {
 });
 
 t.test('the bytes are those of conf-change.proto, and come back', (t) => {
-  const root = protobuf.loadSync(join(__dirname, 'conf-change.proto'));
+  const root = loadProto('raft/core/conf-change.proto');
   const type = root.lookupType('keelson.raft.ConfChange');
   const changes: ConfChange[] = [
     LEAVE_JOINT,

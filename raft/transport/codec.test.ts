@@ -1,7 +1,7 @@
 /** The codec against protobufjs on raft.proto, and against damage (R90, R93). */
-import { join } from 'node:path';
-import protobuf from 'protobufjs';
+import { deepStrictEqual, ok } from 'node:assert';
 import t from 'tap';
+import { loadProto } from '../../base/testing/load-proto';
 import { copyBytes } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { SeededRandom, type Random } from '../../base/ports/random';
@@ -14,12 +14,15 @@ import {
   encodeApplication,
   encodeBatch,
   encodeHello,
+  messageBytes,
   type Hello,
 } from './codec';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './snapshot-codec';
 
 const A = 'ffffffffffffffff' as MemberId;
 const B = '8000000000000001' as MemberId;
+/** The checksum and two ids. */
+const BATCH_HEADER_BYTES = 23;
 const MAX = Number.MAX_SAFE_INTEGER;
 
 function number(random: Random): number {
@@ -134,9 +137,9 @@ t.test(
         const frame = encodeBatch(messages);
         const batch = decodeBatch(frame);
         frame.fill(0xee);
-        if (JSON.stringify(plain(batch.messages)) !== JSON.stringify(plain(messages))) {
-          t.same(plain(batch.messages), plain(messages), kind);
-        }
+        deepStrictEqual(plain(batch.messages), plain(messages));
+        const bound = messages.reduce((sum, each) => sum + messageBytes(each), BATCH_HEADER_BYTES);
+        ok(frame.length <= bound, `messageBytes is an upper bound for ${kind}`);
       }
     }
     t.equal(MESSAGE_KINDS.length, 15);
@@ -145,7 +148,7 @@ t.test(
 );
 
 t.test('frames are what raft.proto says, byte for byte through protobufjs', (t) => {
-  const root = protobuf.loadSync(join(__dirname, 'raft.proto'));
+  const root = loadProto('raft/transport/raft.proto');
   const Batch = root.lookupType('keelson.raft.Batch');
   const HelloType = root.lookupType('keelson.raft.Hello');
   const random = new SeededRandom('proto');
@@ -225,7 +228,7 @@ t.test('damaged and hostile frames are refused with a RangeError and nothing els
 t.test(
   'frames of a snapshot are what raft.proto says, and damage is a RangeError (R93, T11)',
   (t) => {
-    const root = protobuf.loadSync(join(__dirname, 'raft.proto'));
+    const root = loadProto('raft/transport/raft.proto');
     const type = root.lookupType('keelson.raft.SnapshotFrame');
     const random = new SeededRandom('frames');
     const frames: SnapshotFrame[] = [

@@ -1,15 +1,13 @@
 /** The bytes of commands against their .proto, by protobufjs; what decoding refuses; S21 and S25. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import t from 'tap';
+import { loadProto } from '../../base/testing/load-proto';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { NOBODY, type AuthChange } from '../auth';
 import type { Compare, Operation, Revision, Txn } from '../kv';
 import {
   decodeCommand,
-  decodeRequestId,
   encodeCommand,
   optimisticDeleteTxn,
   optimisticPutTxn,
@@ -17,7 +15,7 @@ import {
   type CommandBody,
 } from '.';
 
-const root = protobuf.parse(readFileSync(join(__dirname, 'store.proto'), 'utf8')).root;
+const root = loadProto('store/command/store.proto');
 const commandType = root.lookupType('keelson.store.Command');
 
 const requestId = { memberId: 'fedcba9876543210', incarnation: 3, counter: 2 ** 53 - 1 };
@@ -132,7 +130,6 @@ t.test('each command survives its bytes, and protobufjs writes the same ones', (
     const command: Command = { ...body, requestId, ...(body.kind !== 'put' && { caller }) };
     const bytes = encodeCommand(command);
     t.same(decodeCommand(bytes), command, body.kind);
-    t.same(decodeRequestId(bytes), requestId);
     const again = commandType.encode(commandType.decode(bytes)).finish();
     t.equal(Buffer.from(again).toString('hex'), Buffer.from(bytes).toString('hex'), body.kind);
   }
@@ -153,7 +150,7 @@ t.test('a command that this version does not know whole is refused, not skipped'
   const bytes = encodeCommand({ ...(bodies[0] as CommandBody), requestId });
   const unknownBody = Buffer.concat([bytes, Buffer.from([0x7a, 0])]);
   t.throws(() => decodeCommand(unknownBody), RangeError);
-  t.throws(() => decodeCommand(new Uint8Array(0)), /request id or body is missing/);
+  t.throws(() => decodeCommand(new Uint8Array(0)), /body is missing/);
   for (let length = 1; length < bytes.length; length++) {
     t.throws(() => decodeCommand(bytes.subarray(0, length)), `cut at ${String(length)}`);
   }

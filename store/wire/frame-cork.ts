@@ -4,7 +4,7 @@
  */
 import type { Link } from '../../base/ports/network';
 import { WIRE_LIMITS } from './flow-control';
-import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { MessageBuffer } from '../../base/protobuf';
 
 /** What happens around a frame. */
 export interface CorkHooks {
@@ -17,7 +17,7 @@ export interface CorkHooks {
 /** The outgoing side of a link. */
 export class FrameCork {
   /** Holds the frame being collected. */
-  readonly writer = new ProtoWriter();
+  readonly writer = new MessageBuffer();
   readonly #link: () => Link | undefined;
   readonly #hooks: CorkHooks;
   #isScheduled = false;

@@ -6,7 +6,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link } from '../../base/ports/network';
-import { ProtoWriter } from '../../base/encoding/proto-writer';
+import { MessageBuffer } from '../../base/protobuf';
 import type {
   KeyValue,
   Operation,
@@ -66,7 +66,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
     use: (bytes) => {
       const link = new FakeLink();
       const cork = new FrameCork(() => link);
-      cork.writer.bytes(1, new Uint8Array(bytes)).rewind(bytes);
+      cork.writer.append((_, writer) => writer.raw(new Uint8Array(bytes)), {});
       cork.touch();
       return link.frames.length === 0 ? '' : 'sent before the turn has ended';
     },
@@ -244,7 +244,7 @@ function turn(): Promise<void> {
 
 /** A frame with so many such messages. */
 function frameOf(body: ClientBody, count = 1): Uint8Array {
-  const writer = new ProtoWriter();
+  const writer = new MessageBuffer();
   for (let id = 1; id <= count; id++) writeClientMessage(writer, id, body);
   return writer.take();
 }
@@ -278,9 +278,9 @@ function eventOf(bytes: number): WatchEvent {
 /** The value with which a message has so many bytes. */
 function valueFor(
   bytes: number,
-  write: (writer: ProtoWriter, value: Uint8Array) => void,
+  write: (writer: MessageBuffer, value: Uint8Array) => void,
 ): Uint8Array {
-  const writer = new ProtoWriter();
+  const writer = new MessageBuffer();
   // Lengths have as many bytes as in the message that is wanted.
   const about = new Uint8Array(bytes - 1_000);
   write(writer, about);

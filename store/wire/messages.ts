@@ -1,6 +1,6 @@
 /**
- * What travels between a client and a replica, as values. `codec.ts` turns them into frames and
- * back; `kv-wire.proto` says the same in protobuf.
+ * What travels between a client and a replica, as values. `codec/` maps them to the messages of
+ * `kv-wire.proto` and back.
  */
 import type {
   KeyRange,

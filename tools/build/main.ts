@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { bundleCommand } from './bundle';
 import { compileSources } from './compile';
+import { generateProtobufIfChanged } from './protobuf';
 import { listSources } from './sources';
 import { importedFiles, runIfChanged } from './steps';
 
@@ -19,6 +20,7 @@ function runNode(...args: readonly string[]): void {
   execFileSync(process.execPath, args, { stdio: 'inherit' });
 }
 
+generateProtobufIfChanged();
 const sources = listSources();
 compileSources(sources);
 

@@ -1,4 +1,4 @@
-/** Which method of the services answers at which path of the JSON gateway, as in etcd. */
+/** The routes of the JSON gateway, from the `http_path` options of the `.proto` files. */
 import {
   Auth,
   Cluster,
@@ -12,59 +12,11 @@ import {
   type MethodKind,
 } from '../proto';
 
+type AnyMethod = Method<MethodKind, object, object>;
+
 /** By path. */
-export const METHODS_BY_URL: ReadonlyMap<string, Method<MethodKind, object, object>> = new Map(
-  Object.entries({
-    '/v3/kv/range': KV.range,
-    '/v3/kv/put': KV.put,
-    '/v3/kv/deleterange': KV.deleteRange,
-    '/v3/kv/txn': KV.txn,
-    '/v3/kv/compaction': KV.compact,
-    '/v3/watch': Watch.watch,
-    '/v3/lease/grant': Lease.grant,
-    '/v3/lease/revoke': Lease.revoke,
-    '/v3/lease/keepalive': Lease.keepAlive,
-    '/v3/lease/timetolive': Lease.timeToLive,
-    '/v3/lease/leases': Lease.leases,
-    '/v3/kv/lease/revoke': Lease.revoke,
-    '/v3/kv/lease/timetolive': Lease.timeToLive,
-    '/v3/kv/lease/leases': Lease.leases,
-    '/v3/cluster/member/add': Cluster.memberAdd,
-    '/v3/cluster/member/remove': Cluster.memberRemove,
-    '/v3/cluster/member/update': Cluster.memberUpdate,
-    '/v3/cluster/member/list': Cluster.memberList,
-    '/v3/cluster/member/promote': Cluster.memberPromote,
-    '/v3/maintenance/alarm': Maintenance.alarm,
-    '/v3/maintenance/status': Maintenance.status,
-    '/v3/maintenance/defragment': Maintenance.defragment,
-    '/v3/maintenance/hash': Maintenance.hash,
-    '/v3/maintenance/hashkv': Maintenance.hashKv,
-    '/v3/maintenance/snapshot': Maintenance.snapshot,
-    '/v3/maintenance/transfer-leadership': Maintenance.moveLeader,
-    '/v3/maintenance/downgrade': Maintenance.downgrade,
-    '/v3/auth/enable': Auth.authEnable,
-    '/v3/auth/disable': Auth.authDisable,
-    '/v3/auth/status': Auth.authStatus,
-    '/v3/auth/authenticate': Auth.authenticate,
-    '/v3/auth/user/add': Auth.userAdd,
-    '/v3/auth/user/get': Auth.userGet,
-    '/v3/auth/user/list': Auth.userList,
-    '/v3/auth/user/delete': Auth.userDelete,
-    '/v3/auth/user/changepw': Auth.userChangePassword,
-    '/v3/auth/user/grant': Auth.userGrantRole,
-    '/v3/auth/user/revoke': Auth.userRevokeRole,
-    '/v3/auth/role/add': Auth.roleAdd,
-    '/v3/auth/role/get': Auth.roleGet,
-    '/v3/auth/role/list': Auth.roleList,
-    '/v3/auth/role/delete': Auth.roleDelete,
-    '/v3/auth/role/grant': Auth.roleGrantPermission,
-    '/v3/auth/role/revoke': Auth.roleRevokePermission,
-    '/v3/lock/lock': Lock.lock,
-    '/v3/lock/unlock': Lock.unlock,
-    '/v3/election/campaign': Election.campaign,
-    '/v3/election/proclaim': Election.proclaim,
-    '/v3/election/leader': Election.leader,
-    '/v3/election/observe': Election.observe,
-    '/v3/election/resign': Election.resign,
-  }),
+export const METHODS_BY_URL: ReadonlyMap<string, AnyMethod> = new Map(
+  [Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch]
+    .flatMap((service) => Object.values<AnyMethod>(service))
+    .flatMap((method) => method.httpPaths.map((path) => [path, method] as const)),
 );

@@ -3,38 +3,24 @@
  * Where the stream is cut into pieces says nothing. Shared by server and client.
  */
 import { concatBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
-import { ProtoWriter } from '../../../base/encoding/proto-writer';
-import type { Given, MessageType } from '../proto';
+import { encodePieces, type Given, type MessageType } from '../proto';
 import { GrpcError } from './status';
 
 const PREFIX_BYTES = 5;
-const PIECE_BYTES = 64 * 1024;
 
-/** Makes the bytes of messages, with one buffer for all. */
+/** Makes the bytes of messages. */
 export class MessageFramer {
-  readonly #writer = new ProtoWriter();
-
   /** Prefix and message, which the caller owns. */
   frame<T extends object>(type: MessageType<T>, message: Given<T>): Uint8Array {
     return concatBytes(...this.pieces(type, message));
   }
 
-  /**
-   * The same in pieces, which must not be changed: others may be parts of more messages. A list of
-   * megabytes in one would be copied each time when its buffer grows.
-   */
+  /** The same in pieces, which must not be changed: other messages may share them. */
   pieces<T extends object>(type: MessageType<T>, message: Given<T>): readonly Uint8Array[] {
-    const [writer, pieces]: [ProtoWriter, Uint8Array[]] = [this.#writer, []];
-    // Zeros that make room for the prefix.
-    for (let i = 0; i < PREFIX_BYTES; i++) writer.varint(0);
-    type.writeOwn(writer, message, () => {
-      if (writer.length >= PIECE_BYTES) pieces.push(writer.takePooled());
-    });
-    if (writer.length > 0) pieces.push(writer.takePooled());
-    const shared = type.sharedBytes(message);
-    if (shared !== undefined) pieces.push(shared);
+    const pieces = encodePieces(type, message, PREFIX_BYTES);
     const [first = EMPTY_BYTES] = pieces;
     const length = pieces.reduce((sum, piece) => sum + piece.length, -PREFIX_BYTES);
+    first[0] = 0; // Not compressed.
     new DataView(first.buffer, first.byteOffset).setUint32(1, length);
     return pieces;
   }

@@ -1,29 +1,41 @@
-/** Etcd's public API, v3, as values: services, their methods, and the messages of these. */
-export { Auth, Permission, PERMISSION_TYPES } from './auth-service';
-export { Cluster, Member } from './cluster-service';
-export { Election, LeaderKey, Lock } from './concurrency-services';
-export type { EnumValues, Field, MessageCodec, NamedField } from './field';
-export { Health, SERVING_STATUSES } from './health-service';
+/** Etcd's public API, v3, generated from `etcd.proto`: services, methods and messages. */
+export type { Given, MessageType, Method, MethodKind, Of } from '../../../base/protobuf';
 export {
+  AlarmAction as ALARM_ACTIONS,
+  AlarmType as ALARM_TYPES,
+  Auth,
+  Cluster,
   Compare,
-  COMPARE_RESULTS,
-  COMPARE_TARGETS,
+  CompareResult as COMPARE_RESULTS,
+  CompareTarget as COMPARE_TARGETS,
   DeleteRangeRequest,
+  DowngradeAction as DOWNGRADE_ACTIONS,
+  Election,
+  Event,
+  EventType as EVENT_TYPES,
+  FilterType as WATCH_FILTERS,
+  Health,
   KeyValue,
   KV,
+  LeaderKey,
+  Lease,
+  Lock,
+  Maintenance,
+  Member,
+  Permission,
   PutRequest,
   RangeRequest,
-  SORT_ORDERS,
-  SORT_TARGETS,
-  type RequestOp,
-  type ResponseOp,
-  type TxnRequest,
-  type TxnResponse,
-} from './kv-service';
+  RequestOp,
+  ResponseHeader,
+  ResponseOp,
+  ServingStatus as SERVING_STATUSES,
+  SortOrder as SORT_ORDERS,
+  SortTarget as SORT_TARGETS,
+  TxnRequest,
+  TxnResponse,
+  Type as PERMISSION_TYPES,
+  Watch,
+  WatchCreateRequest,
+} from './generated/etcd';
 export { fromJson, toJson, type Json } from './json';
-export { Lease } from './lease-service';
-export { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance } from './maintenance-service';
-export type { Given, MessageType } from './message-type';
-export type { Method, MethodKind, Of } from './method';
-export { ResponseHeader } from './response-header';
-export { Event, EVENT_TYPES, Watch, WATCH_FILTERS, WatchCreateRequest } from './watch-service';
+export { encodePieces } from './pieces';

@@ -3,8 +3,12 @@
  * as strings, and what is zero left out.
  */
 import { assertNever } from '../../../base/assert';
-import type { MessageCodec, NamedField } from './field';
-import type { Given, MessageType } from './message-type';
+import type {
+  FieldDescriptor,
+  Given,
+  MessageDescriptor,
+  MessageType,
+} from '../../../base/protobuf';
 
 /** A JSON object. */
 export type Json = Readonly<Record<string, unknown>>;
@@ -19,12 +23,12 @@ export function fromJson<T extends object>(type: MessageType<T>, json: unknown):
   return messageOf(type, json) as T;
 }
 
-function objectOf(type: MessageCodec<object>, message: object): Json {
+function objectOf(type: MessageDescriptor, message: object): Json {
   const values = message as Json;
   const shown: Record<string, unknown> = {};
   for (const field of type.fields) {
     const value = values[field.property];
-    if (value === undefined || (!field.isOfUnion && isZero(field, value))) continue;
+    if (value === undefined || (!field.isInOneof && isZero(field, value))) continue;
     shown[field.protoName] = field.isRepeated
       ? (value as readonly unknown[]).map((each) => shownValue(field, each))
       : shownValue(field, value);
@@ -32,12 +36,12 @@ function objectOf(type: MessageCodec<object>, message: object): Json {
   return shown;
 }
 
-function isZero({ zero, isRepeated }: NamedField, value: unknown): boolean {
+function isZero({ zero, isRepeated }: FieldDescriptor, value: unknown): boolean {
   const isEmpty = isRepeated || value instanceof Uint8Array;
   return isEmpty ? (value as { readonly length: number }).length === 0 : value === zero;
 }
 
-function shownValue({ kind }: NamedField, value: unknown): unknown {
+function shownValue({ kind }: FieldDescriptor, value: unknown): unknown {
   switch (kind.name) {
     case 'int64':
     case 'uint64':
@@ -55,13 +59,13 @@ function shownValue({ kind }: NamedField, value: unknown): unknown {
     case 'string':
       return value;
     case 'message':
-      return objectOf(kind.type(), value as object);
+      return objectOf(kind.type, value as object);
     default:
       return assertNever(kind);
   }
 }
 
-function messageOf(type: MessageCodec<object>, json: unknown): object {
+function messageOf(type: MessageDescriptor, json: unknown): object {
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     throw new RangeError(`json: cannot unmarshal ${JSON.stringify(json)} into ${type.name}`);
   }
@@ -75,13 +79,13 @@ function messageOf(type: MessageCodec<object>, json: unknown): object {
   return message;
 }
 
-function readField(field: NamedField, value: unknown): unknown {
+function readField(field: FieldDescriptor, value: unknown): unknown {
   if (!field.isRepeated) return readValue(field, value);
   if (!Array.isArray(value)) throw wrong(field, value);
   return value.map((each: unknown) => readValue(field, each));
 }
 
-function readValue(field: NamedField, value: unknown): unknown {
+function readValue(field: FieldDescriptor, value: unknown): unknown {
   const { kind } = field;
   switch (kind.name) {
     case 'int64':
@@ -115,7 +119,7 @@ function readValue(field: NamedField, value: unknown): unknown {
       if (typeof value === 'string') return value;
       break;
     case 'message':
-      return messageOf(kind.type(), value);
+      return messageOf(kind.type, value);
     default:
       return assertNever(kind);
   }
@@ -132,7 +136,7 @@ function clamped(value: number): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
 }
 
-function wrong({ protoName, kind }: NamedField, value: unknown): RangeError {
+function wrong({ protoName, kind }: FieldDescriptor, value: unknown): RangeError {
   return new RangeError(
     `json: cannot unmarshal ${JSON.stringify(value)} into field ${protoName} of type ${kind.name}`,
   );

@@ -1,5 +1,5 @@
 /**
- * The tables of messages and methods against their `.proto` files, by protobufjs: the same fields,
+ * The generated messages and methods against their `.proto` files, by protobufjs: the same fields,
  * the same methods, and the same bytes both ways.
  */
 import { deepStrictEqual } from 'node:assert';
@@ -10,7 +10,8 @@ import protobuf from 'protobufjs';
 import t from 'tap';
 import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import * as api from '.';
-import type { MessageCodec, MessageType, Method, MethodKind, NamedField } from '.';
+import type { FieldDescriptor, MessageDescriptor } from '../../../base/protobuf';
+import type { MessageType, Method, MethodKind } from '.';
 
 const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } = api;
 const SERVICES = { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch };
@@ -28,32 +29,32 @@ root.resolveAll();
 
 /** All types that the methods need. */
 function reachable(): readonly MessageType<object>[] {
-  const found = new Set<MessageCodec<object>>();
-  const visit = (type: MessageCodec<object>): void => {
+  const found = new Set<MessageDescriptor>();
+  const visit = (type: MessageDescriptor): void => {
     if (found.has(type)) return;
     found.add(type);
-    for (const { kind } of type.fields) if (kind.name === 'message') visit(kind.type());
+    for (const { kind } of type.fields) if (kind.name === 'message') visit(kind.type);
   };
   for (const { request, response } of METHODS) [request, response].forEach(visit);
   return [...found] as MessageType<object>[];
 }
 const TYPES = reachable();
 
-function describedOf({ kind, number, isRepeated, isOfUnion }: NamedField): object {
+function describedOf({ kind, number, isRepeated, isInOneof }: FieldDescriptor): object {
   const scalar = kind.name === 'id' ? (kind.isSigned ? 'int64' : 'uint64') : kind.name;
   const isEnum = kind.name === 'enum';
-  const type = kind.name === 'message' ? kind.type().name : isEnum ? { ...kind.values } : scalar;
-  return { number, type, isRepeated, isOfUnion };
+  const type = kind.name === 'message' ? kind.type.name : isEnum ? { ...kind.values } : scalar;
+  return { number, type, isRepeated, isInOneof };
 }
 
 function declared(field: protobuf.Field): object {
   const { resolvedType, type, id, repeated, partOf } = field;
   const isEnum = resolvedType instanceof protobuf.Enum;
   const named = isEnum ? { ...resolvedType.values } : resolvedType?.fullName.slice(1);
-  return { number: id, type: named ?? type, isRepeated: repeated, isOfUnion: partOf !== null };
+  return { number: id, type: named ?? type, isRepeated: repeated, isInOneof: partOf !== null };
 }
 
-t.test('every message has the fields of its .proto, and every message there has a table', (t) => {
+t.test('every message has the fields of its .proto, and every message there is used', (t) => {
   for (const { name, fields } of TYPES) {
     const wanted = root.lookupType(name).fieldsArray.map((each) => [each.name, declared(each)]);
     const found = fields.map((each) => [each.protoName, describedOf(each)]);
@@ -105,7 +106,7 @@ const hexId = fc
   .map((each) => Buffer.from(each).toString('hex'));
 const someBytes = fc.uint8Array({ maxLength: 200 }).map((each) => Uint8Array.from(each));
 
-function valueOf({ kind }: NamedField, depth: number): fc.Arbitrary<unknown> {
+function valueOf({ kind }: FieldDescriptor, depth: number): fc.Arbitrary<unknown> {
   switch (kind.name) {
     case 'int64':
       return fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -300, max: 300 }));
@@ -124,21 +125,21 @@ function valueOf({ kind }: NamedField, depth: number): fc.Arbitrary<unknown> {
     case 'bytes':
       return someBytes;
     case 'message':
-      return messageOf(kind.type(), depth + 1);
+      return messageOf(kind.type, depth + 1);
   }
 }
 
 /** Whole messages, as they are read. Of a union there is one field at most. */
-function messageOf(type: MessageCodec<object>, depth = 0): fc.Arbitrary<object> {
+function messageOf(type: MessageDescriptor, depth = 0): fc.Arbitrary<object> {
   const properties = type.fields.map((field) => {
     const isMessage = field.kind.name === 'message';
     if (isMessage && depth > 3) return [field.property, fc.constant(field.zero)] as const;
     const value = valueOf(field, depth);
     if (field.isRepeated) return [field.property, fc.array(value, { maxLength: 2 })] as const;
-    const isOptional = field.isOfUnion || isMessage;
+    const isOptional = field.isInOneof || isMessage;
     return [field.property, isOptional ? fc.option(value, { nil: undefined }) : value] as const;
   });
-  const union = type.fields.filter(({ isOfUnion }) => isOfUnion);
+  const union = type.fields.filter(({ isInOneof }) => isInOneof);
   const drawn = fc.record(Object.fromEntries(properties)) as fc.Arbitrary<Record<string, unknown>>;
   return fc.tuple(drawn, fc.nat()).map(([message, choice]) => {
     const kept = union[choice % union.length];

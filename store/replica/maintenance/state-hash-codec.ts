@@ -1,7 +1,6 @@
-/** What members say to each other about their states (`state-hash.proto`), by hand. */
-import { ProtoWriter } from '../../../base/encoding/proto-writer';
-import { ProtoReader } from '../../../base/encoding/protobuf';
+/** The state hashes that members exchange (`state-hash.proto`). */
 import type { HashPoint } from '../../state';
+import { StateHashes, type Point } from './generated/state-hash';
 
 /** Hashes of the sender's state. */
 export interface SaidHashes {
@@ -15,39 +14,23 @@ const POINTS_MAX = 16;
 
 /** The bytes of a frame. */
 export function encodeSaidHashes({ points, isQuestion }: SaidHashes): Uint8Array {
-  const writer = new ProtoWriter();
-  for (const { index, hash } of points) {
-    writer.message(1, (nested) => nested.counter(1, index).bytes(2, Buffer.from(hash, 'hex')));
-  }
-  return writer.flag(2, isQuestion).take();
+  return StateHashes.encode({
+    points: points.map(({ index, hash }) => ({ index, hash: Buffer.from(hash, 'hex') })),
+    isQuestion,
+  });
 }
 
-/** Reads them; throws a `RangeError` for what is no such frame. Fields of later versions pass. */
+/** Throws a `RangeError` for a malformed frame. Unknown fields are skipped. */
 export function decodeSaidHashes(bytes: Uint8Array): SaidHashes {
-  const reader = new ProtoReader(bytes);
-  const points: HashPoint[] = [];
-  let isQuestion = false;
-  while (reader.next()) {
-    if (reader.field === 1) points.push(readPoint(reader.message()));
-    else if (reader.field === 2) isQuestion = reader.flag();
-    else reader.skip();
-  }
-  if (points.length > POINTS_MAX) {
-    throw new RangeError(`Cannot decode state hashes as they are too many: ${points.length}`);
-  }
-  return { points, isQuestion };
+  const { points, isQuestion } = StateHashes.decode(bytes, { childrenMax: POINTS_MAX });
+  return { points: points.map(pointFromProto), isQuestion };
 }
 
-function readPoint(reader: ProtoReader): HashPoint {
-  let index = 0;
-  let hash: Uint8Array = new Uint8Array(0);
-  while (reader.next()) {
-    if (reader.field === 1) index = reader.counter();
-    else if (reader.field === 2) hash = reader.bytes();
-    else reader.skip();
-  }
+function pointFromProto({ index, hash }: Point): HashPoint {
   if (hash.length !== HASH_BYTES) {
-    throw new RangeError(`Cannot decode a state hash but of 16 bytes: received ${hash.length}`);
+    throw new RangeError(
+      `Invalid state hash: expected ${HASH_BYTES} bytes, received ${hash.length}`,
+    );
   }
   return { index, hash: Buffer.from(hash).toString('hex') };
 }

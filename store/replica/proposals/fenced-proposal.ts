@@ -10,9 +10,8 @@
  * may be offered again without a doubt (S26), which is why a change of leader costs waiting and
  * not errors.
  */
-import { ProtoWriter } from '../../../base/encoding/proto-writer';
 import type { Caller } from '../../auth';
-import { writeCommand, type CommandBody, type RequestId } from '../../command';
+import { encodeCommandPooled, type CommandBody, type RequestId } from '../../command';
 import { VarintReader, varintLength, writeVarint } from '../../../base/encoding/varint';
 
 /** What an entry's data holds. */
@@ -22,8 +21,6 @@ export interface FencedProposal {
   readonly start: number;
 }
 
-const writer = new ProtoWriter();
-
 /** The data of an entry, from a command that has no bytes yet: written once, allocated once. */
 export function encodeFencedCommand(
   term: number,
@@ -31,11 +28,10 @@ export function encodeFencedCommand(
   body: CommandBody,
   caller?: Caller,
 ): Uint8Array {
-  writer.rewind(0);
-  writer.varint(term);
-  writeCommand(writer, requestId, body, caller);
   // Entries of about the same age share memory, and leave the log together.
-  return writer.takePooled();
+  const data = encodeCommandPooled(varintLength(term), requestId, body, caller);
+  writeVarint(data, 0, term);
+  return data;
 }
 
 /** The same command with the fence of another term. */

@@ -79,13 +79,7 @@ export class ClientConnection implements LinkHandler {
   write(id: number, body: ClientBody, sent?: { isSent: boolean }): boolean {
     const { writer } = this.#cork;
     const before = writer.length;
-    try {
-      writeClientMessage(writer, id, body);
-    } catch (error) {
-      // Half a message would end the link, and all other requests with it.
-      writer.rewind(before);
-      throw error;
-    }
+    writeClientMessage(writer, id, body);
     if (writer.length - before > WIRE_LIMITS.requestBytesMax) {
       writer.rewind(before);
       return false;

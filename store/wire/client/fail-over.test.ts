@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import type { LinkHandler, Network } from '../../../base/ports/network';
-import { ProtoWriter } from '../../../base/encoding/proto-writer';
+import { MessageBuffer } from '../../../base/protobuf';
 import { SeededRandom } from '../../../base/ports/random';
 import { Simulator } from '../../../cluster-test/sim';
 import type { GetResult, Revision } from '../../kv';
@@ -52,7 +52,7 @@ t.test('a connection outlives the time that its dial had', async (t) => {
     },
   };
   const hello = (number: number, hasLeader: boolean): void => {
-    const writer = new ProtoWriter();
+    const writer = new MessageBuffer();
     const names = { clusterId: '00000000000000c1', memberId: '0000000000000001' };
     writeServerMessage(writer, 0, { kind: 'hello', protocolVersion: 1, ...names, hasLeader });
     dials[number]?.handler.onFrame(writer.take());

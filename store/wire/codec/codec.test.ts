@@ -3,19 +3,17 @@
  * a `RangeError` for bytes that are no frame (R93).
  */
 import { deepStrictEqual } from 'node:assert';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import fc from 'fast-check';
-import protobuf from 'protobufjs';
+import type protobuf from 'protobufjs';
 import t from 'tap';
+import { loadProto } from '../../../base/testing/load-proto';
 import type { Txn } from '../../kv';
 import { clientBody, number, serverBody } from '../../testing/wire-arbitraries';
 import { readClientFrame, writeClientMessage } from './client-codec';
 import { readServerFrame, writeServerMessage } from './server-codec';
-import { ProtoWriter } from '../../../base/encoding/proto-writer';
-import { ProtoReader } from '../../../base/encoding/protobuf';
+import { MessageBuffer } from '../../../base/protobuf';
 
-const { root } = protobuf.parse(readFileSync(join(__dirname, 'kv-wire.proto'), 'utf8'));
+const root = loadProto('store/wire/codec/kv-wire.proto');
 const CLIENT_FRAME = root.lookupType('keelson.store.wire.ClientFrame');
 const SERVER_FRAME = root.lookupType('keelson.store.wire.ServerFrame');
 
@@ -29,7 +27,7 @@ t.test('every client message has the bytes of kv-wire.proto, and reads back equa
   const kinds = new Set<string>();
   fc.assert(
     fc.property(fc.array(fc.tuple(number, clientBody), { maxLength: 3 }), (messages) => {
-      const writer = new ProtoWriter();
+      const writer = new MessageBuffer();
       for (const [id, body] of messages) {
         kinds.add(body.kind);
         writeClientMessage(writer, id, body);
@@ -50,7 +48,7 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
   const kinds = new Set<string>();
   fc.assert(
     fc.property(fc.array(fc.tuple(number, serverBody), { maxLength: 3 }), (messages) => {
-      const writer = new ProtoWriter();
+      const writer = new MessageBuffer();
       for (const [id, body] of messages) {
         kinds.add(body.kind);
         writeServerMessage(writer, id, body);
@@ -85,7 +83,7 @@ t.test('bytes that are no frame give a RangeError and nothing else (R93)', (t) =
   const damaged = fc.tuple(clientBody, serverBody, fc.nat(), fc.nat(255), fc.nat());
   fc.assert(
     fc.property(damaged, ([client, server, at, value, cut]) => {
-      const writer = new ProtoWriter();
+      const writer = new MessageBuffer();
       writeClientMessage(writer, 7, client);
       writeServerMessage(writer, 8, server);
       const frame = writer.take();
@@ -103,13 +101,13 @@ t.test('bytes that are no frame give a RangeError and nothing else (R93)', (t) =
 t.test(
   'a counter above 2^53-1 is refused on both sides, a transaction nested too deep is not read',
   (t) => {
-    const writer = new ProtoWriter();
-    t.throws(() => writer.counter(1, 2 ** 53), RangeError);
-    t.throws(() => writer.counter(1, -1), RangeError);
-    const tooLarge = Uint8Array.of(0x08, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10);
-    const reader = new ProtoReader(tooLarge);
-    t.ok(reader.next());
-    t.throws(() => reader.counter(), RangeError);
+    const writer = new MessageBuffer();
+    for (const bytes of [2 ** 53, -1, 0.5, NaN]) {
+      t.throws(() => writeClientMessage(writer, 1, { kind: 'credit', bytes }), RangeError);
+    }
+    t.equal(writer.length, 0, 'a rejected message leaves nothing in the frame');
+    const tooLarge = CLIENT_FRAME.encode({ messages: [{ id: 2 ** 53, ping: {} }] }).finish();
+    t.throws(() => readClientFrame(tooLarge), /id exceeds 2\^53-1/);
     let nested: Txn = { compare: [], success: [], failure: [] };
     for (let i = 0; i < 300; i++) {
       nested = { compare: [], success: [{ kind: 'txn', txn: nested }], failure: [] };

@@ -1,74 +1,65 @@
-/** The list of members as it travels (`kv-wire.proto`, `MembersResult`). */
+/**
+ * Maps member lists, statuses and transfer results to the messages of `kv-wire.proto`. A newer
+ * replica may send roles, alarms and reasons that this version does not know, so each has a
+ * fallback.
+ */
 import { NO_ID } from '../../../base/encoding/hex-id';
-import type { ProtoWriter } from '../../../base/encoding/proto-writer';
-import type { ProtoReader } from '../../../base/encoding/protobuf';
-import type { MemberInfo, MemberList, MemberRole } from '../../membership';
+import type { Given } from '../../../base/protobuf';
+import type { MemberStatus, TransferResult } from '../../kv';
+import type { MemberList, MemberRole } from '../../membership';
+import type * as proto from './generated/kv-wire';
+import { isTransferReason } from './transfer-reason';
 
-/** The number of a role is its place: append only. */
-const ROLES = ['voter', 'learner', 'leaving'] as const satisfies readonly MemberRole[];
+/** Indexed by the number on the wire: append only. */
+const MEMBER_ROLES: readonly MemberRole[] = ['voter', 'learner', 'leaving'];
+const STATUS_ROLES: readonly MemberStatus['role'][] = [
+  'follower',
+  'preCandidate',
+  'candidate',
+  'leader',
+  'learner',
+  'rebuilding',
+];
 
-/** Writes the fields of a list. */
-export function writeMemberList(writer: ProtoWriter, list: MemberList): void {
-  writer.id(1, list.memberId).id(2, list.leaderId ?? NO_ID);
-  writer.counter(3, list.term).counter(4, list.lastIndex);
-  for (const member of list.members) {
-    const start = writer.open(5);
-    writer.id(1, member.memberId).text(2, member.name).text(3, member.address);
-    writer.counter(4, ROLES.indexOf(member.role)).id(5, member.logId ?? NO_ID);
-    if (member.matchIndex !== undefined) writer.counterAlways(6, member.matchIndex);
-    writer.flag(7, member.isSnapshotting).flag(8, member.isActive);
-    writer.close(start);
-  }
+/** On the wire, zero stands for no id. */
+export function optionalId(id: string): string | undefined {
+  return id === NO_ID ? undefined : id;
 }
 
-/** Reads what {@link writeMemberList} wrote. */
-export function readMemberList(reader: ProtoReader): MemberList {
-  let memberId = NO_ID;
-  let leaderId = NO_ID;
-  let term = 0;
-  let lastIndex = 0;
-  const members: MemberInfo[] = [];
-  while (reader.next()) {
-    if (reader.field === 1) memberId = reader.id();
-    else if (reader.field === 2) leaderId = reader.id();
-    else if (reader.field === 3) term = reader.counter();
-    else if (reader.field === 4) lastIndex = reader.counter();
-    else if (reader.field === 5) members.push(readMember(reader.message()));
-    else reader.skip();
-  }
-  return { memberId, leaderId: unlessNone(leaderId), term, lastIndex, members };
+/** Roles are sent as numbers. */
+export function memberListToProto(list: MemberList): Given<proto.MembersResult> {
+  const members = list.members.map((each) => ({ ...each, role: MEMBER_ROLES.indexOf(each.role) }));
+  return { ...list, members };
 }
 
-function readMember(reader: ProtoReader): MemberInfo {
-  const ids = [NO_ID, NO_ID, NO_ID, NO_ID, NO_ID, NO_ID];
-  const texts = ['', '', '', ''];
-  let role = 0;
-  let matchIndex: number | undefined;
-  let isSnapshotting = false;
-  let isActive = false;
-  while (reader.next()) {
-    const at = reader.field;
-    if (at === 1 || at === 5) ids[at] = reader.id();
-    else if (at === 2 || at === 3) texts[at] = reader.text();
-    else if (at === 4) role = reader.counter();
-    else if (at === 6) matchIndex = reader.counter();
-    else if (at === 7) isSnapshotting = reader.flag();
-    else if (at === 8) isActive = reader.flag();
-    else reader.skip();
-  }
+/** A member with an unknown role is not known to vote, so it counts as a learner. */
+export function memberListFromProto(list: proto.MembersResult): MemberList {
+  const members = list.members.map((each) => ({
+    ...each,
+    role: MEMBER_ROLES[each.role] ?? 'learner',
+    logId: optionalId(each.logId),
+  }));
+  return { ...list, leaderId: optionalId(list.leaderId), members };
+}
+
+/** Unknown alarms are left out. */
+export function statusFromProto(status: proto.StatusResult): MemberStatus {
   return {
-    memberId: ids[1] as string,
-    name: texts[2] as string,
-    address: texts[3] as string,
-    // A role of a newer replica: what is certain is that it is not known to vote.
-    role: ROLES[role] ?? 'learner',
-    logId: unlessNone(ids[5] as string),
-    matchIndex,
-    isSnapshotting,
-    isActive,
+    ...status,
+    role: STATUS_ROLES.find((role) => role === status.role) ?? 'follower',
+    leaderId: optionalId(status.leaderId),
+    alarms: status.alarms.flatMap(({ kind, memberId }) =>
+      kind === 'noSpace' || kind === 'corrupt' ? [{ kind, memberId }] : [],
+    ),
   };
 }
 
-function unlessNone(id: string): string | undefined {
-  return id === NO_ID ? undefined : id;
+/** An unknown reason still means that leadership did not move. */
+export function transferFromProto(result: proto.TransferLeadershipResult): TransferResult {
+  const reason = isTransferReason(result.reason) ? result.reason : 'noLeader';
+  return {
+    reason: result.reason === '' ? undefined : reason,
+    leaderId: optionalId(result.leaderId),
+    term: result.term,
+  };
 }

@@ -4,7 +4,7 @@
  * their order: it joins no list that stands before one it has, and events and progress are never
  * collected at the same time.
  */
-import type { ProtoWriter } from '../../../base/encoding/proto-writer';
+import type { MessageBuffer } from '../../../base/protobuf';
 import type { Revision } from '../../kv';
 import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import type { ServerBody } from '../messages';
@@ -23,7 +23,7 @@ interface EventsGroup extends WatchEvents {
 
 /** Collects until {@link WatchOutbox.flush}. */
 export class WatchOutbox {
-  readonly #writer: ProtoWriter;
+  readonly #writer: MessageBuffer;
   /** By the list of events, in the order in which they will be written. */
   readonly #events = new Map<WatchEvents['events'], EventsGroup>();
   /** Where the newest list stands that a watch has; only those behind the first are noted. */
@@ -32,7 +32,7 @@ export class WatchOutbox {
   /** By the request that asked for the word. */
   readonly #progress = new Map<number, { revision: Revision; watchIds: number[] }>();
 
-  constructor(writer: ProtoWriter) {
+  constructor(writer: MessageBuffer) {
     this.#writer = writer;
   }
 

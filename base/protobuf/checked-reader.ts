@@ -1,0 +1,90 @@
+/**
+ * protobufjs's reader with the checks that untrusted input needs (R93). They apply while the input
+ * is decoded, before it can fill the heap or the stack.
+ */
+import { Reader } from 'protobufjs/minimal';
+import type { MessageDescriptor } from './descriptor';
+
+/**
+ * Replaces protobufjs's process-wide limit of 100, which is too low: transactions may nest 128
+ * deep, with two messages a level.
+ */
+const DEPTH_MAX = 1_000;
+const START_GROUP = 3;
+
+/** How a message is decoded. */
+export interface DecodeOptions {
+  /** The offset of the message in the input. */
+  readonly start?: number;
+  /** Copies `bytes` fields. By default they are views on the input (R94). */
+  readonly copiesBytes?: boolean;
+  /** How many messages any one message may directly contain. */
+  readonly childrenMax?: number;
+  /** Whether an unknown field in a message of this type is an error. By default it is skipped. */
+  readonly rejectsUnknownFields?: (type: MessageDescriptor) => boolean;
+}
+
+interface OpenMessage {
+  readonly type: MessageDescriptor;
+  readonly parent: OpenMessage | undefined;
+  readonly depth: number;
+  children: number;
+}
+
+/** Generated decoders call {@link enter} and {@link leave} around each message. */
+export class CheckedReader extends Reader {
+  readonly #options: DecodeOptions;
+  #current: OpenMessage | undefined;
+  #lastTag = 0;
+
+  constructor(bytes: Uint8Array, options: DecodeOptions) {
+    super(bytes);
+    this.pos = options.start ?? 0;
+    this.discardUnknown = true;
+    this.#options = options;
+  }
+
+  /** The innermost message that is being decoded. */
+  get currentType(): MessageDescriptor | undefined {
+    return this.#current?.type;
+  }
+
+  enter(type: MessageDescriptor): void {
+    const parent = this.#current;
+    const depth = parent === undefined ? 0 : parent.depth + 1;
+    if (depth > DEPTH_MAX) throw new RangeError('nested too deep');
+    const { childrenMax = Infinity } = this.#options;
+    if (parent !== undefined && ++parent.children > childrenMax) {
+      throw new RangeError(`too many nested messages (the limit is ${childrenMax})`);
+    }
+    this.#current = { type, parent, depth, children: 0 };
+  }
+
+  leave(): void {
+    this.#current = this.#current?.parent;
+  }
+
+  override tag(): number {
+    this.#lastTag = super.tag();
+    return this.#lastTag;
+  }
+
+  override raw(start: number, end: number): Uint8Array {
+    if (this.#options.copiesBytes !== true) return super.raw(start, end);
+    // A Buffer's own slice() returns a view.
+    return Uint8Array.prototype.slice.call(this.buf, start, end);
+  }
+
+  /** Called for an unknown field, and also for a known one that has the wrong wire type. */
+  override skipType(wireType: number): Reader {
+    const number = this.#lastTag >>> 3;
+    const type = this.currentType as MessageDescriptor;
+    if (wireType === START_GROUP || type.fields.some((field) => field.number === number)) {
+      throw new RangeError(`wrong wire type ${wireType} for field ${number}`);
+    }
+    if (this.#options.rejectsUnknownFields?.(type) === true) {
+      throw new RangeError(`unknown field ${number}`);
+    }
+    return super.skipType(wireType, 0, number);
+  }
+}

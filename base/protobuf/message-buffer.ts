@@ -1,0 +1,63 @@
+/** Collects encoded messages in a protobufjs writer, whose memory is reused. */
+import { Writer } from 'protobufjs/minimal';
+
+/** A writer that has grown beyond this is replaced once it is emptied. */
+const KEPT_BYTES_MAX = 512 * 1024;
+
+/** Encodes the fields of a message into a writer. */
+export type Encode = (message: object, writer: Writer) => Writer;
+
+/** Bytes that are being collected. `MessageType.write` adds to them. */
+export class MessageBuffer {
+  #writer = new Writer();
+
+  /** Bytes written since the buffer was last emptied. */
+  get length(): number {
+    return this.#writer.pos;
+  }
+
+  /** Appends a message. If `encode` throws, nothing is appended. */
+  append(encode: Encode, message: object): void {
+    const before = this.length;
+    try {
+      encode(message, this.#writer);
+    } catch (error) {
+      this.rewind(before);
+      throw error;
+    }
+  }
+
+  /** Makes room for `bytes` more. Growing to megabytes step by step costs more than encoding. */
+  reserve(bytes: number): void {
+    const size = this.length + bytes;
+    const capacity = this.#writer.buf.length;
+    if (size <= capacity) return;
+    this.#writer.buf = this.#writer.finishInto(new Uint8Array(Math.max(size, 2 * capacity)));
+    this.#writer.view = null;
+  }
+
+  /** Drops everything after the first `length` bytes. */
+  rewind(length: number): void {
+    this.#writer.pos = length;
+    this.#writer.states = null;
+  }
+
+  /** Empties the buffer and returns its content, which the caller owns. */
+  take(): Uint8Array {
+    const { buf, pos } = this.#writer;
+    this.#empty();
+    return buf.length > KEPT_BYTES_MAX ? buf.subarray(0, pos) : buf.slice(0, pos);
+  }
+
+  /** Like {@link take}, in Node's buffer pool and after `headroom` uninitialized bytes. */
+  takePooled(headroom: number): Uint8Array {
+    const bytes = this.#writer.finishInto(Buffer.allocUnsafe(headroom + this.length), headroom);
+    this.#empty();
+    return bytes;
+  }
+
+  #empty(): void {
+    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new Writer();
+    else this.#writer.reset();
+  }
+}
