@@ -146,7 +146,10 @@ t.test('a configuration that cannot be applied is refused as Kubernetes does (K5
 
 t.test('what is served in two forms is owned in each (K55)', async (t) => {
   const api = await startTestApi(t);
-  const spec = { scaleTargetRef: { kind: 'Deployment', name: 'd' }, maxReplicas: 5 };
+  const spec = {
+    scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' },
+    maxReplicas: 5,
+  };
   const scaler = { kind: 'HorizontalPodAutoscaler', metadata: { name: 'h' } };
   const v1 = { ...scaler, apiVersion: 'autoscaling/v1' };
   const v2 = { ...scaler, apiVersion: 'autoscaling/v2' };

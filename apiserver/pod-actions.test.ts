@@ -180,8 +180,12 @@ t.test('a resize changes CPU and memory of containers, and nothing else (K46)', 
       /spec\.containers: Forbidden: containers may not be added or removed on resize/,
     ],
     [
-      resize({ resources: { requests: exact } }, 'initContainers', 'first'),
-      /resources for non-sidecar init containers are immutable/,
+      resize(
+        { resources: { requests: { 'ephemeral-storage': '1Gi' } } },
+        'initContainers',
+        'first',
+      ),
+      /only cpu and memory resources for init or sidecar containers are mutable/,
     ],
   ];
   for (const [answer, message] of refused) t.match((await answer).json, { code: 422, message });

@@ -2,26 +2,22 @@
  * What every new object goes through before the strategy's own hook and validation (K42): the
  * server's fields of metadata are set, the client's are dropped. Pure: time and uid come in.
  */
-import type { UserInfo } from '../auth';
 import type { KubernetesObject } from '../machinery/object';
 import { isNamespaceResource, NAMESPACE_FINALIZER, namespaceFinalizers } from './finalizers';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
+import type { StrategyContext } from './strategy';
 import { isJsonObject } from '../machinery/json';
 
 /** The label by which namespaces are selected by name (k8s: since 1.21 on each namespace). */
 export const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name';
 
 /** What the server adds. */
-export interface NewObjectFacts {
+export interface NewObjectFacts extends StrategyContext {
   readonly namespace: string;
   /** The given name, or a generated one. */
   readonly name: string;
   readonly uid: string;
-  /** RFC 3339, whole seconds. */
-  readonly now: string;
-  /** Who creates it. */
-  readonly user: UserInfo;
 }
 
 /** The object as it is to be stored, before the strategy's validation. */

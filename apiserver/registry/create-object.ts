@@ -103,6 +103,7 @@ export async function prepareNew(
     uid: newUid(parts.random),
     now: nowText(parts),
     user: context.user,
+    warn: context.warn,
   });
   rejectInvalid(definition, name, createErrors(definition, valid));
   definition.strategy.warnings(valid).forEach(context.warn);

@@ -14,6 +14,8 @@ export interface StrategyContext {
   readonly now: string;
   /** Who writes. */
   readonly user: UserInfo;
+  /** Adds a warning to the response to a create, even if the object is then rejected. */
+  readonly warn?: (text: string) => void;
 }
 
 /** A subresource that writes a part of an object and leaves the rest as it is (K46). */

@@ -2,9 +2,8 @@
  * The status that a new object gets (K42): whatever the client sent is dropped, except for nodes,
  * whose kubelet registers them with their status.
  */
+import { objectAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { qualityOfService } from './workloads/pod/quality-of-service';
-import { objectAt } from './fields';
 
 const fixed: Readonly<Record<string, JsonObject>> = {
   daemonsets: {
@@ -34,9 +33,6 @@ const fixed: Readonly<Record<string, JsonObject>> = {
 /** Makes the status of a new object of this resource. */
 export function newStatusOf(resource: string): (object: KubernetesObject) => JsonObject {
   if (resource === 'nodes') return (object) => objectAt(object, 'status');
-  if (resource === 'pods') {
-    return (object) => ({ phase: 'Pending', qosClass: qualityOfService(object) });
-  }
   const status = fixed[resource] ?? {};
   return () => status;
 }

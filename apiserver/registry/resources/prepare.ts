@@ -2,13 +2,8 @@
  * What the server itself writes into objects of some kinds before they are validated and stored
  * (K42, K46). k8s: PrepareForCreate and PrepareForUpdate in pkg/registry/…/strategy.go.
  */
-import { isJsonObject } from '../../machinery/json';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import type { Strategy, StrategyContext } from '../strategy';
-import { inFieldOrder } from './defaults';
 import {
   isTrueAt,
-  listAt,
   objectAt,
   objectsAt,
   textAt,
@@ -16,8 +11,11 @@ import {
   valueAt,
   withoutFields,
 } from '../../machinery/fields';
+import { isJsonObject } from '../../machinery/json';
+import type { KubernetesObject } from '../../machinery/object';
+import type { Strategy, StrategyContext } from '../strategy';
+import { inFieldOrder } from './defaults';
 import { updatedService } from './service-update';
-import { jobLabels } from './validation';
 
 type PrepareNew = Strategy['prepareForCreate'];
 type PrepareUpdate = Strategy['prepareForUpdate'];
@@ -35,35 +33,6 @@ export function mergeStringData(secret: KubernetesObject): KubernetesObject {
   return inFieldOrder({ ...rest, data });
 }
 
-const uidLabel = 'batch.kubernetes.io/controller-uid';
-
-/** Unless the client brings its own selector, a job's pods are those with the job's uid. */
-function selectOwnPods(job: KubernetesObject): KubernetesObject {
-  const spec = objectAt(job, 'spec');
-  if (isTrueAt(spec, 'manualSelector')) return job;
-  const { name = '', uid = '' } = job.metadata;
-  const generated = Object.entries(jobLabels).map(([label, fact]) => [
-    label,
-    fact === 'uid' ? uid : name,
-  ]);
-  const template = objectAt(spec, 'template');
-  const metadata = objectAt(template, 'metadata');
-  const labels = {
-    ...Object.fromEntries(generated),
-    ...objectAt(metadata, 'labels'),
-  } as JsonObject;
-  const selector = objectAt(spec, 'selector');
-  const matchLabels = { [uidLabel]: uid, ...objectAt(selector, 'matchLabels') };
-  return inFieldOrder({
-    ...job,
-    spec: {
-      ...spec,
-      selector: { ...selector, matchLabels },
-      template: { ...template, metadata: { ...metadata, labels } },
-    },
-  });
-}
-
 /** Who asks for a certificate is not for the client to say. */
 function nameRequester(request: KubernetesObject, { user }: StrategyContext): KubernetesObject {
   const spec = withoutFields(objectAt(request, 'spec'), 'username', 'uid', 'groups', 'extra');
@@ -78,18 +47,6 @@ function nameRequester(request: KubernetesObject, { user }: StrategyContext): Ku
       ...(extra.length === 0 ? {} : { extra: Object.fromEntries(extra) }),
     },
   });
-}
-
-/** A pod that is held back says why. */
-function explainGate(pod: KubernetesObject): KubernetesObject {
-  if (listAt(pod, 'spec', 'schedulingGates').length === 0) return pod;
-  const condition = {
-    message: 'Scheduling is blocked due to non-empty scheduling gates',
-    reason: 'SchedulingGated',
-    status: 'False',
-    type: 'PodScheduled',
-  };
-  return inFieldOrder({ ...pod, status: { ...objectAt(pod, 'status'), conditions: [condition] } });
 }
 
 const keepSpec: PrepareUpdate = (object, old) => {
@@ -126,8 +83,6 @@ export const preparedNew: Readonly<Record<string, PrepareNew>> = {
   apiservices: availableIfLocal,
   certificatesigningrequests: nameRequester,
   customresourcedefinitions: recordStoredVersion,
-  jobs: selectOwnPods,
-  pods: explainGate,
 };
 
 /** Of changed objects, by resource. */

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { readApiFile } from '../../../base/node';
-import { stringifyJson } from '../../machinery/json';
+import { canonicalJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { decodeTyped, loadBuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../resource';
@@ -288,7 +288,7 @@ t.test('what was stored and is sent back unchanged has the same bytes (K44, T11)
     const { strategy } = definition;
     const complete = strategy.applyDefaults(again.object as KubernetesObject);
     const updated = strategy.prepareForUpdate(complete, stored, { now: created, user });
-    t.equal(stringifyJson(updated), stringifyJson(stored), name);
+    t.equal(canonicalJson(updated), canonicalJson(stored), name);
     t.notOk(strategy.changesGeneration(updated, stored), name);
   }
   t.end();
@@ -331,7 +331,7 @@ t.test('events and autoscalers have one stored form and two served ones (K78)', 
   const v1 = resources.find((each) => each.group === 'autoscaling' && each.version === 'v1');
   t.equal(v1?.storageVersion, 'v2');
   const memory = {
-    resource: { name: 'memory', target: { type: 'Value', value: '1' } },
+    resource: { name: 'memory', target: { type: 'AverageValue', averageValue: '1' } },
     type: 'Resource',
   };
   const v2: KubernetesObject = {

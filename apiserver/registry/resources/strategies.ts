@@ -3,24 +3,20 @@
  * `defaults/`. Facts of k8s pkg/registry/…/strategy.go.
  */
 import { definitionWarnings } from '../../crd/schema';
+import { withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { NameRule } from '../../machinery/name-validation';
 import type { KubernetesObject } from '../../machinery/object';
 import type { BuiltinResource } from '../../schema';
 import { NAMESPACE_NAME_LABEL } from '../before-create';
 import { withMetadata } from '../object-meta';
-import {
-  ephemeralContainerErrors,
-  withEphemeralContainers,
-} from './workloads/pod/ephemeral-containers';
-import { resizeErrors, withNewResources } from './workloads/pod/resize';
 import { strategyOf, type Strategy } from '../strategy';
 import { approval, signing } from './certificate-requests';
 import { defaultsOf } from './defaults';
-import { numberAt, textAt, withoutFields } from './fields';
 import { newStatusOf } from './new-status';
 import { mergeStringData, preparedNew, preparedUpdates } from './prepare';
 import { validationOf } from './validation';
+import { withWorkloadRules } from './workloads/strategies';
 
 const createdOnUpdate: ReadonlySet<string> = new Set([
   'clusterrolebindings',
@@ -133,13 +129,6 @@ const plainFinalizerGroups: ReadonlySet<string> = new Set([
 const particulars: Readonly<Record<string, Partial<Strategy>>> = {
   certificatesigningrequests: { ...signing, parts: { approval } },
   customresourcedefinitions: { warnings: definitionWarnings },
-  pods: {
-    gracePeriodSeconds: podGracePeriod,
-    parts: {
-      ephemeralcontainers: { prepare: withEphemeralContainers, errors: ephemeralContainerErrors },
-      resize: { prepare: withNewResources, errors: resizeErrors },
-    },
-  },
 };
 
 /** k8s: --event-ttl */
@@ -150,7 +139,7 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
   const { resource, verbs } = found;
   const hasStatus = found.subresources.some((each) => each.name === 'status');
   const fields = generationFields[resource];
-  return strategyOf({
+  const strategy = strategyOf({
     isStored: verbs.includes('watch'),
     allowCreateOnUpdate: createdOnUpdate.has(resource),
     allowUnconditionalUpdate: !neverUnconditional.has(resource),
@@ -166,6 +155,7 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
     ...preparationOf(resource, hasStatus),
     ...particulars[resource],
   });
+  return withWorkloadRules(resource, strategy);
 }
 
 /** Defaults, and what else must be in its final form before anybody owns it (K54). */
@@ -222,13 +212,4 @@ function replaceStatus(
 ): KubernetesObject {
   if (status !== undefined) return { ...object, status };
   return { ...withoutFields(object, 'status'), metadata: object.metadata };
-}
-
-/** k8s: podStrategy.CheckGracefulDelete: nobody can stop what no node runs. */
-function podGracePeriod(pod: KubernetesObject, requested: number | undefined): number {
-  const phase = textAt(pod, 'status', 'phase');
-  if (textAt(pod, 'spec', 'nodeName') === '') return 0;
-  if (phase === 'Failed' || phase === 'Succeeded') return 0;
-  const wanted = requested ?? numberAt(pod, 'spec', 'terminationGracePeriodSeconds') ?? 30;
-  return wanted < 0 ? 1 : wanted;
 }

@@ -7,7 +7,7 @@
  *   const service = fields({ spec: fields({ ports: each(port) }) });
  *
  * An absent value is undefined, and the checks of strings and numbers let it pass. Decoding drops
- * the zero values that Go omits, so a "" or 0 that is still there is checked; `required` rejects it.
+ * the zero values that Go omits, so a "" or 0 that is still there is checked, like any value.
  */
 import {
   duplicateField,

@@ -216,7 +216,7 @@ export const tolerations = each(
 
 const equalityOperator = present(oneOf('Equal', 'Exists'));
 
-/** Lt and Gt need TaintTolerationComparisonOperators, which is off; the message lists them anyway. */
+/** Lt and Gt need TaintTolerationComparisonOperators, which is off, yet the message has them. */
 const tolerationOperator: Check = (value, at) =>
   value === 'Lt' || value === 'Gt'
     ? [unsupportedField(at, value, ['Equal', 'Exists', 'Lt', 'Gt'])]

@@ -70,7 +70,7 @@ t.test('a pod asks for no less than its containers together', (t) => {
         'aggregate container requests of 1',
     ],
     [
-      pod(asking({}, { cpu: '300m' }), asking({}, { cpu: '400m' })),
+      pod(asking({}, { cpu: '300m' }), asking({ cpu: '100m' }, { cpu: '400m' })),
       'spec.resources.containers[0][cpu].limits: Invalid value: "400m": must be less than or ' +
         'equal to pod limits of 300m',
     ],

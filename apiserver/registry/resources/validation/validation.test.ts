@@ -113,7 +113,12 @@ const refused: readonly (readonly [resource: string, body: JsonObject, text: str
     'metadata.finalizers[0]: Invalid value: "mine": ' +
       'name is neither a standard finalizer name nor is it fully qualified',
   ],
-  ['deployments', { spec: { template } }, 'spec.selector: Required value'],
+  [
+    'deployments',
+    { spec: { template } },
+    '[spec.selector: Required value, spec.template.metadata.labels: Invalid value: {"a":"b"}: ' +
+      '`selector` does not match template `labels`]',
+  ],
   [
     'deployments',
     { spec: { selector: { matchLabels: { a: 'c' } }, template } },
@@ -264,7 +269,7 @@ const refused: readonly (readonly [resource: string, body: JsonObject, text: str
   ],
   [
     'horizontalpodautoscalers',
-    { spec: { scaleTargetRef: { kind: 'Deployment', name: 'a' } } },
+    { spec: { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' } } },
     '[spec.maxReplicas: Required value: must be set and greater than 0, ' +
       'spec.maxReplicas: Invalid value: 0: must be greater than or equal to `minReplicas`]',
   ],

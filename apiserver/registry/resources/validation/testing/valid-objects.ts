@@ -24,6 +24,7 @@ const pods: readonly JsonObject[] = [
   { spec: { containers: [{ name: 'c', image: 'busybox' }] } },
   {
     spec: {
+      serviceAccountName: 'default',
       initContainers: [
         { name: 'init', image: 'busybox', command: ['sh', '-c', 'true'] },
         {

@@ -1,63 +1,73 @@
-/** Replica counts in the status of workloads. */
+/** Replica counts in the status of workloads (k8s: apps/validation). */
 import { invalidField } from '../../../../machinery/field-error';
-import type { KubernetesObject } from '../../../../machinery/object';
-import { numberAt } from '../../fields';
-import { type FieldErrors } from '../../validation/check';
+import { numberAt } from '../../../../machinery/fields';
+import type { ChangeCheck } from '../../validation/change';
+import { all, collect, object, type Check } from '../../validation/check';
+import { counts } from '../counts';
 
-type StatusCheck = (object: KubernetesObject) => FieldErrors;
-
-/** None of these is negative. */
-function counts(...names: readonly string[]): StatusCheck {
-  return ({ status }) =>
-    names
-      .filter((name) => (numberAt(status, name) ?? 0) < 0)
-      .map((name) => {
-        const detail = 'must be greater than or equal to 0';
-        return invalidField(`status.${name}`, numberAt(status, name), detail);
-      });
-}
-
-/** None of these is more than there are in all. */
-function atMost(all: string, shown: string, ...names: readonly string[]): StatusCheck {
-  return ({ status }) =>
-    names
-      .filter((name) => (numberAt(status, name) ?? 0) > (numberAt(status, all) ?? 0))
-      .map((name) => {
-        const detail = `cannot be greater than ${shown}`;
-        return invalidField(`status.${name}`, numberAt(status, name), detail);
-      });
-}
-
-function together(...checks: readonly StatusCheck[]): StatusCheck {
-  return (object) => checks.flatMap((check) => check(object));
-}
-
-function replicas(...names: readonly string[]): StatusCheck {
-  return together(
-    counts('observedGeneration', 'replicas', ...names),
-    atMost('replicas', 'status.replicas', ...names),
-    atMost('readyReplicas', 'readyReplicas', 'availableReplicas'),
+/** None of these exceeds the field `total`, which the message calls `shown`. */
+function atMost(total: string, shown: string, ...names: readonly string[]): Check {
+  return object((status, at) =>
+    collect(names, (name) => {
+      const count = numberAt(status, name) ?? 0;
+      if (count <= (numberAt(status, total) ?? 0)) return [];
+      return [invalidField(`${at}.${name}`, count, `cannot be greater than ${shown}`)];
+    }),
   );
 }
 
-const replicaSets = replicas('fullyLabeledReplicas', 'readyReplicas', 'availableReplicas');
+function replicas(...names: readonly string[]): Check {
+  return all(counts('replicas', ...names), atMost('replicas', 'status.replicas', ...names));
+}
 
-/** By resource. */
-export const workloadStatusValidations: Readonly<Record<string, StatusCheck>> = {
-  daemonsets: counts(
-    ...['currentNumberScheduled', 'numberMisscheduled', 'desiredNumberScheduled', 'numberReady'],
-    ...['observedGeneration', 'updatedNumberScheduled', 'numberAvailable', 'numberUnavailable'],
+const availableAreReady = (shown: string): Check =>
+  atMost('readyReplicas', shown, 'availableReplicas');
+
+function statusUpdate(...checks: readonly Check[]): ChangeCheck {
+  const check = all(
+    counts('observedGeneration', 'terminatingReplicas', 'collisionCount'),
+    ...checks,
+  );
+  return ({ status }, old) => {
+    const errors = check(status, 'status');
+    const collisions = numberAt(status, 'collisionCount');
+    const before = numberAt(old, 'status', 'collisionCount');
+    if (before === undefined || (collisions !== undefined && collisions >= before)) return errors;
+    return [
+      ...errors,
+      invalidField('status.collisionCount', collisions ?? 0, 'cannot be decremented'),
+    ];
+  };
+}
+
+/** Of a ReplicaSet or ReplicationController. */
+export const replicaSetStatusErrors = statusUpdate(
+  replicas('fullyLabeledReplicas', 'readyReplicas', 'availableReplicas'),
+  availableAreReady('readyReplicas'),
+);
+
+/** Of a Deployment. */
+export const deploymentStatusErrors = statusUpdate(
+  counts('unavailableReplicas'),
+  replicas('updatedReplicas', 'readyReplicas', 'availableReplicas'),
+  availableAreReady('readyReplicas'),
+);
+
+/** Of a StatefulSet. */
+export const statefulSetStatusErrors = statusUpdate(
+  replicas('readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'),
+  availableAreReady('status.readyReplicas'),
+);
+
+/** Of a DaemonSet. */
+export const daemonSetStatusErrors = statusUpdate(
+  counts(
+    'currentNumberScheduled',
+    'numberMisscheduled',
+    'desiredNumberScheduled',
+    'numberReady',
+    'updatedNumberScheduled',
+    'numberAvailable',
+    'numberUnavailable',
   ),
-  deployments: together(
-    replicas('updatedReplicas', 'readyReplicas', 'availableReplicas'),
-    counts('unavailableReplicas'),
-  ),
-  replicasets: replicaSets,
-  replicationcontrollers: replicaSets,
-  statefulsets: together(
-    counts('replicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'),
-    atMost('replicas', 'status.replicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas'),
-    atMost('replicas', 'status.replicas', 'availableReplicas'),
-    atMost('readyReplicas', 'status.readyReplicas', 'availableReplicas'),
-  ),
-};
+);

@@ -53,7 +53,7 @@ export function scheduleProblem(schedule: string): string | undefined {
 
 function durationProblem(schedule: string): string | undefined {
   const duration = schedule.slice('@every '.length);
-  if (/^([0-9.]+(ns|us|µs|ms|s|m|h))+$/.test(duration)) return undefined;
+  if (/^[+-]?(0|((\d+(\.\d*)?|\.\d+)(ns|[uµμ]s|ms|s|m|h))+)$/.test(duration)) return undefined;
   const why = `time: invalid duration ${JSON.stringify(duration)}`;
   return `failed to parse duration ${schedule}: ${why}`;
 }
@@ -63,7 +63,7 @@ function rangeProblem(range: string, field: Field): string | undefined {
   const [bounds = '', step, ...moreSteps] = range.split('/');
   const [low = '', high, ...moreBounds] = bounds.split('-');
   const isAny = low === '*' || low === '?';
-  if (moreBounds.length > 0) return `too many hyphens: ${range}`;
+  if (moreBounds.length > 0 && !isAny) return `too many hyphens: ${range}`;
   const start = isAny ? field.least : numberIn(low, field);
   if (typeof start === 'string') return start;
   let end = isAny ? field.most : start;

@@ -1,8 +1,26 @@
 /** Defaults of pods and pod templates (K88). k8s: pkg/apis/core/v1/defaults.go. */
-import { isJsonObject } from '../../../../machinery/json';
+import { amountsJson, amountsOfContainers } from '../../../../machinery/amounts';
+import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
-import { objectAt, textAt, valueAt, withoutFields } from '../../fields';
-import { absent, all, each, emptyText, ensured, inside, nonzero, when, type Fill } from '../../defaults/fill';
+import {
+  absent,
+  all,
+  each,
+  emptyText,
+  ensured,
+  inside,
+  nonzero,
+  roundedAmounts,
+  roundedResources,
+  when,
+  without,
+  type Fill,
+} from '../../defaults/fill';
+import { isHugePages } from '../../validation/quantities';
+import { containerStatusLists } from './container-lists';
+import { pullPolicyOf } from './pull-policy';
+import { isPodLevelResource } from './spec/pod-resources';
 
 const probe = all(
   nonzero({ failureThreshold: 3, periodSeconds: 10, successThreshold: 1, timeoutSeconds: 1 }),
@@ -14,14 +32,12 @@ const handler = inside('httpGet', emptyText({ path: '/', scheme: 'HTTP' }));
 
 const fieldReference = inside('fieldRef', emptyText({ apiVersion: 'v1' }));
 
-/** `Always` for `:latest` and for no tag, as nothing says that the image stays the same. */
-const pullPolicy: Fill = (container) => {
-  const image = textAt(container, 'image');
-  const [name = '', digest] = image.slice(image.lastIndexOf('/') + 1).split('@');
-  const [, tag = digest === undefined ? 'latest' : ''] = name.split(':');
-  const imagePullPolicy = image !== '' && tag === 'latest' ? 'Always' : 'IfNotPresent';
-  return emptyText({ imagePullPolicy })(container);
-};
+function pullPolicy(field: string, imageField: string): Fill {
+  return (owner) =>
+    owner[field] === undefined
+      ? { ...owner, [field]: pullPolicyOf(textAt(owner, imageField)) }
+      : owner;
+}
 
 /** What is limited and not requested is requested in full. */
 const requestsFromLimits = inside('resources', (resources) => {
@@ -35,52 +51,22 @@ const requestsFromLimits = inside('resources', (resources) => {
 });
 
 const container = all(
-  pullPolicy,
+  pullPolicy('imagePullPolicy', 'image'),
   emptyText({
     terminationMessagePath: '/dev/termination-log',
     terminationMessagePolicy: 'File',
   }),
-  absent({ resources: {} }),
+  roundedResources,
   each('ports', emptyText({ protocol: 'TCP' })),
-  each('env', inside('valueFrom', fieldReference)),
+  each(
+    'env',
+    inside('valueFrom', fieldReference, inside('fileKeyRef', absent({ optional: false }))),
+  ),
   inside('livenessProbe', probe),
   inside('readinessProbe', probe),
   inside('startupProbe', probe),
   inside('lifecycle', inside('postStart', handler), inside('preStop', handler)),
 );
-
-const volumeSources = [
-  'awsElasticBlockStore',
-  'azureDisk',
-  'azureFile',
-  'cephfs',
-  'cinder',
-  'configMap',
-  'csi',
-  'downwardAPI',
-  'emptyDir',
-  'ephemeral',
-  'fc',
-  'flexVolume',
-  'flocker',
-  'gcePersistentDisk',
-  'gitRepo',
-  'glusterfs',
-  'hostPath',
-  'image',
-  'iscsi',
-  'nfs',
-  'persistentVolumeClaim',
-  'photonPersistentDisk',
-  'portworxVolume',
-  'projected',
-  'quobyte',
-  'rbd',
-  'scaleIO',
-  'secret',
-  'storageos',
-  'vsphereVolume',
-];
 
 const fileMode = absent({ defaultMode: 0o644 });
 
@@ -91,20 +77,20 @@ export const volumeSource = all(
   inside('rbd', emptyText({ keyring: '/etc/ceph/keyring', pool: 'rbd', user: 'admin' })),
   inside(
     'azureDisk',
-    emptyText({ cachingMode: 'ReadWrite', fsType: 'ext4', kind: 'Shared' }),
-    absent({ readOnly: false }),
+    absent({ cachingMode: 'ReadWrite', fsType: 'ext4', kind: 'Shared', readOnly: false }),
   ),
   inside('scaleIO', emptyText({ fsType: 'xfs', storageMode: 'ThinProvisioned' })),
 );
 
+/** The `spec` of a template for PersistentVolumeClaims. */
+export const volumeClaimDefaults = inside(
+  'spec',
+  absent({ volumeMode: 'Filesystem' }),
+  roundedResources,
+);
+
 const volume = all(
-  when(
-    (object) => volumeSources.every((name) => object[name] === undefined),
-    (object) => ({
-      ...object,
-      emptyDir: {},
-    }),
-  ),
+  when((found) => Object.keys(found).every((field) => field === 'name'), absent({ emptyDir: {} })),
   inside('secret', fileMode),
   inside('configMap', fileMode),
   inside('downwardAPI', fileMode, each('items', fieldReference)),
@@ -118,17 +104,9 @@ const volume = all(
     ),
   ),
   volumeSource,
-  inside(
-    'ephemeral',
-    inside('volumeClaimTemplate', inside('spec', absent({ volumeMode: 'Filesystem' }))),
-  ),
-  inside('image', imagePullPolicyOfVolume),
+  inside('ephemeral', inside('volumeClaimTemplate', volumeClaimDefaults)),
+  inside('image', pullPolicy('pullPolicy', 'reference')),
 );
-
-function imagePullPolicyOfVolume(source: JsonObject): JsonObject {
-  const { imagePullPolicy = '' } = pullPolicy({ image: textAt(source, 'reference') });
-  return emptyText({ pullPolicy: textAt(imagePullPolicy) })(source);
-}
 
 /** Host ports follow container ports where the pod uses the host's network. */
 const hostPorts = when(
@@ -139,7 +117,7 @@ const hostPorts = when(
       each('ports', (port) => {
         const hasHostPort = port['hostPort'] !== undefined && port['hostPort'] !== 0;
         const number = port['containerPort'];
-        return hasHostPort || number === undefined ? port : { ...port, hostPort: number };
+        return hasHostPort || number === 0 ? port : { ...port, hostPort: number };
       }),
     ),
   ),
@@ -152,7 +130,7 @@ const serviceAccount: Fill = (spec) => {
 };
 
 /** The defaults of a pod's spec, in pods and in templates. */
-export const podSpec = all(
+const podSpec = all(
   emptyText({
     dnsPolicy: 'ClusterFirst',
     restartPolicy: 'Always',
@@ -163,25 +141,85 @@ export const podSpec = all(
   each('initContainers', container),
   each('ephemeralContainers', container),
   each('volumes', volume),
+  inside('overhead', roundedAmounts),
+  roundedResources,
   serviceAccount,
 );
 
-/** A template as workloads carry it: its metadata has no time of creation. */
-export const podTemplate = all(
-  (template) => ({ ...template, metadata: withoutCreationTime(template['metadata']) }),
-  ensured('spec', podSpec),
+/** Init containers were once given in these annotations; Kubernetes drops them. */
+const obsoleteAnnotations = inside(
+  'metadata',
+  inside(
+    'annotations',
+    without(
+      'pod.alpha.kubernetes.io/init-containers',
+      'pod.alpha.kubernetes.io/init-container-statuses',
+      'pod.beta.kubernetes.io/init-containers',
+      'pod.beta.kubernetes.io/init-container-statuses',
+    ),
+  ),
+  when(({ annotations }) => sameJson(annotations, {}), without('annotations')),
 );
 
-function withoutCreationTime(metadata: JsonObject['metadata']): JsonObject {
-  return isJsonObject(metadata) ? withoutFields(metadata, 'creationTimestamp') : {};
+/** Defaults the field `template`. */
+export const templateDefaults = inside('template', obsoleteAnnotations, ensured('spec', podSpec));
+
+function only(amounts: JsonObject, isKept: (name: string) => boolean): JsonObject {
+  return Object.fromEntries(Object.entries(amounts).filter(([name]) => isKept(name)));
 }
 
-/** What only a pod itself gets, not a template. */
-export const pod = ensured(
-  'spec',
-  podSpec,
-  absent({ enableServiceLinks: true }),
-  each('containers', requestsFromLimits),
-  each('initContainers', requestsFromLimits),
-  hostPorts,
+/** Pod-level limits imply requests: those of the containers together, or else the limits. */
+const podLevelResources: Fill = (spec) => {
+  const resources = objectAt(spec, 'resources');
+  if (resources['limits'] === undefined && resources['requests'] === undefined) return spec;
+  const requested = objectAt(resources, 'requests');
+  const sum = (list: 'limits' | 'requests'): JsonObject =>
+    amountsJson(amountsOfContainers(spec, list));
+  const limits = {
+    ...only(sum('limits'), (name) => isHugePages(name) && requested[name] === undefined),
+    ...objectAt(resources, 'limits'),
+  };
+  if (Object.keys(limits).length === 0) return spec;
+  const requests = {
+    ...only(limits, isPodLevelResource),
+    ...only(sum('requests'), (name) => name === 'cpu' || name === 'memory'),
+    ...requested,
+  };
+  return { ...spec, resources: { ...resources, limits, requests } };
+};
+
+const positiveGrace: Fill = (spec) =>
+  (numberAt(spec, 'terminationGracePeriodSeconds') ?? 0) < 0
+    ? { ...spec, terminationGracePeriodSeconds: 1 }
+    : spec;
+
+/** `podIP` is the first of `podIPs`; where they disagree, the older field wins. */
+const podAddresses: Fill = (status) => {
+  const ip = textAt(status, 'podIP');
+  const first = textAt(listAt(status, 'podIPs')[0], 'ip');
+  if (ip === first) return status;
+  return ip === '' ? { ...status, podIP: first } : { ...status, podIPs: [{ ip }] };
+};
+
+const statusAmounts = all(inside('allocatedResources', roundedAmounts), roundedResources);
+
+/** A pod gets more defaults than a template. */
+export const podDefaults = all(
+  obsoleteAnnotations,
+  ensured(
+    'spec',
+    podSpec,
+    absent({ enableServiceLinks: true }),
+    each('containers', requestsFromLimits),
+    each('initContainers', requestsFromLimits),
+    podLevelResources,
+    hostPorts,
+    positiveGrace,
+  ),
+  inside(
+    'status',
+    podAddresses,
+    statusAmounts,
+    ...containerStatusLists.map((list) => each(list, statusAmounts)),
+  ),
 );

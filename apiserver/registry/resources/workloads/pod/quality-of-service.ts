@@ -1,37 +1,37 @@
 /**
- * Who is ended first when a node runs out of memory (k8s: ComputePodQOS). Guaranteed if every
- * container has limits for CPU and memory that its requests equal, BestEffort if none asks for
- * anything, else Burstable. Resources of the whole pod stand for those of its containers.
+ * The QoS class of a pod (k8s: ComputePodQOS): Guaranteed if every container has limits for CPU and
+ * memory and the requests add up to them, BestEffort without any request or limit, else Burstable.
+ * Pod-level resources stand for those of the containers.
  */
-import { listAt, objectAt } from '../../../../machinery/fields';
-import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { listAt, objectAt, valueAt } from '../../../../machinery/fields';
+import type { Json, KubernetesObject } from '../../../../machinery/object';
+import { amountOf } from '../../validation/quantities';
 
-const RESOURCES = ['cpu', 'memory'];
-
-/** The class of a pod. */
+/** The class of a defaulted pod. */
 export function qualityOfService(pod: KubernetesObject): string {
-  const whole = requirementsOf(pod['spec']);
-  const isOfPod = RESOURCES.some((name) => whole.requests[name] !== undefined);
-  const each = isOfPod
-    ? [whole]
-    : [...listAt(pod, 'spec', 'containers'), ...listAt(pod, 'spec', 'initContainers')].map(
-        requirementsOf,
-      );
-  const asks = each.flatMap(({ limits, requests }) =>
-    RESOURCES.map((name) => ({ limit: amountOf(limits[name]), request: amountOf(requests[name]) })),
-  );
-  if (asks.every(({ request }) => request === undefined)) return 'BestEffort';
-  const isGuaranteed = asks.every(({ limit, request }) => limit !== undefined && limit === request);
+  const spec = objectAt(pod, 'spec');
+  const owners =
+    spec['resources'] === undefined
+      ? [...listAt(spec, 'containers'), ...listAt(spec, 'initContainers')]
+      : [spec];
+  let isBestEffort = true;
+  let isGuaranteed = true;
+  for (const name of ['cpu', 'memory']) {
+    let headroom = 0n;
+    for (const owner of owners) {
+      const limit = positiveAmount(valueAt(owner, 'resources', 'limits', name));
+      const request = positiveAmount(valueAt(owner, 'resources', 'requests', name));
+      if (limit > 0n || request > 0n) isBestEffort = false;
+      if (limit === 0n) isGuaranteed = false;
+      headroom += limit - request;
+    }
+    if (headroom !== 0n) isGuaranteed = false;
+  }
+  if (isBestEffort) return 'BestEffort';
   return isGuaranteed ? 'Guaranteed' : 'Burstable';
 }
 
-/** What is not requested is requested up to its limit. */
-function requirementsOf(asking: Json | undefined): { limits: JsonObject; requests: JsonObject } {
-  const limits = objectAt(asking, 'resources', 'limits');
-  return { limits, requests: { ...limits, ...objectAt(asking, 'resources', 'requests') } };
-}
-
-/** k8s: to ask for zero is to ask for nothing. */
-function amountOf(quantity: Json | undefined): Json | undefined {
-  return quantity === '0' ? undefined : quantity;
+function positiveAmount(quantity: Json | undefined): bigint {
+  const amount = quantity === undefined ? 0n : amountOf(quantity);
+  return amount > 0n ? amount : 0n;
 }

@@ -1,21 +1,31 @@
-/** PodDisruptionBudgets. */
-import { invalidField } from '../../../../machinery/field-error';
+/** PodDisruptionBudgets (k8s: policy/validation). */
 import { labelSelectorErrors } from '../../../../machinery/label-validation';
-import { all, fields, object, oneOf } from '../../validation/check';
-import { atMostAllPercent, countOrPercent } from '../../validation/formats';
+import { all, fields, invalidIfSet, oneOf, when } from '../../validation/check';
+import { conditions } from '../../validation/conditions';
+import { countOrShare, counts } from '../counts';
+import type { WorkloadRules } from '../rules';
 
-/** Validates a budget. */
-export const disruptionBudget = fields({
-  spec: all(
-    object((spec, at) => {
-      if (spec['minAvailable'] === undefined || spec['maxUnavailable'] === undefined) return [];
-      return [invalidField(at, spec, 'minAvailable and maxUnavailable cannot be both set')];
-    }),
-    fields({
-      minAvailable: all(countOrPercent, atMostAllPercent),
-      maxUnavailable: all(countOrPercent, atMostAllPercent),
-      selector: labelSelectorErrors,
-      unhealthyPodEvictionPolicy: oneOf('AlwaysAllow', 'IfHealthyBudget'),
-    }),
+const budgetSpec = all(
+  when(
+    ({ minAvailable, maxUnavailable }) =>
+      minAvailable !== undefined && maxUnavailable !== undefined,
+    invalidIfSet('minAvailable and maxUnavailable cannot be both set'),
   ),
-});
+  fields({
+    minAvailable: countOrShare,
+    maxUnavailable: countOrShare,
+    selector: labelSelectorErrors,
+    unhealthyPodEvictionPolicy: oneOf('AlwaysAllow', 'IfHealthyBudget'),
+  }),
+);
+
+const budgetStatus = all(
+  fields({ conditions }),
+  counts('disruptionsAllowed', 'currentHealthy', 'desiredHealthy', 'expectedPods'),
+);
+
+/** PodDisruptionBudget */
+export const disruptionBudgets: WorkloadRules = {
+  validate: ({ spec }) => budgetSpec(spec, 'spec'),
+  validateStatusUpdate: ({ status }) => budgetStatus(status, 'status'),
+};

@@ -1,6 +1,10 @@
 /** References of a pod to its own fields and resources (k8s: core/validation, core/pods). */
-import { invalidField, requiredField, unsupportedField } from '../../../../../machinery/field-error';
-import { textAt } from '../../../fields';
+import {
+  invalidField,
+  requiredField,
+  unsupportedField,
+} from '../../../../../machinery/field-error';
+import { textAt } from '../../../../../machinery/fields';
 import { all, object, type Check, type FieldErrors } from '../../../validation/check';
 import { qualifiedName } from '../../../validation/formats';
 
@@ -18,13 +22,18 @@ export function fieldReference(...supported: readonly string[]): Check {
     const [version, path] = [textAt(reference, 'apiVersion'), textAt(reference, 'fieldPath')];
     if (version === '') return [requiredField(`${at}.apiVersion`, '')];
     if (path === '') return [requiredField(`${at}.fieldPath`, '')];
+    if (version !== 'v1') {
+      const detail = `error converting fieldPath: unsupported pod version: ${version}`;
+      return [invalidField(`${at}.fieldPath`, path, detail)];
+    }
     const subscript = path.endsWith("']") ? /^(.+?)\['(.*)'\]$/s.exec(path) : null;
     if (subscript !== null) return subscriptErrors(path, subscript, at);
-    if (!knownFields.includes(path)) {
+    const field = path === 'spec.host' ? 'spec.nodeName' : path;
+    if (!knownFields.includes(field)) {
       const detail = `error converting fieldPath: field label not supported: ${path}`;
       return [invalidField(`${at}.fieldPath`, path, detail)];
     }
-    return supported.includes(path) ? [] : [unsupportedField(`${at}.fieldPath`, path, supported)];
+    return supported.includes(field) ? [] : [unsupportedField(`${at}.fieldPath`, field, supported)];
   });
 }
 
@@ -56,9 +65,9 @@ export function containerResourceReference(rule: { readonly needsContainer: bool
       return [requiredField(`${at}.containerName`, '')];
     }
     if (resource === '') return [requiredField(`${at}.resource`, '')];
-    const isKnown =
-      containerFields.includes(resource) || /^(limits|requests)\.hugepages-/.test(resource);
-    return isKnown ? [] : [unsupportedField(`${at}.resource`, resource, containerFields)];
+    return isKnownResource(resource)
+      ? []
+      : [unsupportedField(`${at}.resource`, resource, containerFields)];
   });
   return all(
     named,
@@ -66,9 +75,13 @@ export function containerResourceReference(rule: { readonly needsContainer: bool
   );
 }
 
+function isKnownResource(resource: string): boolean {
+  return containerFields.includes(resource) || /^(limits|requests)\.hugepages-/.test(resource);
+}
+
 function divisorErrors(reference: Parameters<typeof textAt>[0], at: string): FieldErrors {
   const [resource, divisor] = [textAt(reference, 'resource'), textAt(reference, 'divisor')];
-  if (divisor === '' || divisor === '0') return [];
+  if (divisor === '' || divisor === '0' || !isKnownResource(resource)) return [];
   const isCpu = resource.endsWith('.cpu');
   if ((isCpu ? ['1m', '1'] : byteDivisors).includes(divisor)) return [];
   const kind = resource.includes('hugepages') ? 'hugepages' : 'memory';

@@ -1,48 +1,83 @@
-/**
- * What a pod asks for as a whole must have room for what its containers ask for. k8s:
- * validatePodResourceConsistency.
- */
-import { amountsAt, amountsOfContainers, type Amounts } from '../../../../../machinery/amounts';
-import { invalidField, unsupportedField } from '../../../../../machinery/field-error';
+/** Pod-level resources, which must cover those of the containers (k8s: validatePodResources). */
+import { amountsAt, amountsOfContainers } from '../../../../../machinery/amounts';
+import {
+  forbiddenField,
+  invalidField,
+  unsupportedField,
+} from '../../../../../machinery/field-error';
+import { listAt } from '../../../../../machinery/fields';
 import type { JsonObject } from '../../../../../machinery/object';
 import { formatQuantity } from '../../../../../machinery/quantity';
-import { listAt, valueAt } from '../../../fields';
-import type { FieldErrors } from '../../../validation/check';
+import {
+  all,
+  collect,
+  fields,
+  forbidden,
+  object,
+  type FieldErrors,
+} from '../../../validation/check';
+import {
+  isHugePages,
+  resourceName,
+  resourceRequirements,
+  type ResourceNameCheck,
+} from '../../../validation/quantities';
+import { isWindows } from './operating-system';
+import { claimReferenceErrors } from './resource-claims';
 
-const SUPPORTED = ['cpu', 'hugepages-', 'memory'];
-
-/** What is wrong with the resources of a pod's spec itself. */
-export function wholePodErrors(spec: JsonObject, at: string): FieldErrors {
-  if (valueAt(spec, 'resources') === undefined) return [];
-  const path = `${at}.resources`;
-  const [requests, limits] = ['requests', 'limits'].map((each) =>
-    amountsAt(spec, 'resources', each),
-  );
-  return [
-    ...unsupported(requests, `${path}.requests`),
-    ...unsupported(limits, `${path}.limits`),
-    ...[...amountsOfContainers(spec, 'requests')].sort().flatMap(([name, sum]) => {
-      const request = requests?.get(name);
-      if (request === undefined || request.nanos >= sum.nanos) return [];
-      const detail = `must be greater than or equal to aggregate container requests of`;
-      const text = `${detail} ${formatQuantity(sum)}`;
-      return [invalidField(`${path}.requests[${name}]`, formatQuantity(request), text)];
-    }),
-    ...listAt(spec, 'containers').flatMap((container, i) =>
-      [...amountsAt(container, 'resources', 'limits')].sort().flatMap(([name, limit]) => {
-        const most = limits?.get(name);
-        if (most === undefined || limit.nanos <= most.nanos) return [];
-        const detail = `must be less than or equal to pod limits of ${formatQuantity(most)}`;
-        // The path is as odd in Kubernetes.
-        const place = `${path}.containers[${String(i)}][${name}].limits`;
-        return [invalidField(place, formatQuantity(limit), detail)];
-      }),
-    ),
-  ];
+/** Whether a resource can be set for a pod as a whole. */
+export function isPodLevelResource(name: string): boolean {
+  return name === 'cpu' || name === 'memory' || isHugePages(name);
 }
 
-function unsupported(amounts: Amounts | undefined, at: string): FieldErrors {
-  return [...(amounts?.keys() ?? [])]
-    .filter((name) => !SUPPORTED.includes(name) && !name.startsWith('hugepages-'))
-    .map((name) => unsupportedField(`${at}[${name}]`, name, SUPPORTED));
+const podResourceName: ResourceNameCheck = (name, at) => {
+  const errors = resourceName(name, at);
+  if (errors.length > 0 || isPodLevelResource(name)) return errors;
+  return [unsupportedField(at, name, ['cpu', 'hugepages-', 'memory'])];
+};
+
+const requirements = all(
+  fields({ claims: forbidden('claims may not be set for Resources at pod-level') }),
+  resourceRequirements(podResourceName),
+);
+
+/** Checks a pod spec's own `resources`. */
+export const podResources = object((spec, at) => {
+  if (spec['resources'] === undefined) return [];
+  const path = `${at}.resources`;
+  if (isWindows(spec)) return [forbiddenField(path, 'may not be set for a windows pod')];
+  return [
+    ...requirements(spec['resources'], path),
+    ...claimReferenceErrors(spec, at, spec),
+    ...aggregateErrors(spec, 'requests', path),
+    ...aggregateErrors(spec, 'limits', path),
+    ...containerLimitErrors(spec, path),
+  ];
+});
+
+function aggregateErrors(spec: JsonObject, list: 'requests' | 'limits', at: string): FieldErrors {
+  const amounts = amountsAt(spec, 'resources', list);
+  return collect([...amountsOfContainers(spec, list)], ([name, sum]) => {
+    const amount = amounts.get(name);
+    const mayOvercommit = list === 'limits' && !isHugePages(name);
+    if (mayOvercommit || amount === undefined || amount.nanos >= sum.nanos) return [];
+    const bound = `aggregate container ${list} of ${formatQuantity(sum)}`;
+    const detail = `must be greater than or equal to ${bound}`;
+    return [invalidField(`${at}.${list}[${name}]`, formatQuantity(amount), detail)];
+  });
+}
+
+function containerLimitErrors(spec: JsonObject, at: string): FieldErrors {
+  const limits = amountsAt(spec, 'resources', 'limits');
+  return collect(listAt(spec, 'containers'), (container, i) =>
+    collect([...amountsAt(container, 'resources', 'limits')], ([name, limit]) => {
+      const most = limits.get(name);
+      if (most === undefined || limit.nanos <= most.nanos) return [];
+      const detail = `must be less than or equal to pod limits of ${formatQuantity(most)}`;
+      // The path is as odd in Kubernetes.
+      return [
+        invalidField(`${at}.containers[${i}][${name}].limits`, formatQuantity(limit), detail),
+      ];
+    }),
+  );
 }

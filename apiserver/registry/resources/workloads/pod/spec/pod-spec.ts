@@ -1,27 +1,23 @@
-/**
- * The spec of a pod, in pods and in the templates of workloads (k8s: core/validation,
- * ValidatePodSpec). What pods alone must satisfy, and what of them may change, is in
- * `pod-changes.ts`.
- */
-import {
-  duplicateField,
-  forbiddenField,
-  invalidField,
-  requiredField,
-} from '../../../../../machinery/field-error';
-import { isTrueAt, listAt, numberAt, objectsAt, textAt } from '../../../../../machinery/fields';
-import { isJsonObject } from '../../../../../machinery/json';
-import { annotationErrors, labelErrors } from '../../../../../machinery/label-validation';
-import type { Json, JsonObject } from '../../../../../machinery/object';
+/** The spec of a pod, in pods and in templates (k8s: core/validation, ValidatePodSpec). */
+import { invalidField } from '../../../../../machinery/field-error';
+import { listAt, objectsAt, textAt, textsAt } from '../../../../../machinery/fields';
+import type { JsonObject, ObjectMeta } from '../../../../../machinery/object';
 import { ipAddress } from '../../../validation/addresses';
 import {
   all,
   distinct,
   each,
   fields,
-  object,
+  forbiddenIfSet,
+  invalidIfSet,
+  maxBytes,
+  misplaced,
   oneOf,
+  optional,
+  present,
   required,
+  untilError,
+  when,
   type Check,
   type FieldErrors,
 } from '../../../validation/check';
@@ -34,189 +30,126 @@ import {
   tolerations,
   topologySpread,
 } from '../../../validation/scheduling';
-import { containerErrors, hostPortErrors, livingErrors, type ContainerContext } from './containers';
-import { wholePodErrors } from './pod-resources';
-import { hostNamespaceErrors, podSecurityContext } from './security';
+import { containerErrors } from './containers';
+import { environmentFiles } from './environment';
+import { hostProcesses, operatingSystem } from './operating-system';
+import { podResources } from './pod-resources';
+import { podClaimErrors } from './resource-claims';
+import { podSecurity, userNamespace } from './security';
 import { checkVolumes } from './volumes';
 
-/** Where a spec stands: a pod's own must be complete, a template's is completed later. */
-export type PodSpecPlace = 'pod' | 'template';
-
-const dnsConfig = fields({
-  nameservers: all(each(ipAddress), atMost(3, 'nameservers')),
-  searches: all(atMost(32, 'search paths'), each(searchDomain)),
-  options: each((option, at) =>
-    textAt(option, 'name') === '' ? [requiredField(at, 'must not be empty')] : [],
-  ),
-});
-
-function atMost(most: number, what: string): Check {
+function atMost(
+  most: number,
+  what: string,
+  sizeOf = (list: readonly string[]) => list.length,
+): Check {
   return (value, at) =>
-    listAt(value).length > most
-      ? [invalidField(at, value, `must not have more than ${String(most)} ${what}`)]
+    sizeOf(textsAt(value)) > most
+      ? [invalidField(at, value, `must not have more than ${most} ${what}`)]
       : [];
 }
 
-/** Without the cluster's name servers a pod needs its own. */
-const ownNameservers = object((spec, at) => {
-  if (spec['dnsPolicy'] !== 'None') return [];
-  const place = `${at}.dnsConfig`;
-  if (spec['dnsConfig'] === undefined) {
-    return [requiredField(place, 'must provide `dnsConfig` when `dnsPolicy` is None')];
-  }
-  const detail = 'must provide at least one DNS nameserver when `dnsPolicy` is None';
-  const count = listAt(spec, 'dnsConfig', 'nameservers').length;
-  return count === 0 ? [requiredField(`${place}.nameservers`, detail)] : [];
+const dnsConfig = fields({
+  nameservers: all(atMost(3, 'nameservers'), each(ipAddress)),
+  searches: all(
+    atMost(32, 'search paths'),
+    atMost(
+      2048,
+      'characters (including spaces) in the search list',
+      (list) => list.join(' ').length,
+    ),
+    each(searchDomain),
+  ),
+  options: each(misplaced('name', required(undefined, 'must not be empty'))),
 });
 
-const resourceClaims = all(
-  each(
-    fields({ name: required(dnsLabel) }),
-    object((claim, at) => {
-      const names = ['resourceClaimName', 'resourceClaimTemplateName'];
-      const count = names.filter((name) => claim[name] !== undefined).length;
-      if (count === 1) return [];
-      const detail =
-        count === 0
-          ? 'must specify one of: `resourceClaimName`, `resourceClaimTemplateName`'
-          : 'at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified';
-      return [invalidField(at, claim, detail)];
-    }),
-    fields({ resourceClaimName: dnsSubdomain, resourceClaimTemplateName: dnsSubdomain }),
-  ),
-  distinct('name'),
+const ownNameservers = required(
+  fields({
+    nameservers: required(
+      undefined,
+      'must provide at least one DNS nameserver when `dnsPolicy` is None',
+    ),
+  }),
+  'must provide `dnsConfig` when `dnsPolicy` is None',
 );
 
-const beforeContainers = fields({ resourceClaims });
+const dns = untilError(
+  when(({ dnsPolicy }) => dnsPolicy === 'None', fields({ dnsConfig: ownNameservers })),
+  fields({ dnsConfig }),
+);
+
+const gateNames = all(each(qualifiedName), distinct());
+const schedulingGates = optional((gates, at) =>
+  gateNames(
+    listAt(gates).map((gate) => textAt(gate, 'name')),
+    at,
+  ),
+);
+
+const excludesHostnameOverride = (field: string): Check =>
+  when(
+    (spec) => spec[field] === true,
+    fields({ hostnameOverride: forbiddenIfSet(`may not be specified when ${field} is true`) }),
+  );
+
+const requirements = resourceRequirements(containerResourceName);
+
+/** A pod's host ports are defaulted to the container ports; a template's may be left out. */
+const hostNetworkPort = when(
+  ({ hostPort, containerPort }) => hostPort !== containerPort,
+  fields({
+    hostPort: present(invalidIfSet('must match `containerPort` when `hostNetwork` is true')),
+  }),
+);
 
 const afterContainers = all(
+  podResources,
+  when(
+    ({ hostNetwork }) => hostNetwork === true,
+    fields({ containers: each(fields({ ports: each(hostNetworkPort) })) }),
+  ),
   fields({
-    resources: resourceRequirements(containerResourceName),
     restartPolicy: required(oneOf('Always', 'OnFailure', 'Never')),
     dnsPolicy: required(oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')),
     nodeSelector: nodeLabels,
-    securityContext: podSecurityContext,
-    affinity,
   }),
-  ownNameservers,
+  podSecurity,
+  fields({ affinity }),
+  dns,
   fields({
-    dnsConfig,
-    readinessGates: each(fields({ conditionType: required(qualifiedName) })),
-    schedulingGates: all(each(fields({ name: required(qualifiedName) })), distinct('name')),
-    topologySpreadConstraints: topologySpread,
+    readinessGates: each(fields({ conditionType: qualifiedName })),
+    schedulingGates,
+    topologySpreadConstraints: optional(topologySpread),
   }),
-  object(hostNamespaceErrors),
+  hostProcesses,
+  userNamespace,
+  excludesHostnameOverride('setHostnameAsFQDN'),
+  excludesHostnameOverride('hostNetwork'),
   fields({
+    hostnameOverride: optional(all(maxBytes(64), dnsSubdomain)),
     serviceAccountName: dnsSubdomain,
     nodeName: dnsSubdomain,
     activeDeadlineSeconds: deadlineSeconds,
     hostname: dnsLabel,
     subdomain: dnsLabel,
     tolerations,
-    hostAliases: each(fields({ ip: required(ipAddress), hostnames: each(dnsSubdomain) })),
-    priorityClassName: dnsSubdomain,
+    hostAliases: each(fields({ ip: ipAddress, hostnames: each(dnsSubdomain) })),
+    priorityClassName: present(dnsSubdomain),
     runtimeClassName: dnsSubdomain,
-    preemptionPolicy: oneOf('PreemptLowerPriority', 'Never'),
-    os: fields({ name: required(oneOf('linux', 'windows'), 'cannot be empty') }),
+    preemptionPolicy: optional(required(oneOf('PreemptLowerPriority', 'Never'))),
+    overhead: optional((limits, at) => requirements({ limits }, at)),
   }),
+  operatingSystem,
+  environmentFiles,
 );
 
-/** What is wrong with a pod's spec. */
-export function podSpecErrors(spec: JsonObject, at: string, place: PodSpecPlace): FieldErrors {
-  const volumes = checkVolumes(
-    objectsAt(spec, 'volumes'),
-    `${at}.volumes`,
-    place === 'pod' ? {} : undefined,
-  );
-  const context: ContainerContext = {
-    volumes: volumes.valid,
-    claims: listAt(spec, 'resourceClaims').map((claim) => textAt(claim, 'name')),
-    graceSeconds: numberAt(spec, 'terminationGracePeriodSeconds') ?? 0,
-  };
+/** Errors of a pod spec; `pod` is the metadata of the pod, and undefined in a template. */
+export function podSpecErrors(spec: JsonObject, at: string, pod?: ObjectMeta): FieldErrors {
+  const volumes = checkVolumes(objectsAt(spec, 'volumes'), `${at}.volumes`, pod);
   return [
     ...volumes.errors,
-    ...beforeContainers(spec, at),
-    ...mainContainerErrors(spec, `${at}.containers`, context),
-    ...initContainerErrors(spec, `${at}.initContainers`, context),
-    ...hostNetworkErrors(spec, `${at}.containers`, place),
+    ...podClaimErrors(spec, at, pod),
+    ...containerErrors({ spec, volumes: volumes.valid }, at),
     ...afterContainers(spec, at),
-    ...wholePodErrors(spec, at),
   ];
 }
-
-function mainContainerErrors(spec: JsonObject, at: string, context: ContainerContext): FieldErrors {
-  const containers = listAt(spec, 'containers');
-  if (containers.length === 0) return [requiredField(at, '')];
-  return [
-    ...each(
-      object((container, path) => [
-        ...containerErrors(container, path, context),
-        ...livingErrors(container, path, context),
-      ]),
-    )(containers, at),
-    ...distinct('name')(containers, at),
-    ...hostPortErrors(containers, at),
-  ];
-}
-
-/** They run before the others, one by one, unless they restart always: then they are sidecars. */
-function initContainerErrors(spec: JsonObject, at: string, context: ContainerContext): FieldErrors {
-  const names = new Set(listAt(spec, 'containers').map((container) => textAt(container, 'name')));
-  return listAt(spec, 'initContainers').flatMap((container, i) => {
-    if (!isJsonObject(container)) return [];
-    const path = `${at}[${String(i)}]`;
-    const name = textAt(container, 'name');
-    const isTaken = names.has(name);
-    names.add(name);
-    return [
-      ...containerErrors(container, path, context),
-      ...(isTaken ? [duplicateField(`${path}.name`, name)] : []),
-      ...hostPortErrors([container], at),
-      ...(container['restartPolicy'] === 'Always'
-        ? livingErrors(container, path, context)
-        : endingErrors(container, path)),
-    ];
-  });
-}
-
-function endingErrors(container: JsonObject, at: string): FieldErrors {
-  const detail = 'may not be set for init containers without restartPolicy=Always';
-  return ['lifecycle', 'livenessProbe', 'readinessProbe', 'startupProbe']
-    .filter((name) => container[name] !== undefined)
-    .map((name) => forbiddenField(`${at}.${name}`, detail));
-}
-
-/** In the node's network a container's port is the node's. */
-function hostNetworkErrors(spec: JsonObject, at: string, place: PodSpecPlace): FieldErrors {
-  if (!isTrueAt(spec, 'hostNetwork')) return [];
-  const portErrors = (port: Json, path: string): FieldErrors => {
-    const [inside, outside] = [
-      numberAt(port, 'containerPort') ?? 0,
-      numberAt(port, 'hostPort') ?? 0,
-    ];
-    if (inside === outside || (outside === 0 && place === 'template')) return [];
-    const detail = 'must match `containerPort` when `hostNetwork` is true';
-    return [invalidField(`${path}.hostPort`, outside, detail)];
-  };
-  return listAt(spec, 'containers').flatMap((container, i) =>
-    listAt(container, 'ports').flatMap((port, j) =>
-      portErrors(port, `${at}[${String(i)}].ports[${String(j)}]`),
-    ),
-  );
-}
-
-/** A template as workloads carry it. */
-export const podTemplate = object((template, at) => {
-  const spec = template['spec'];
-  const metadata = isJsonObject(template['metadata']) ? template['metadata'] : {};
-  const detail = 'ephemeral containers not allowed in pod template';
-  return [
-    // k8s leaves `metadata` out of these two paths.
-    ...labelErrors(metadata['labels'], `${at}.labels`),
-    ...annotationErrors(metadata['annotations'], `${at}.annotations`),
-    ...podSpecErrors(isJsonObject(spec) ? spec : {}, `${at}.spec`, 'template'),
-    ...(listAt(spec, 'ephemeralContainers').length > 0
-      ? [forbiddenField(`${at}.spec.ephemeralContainers`, detail)]
-      : []),
-  ];
-});

@@ -1,47 +1,85 @@
-/** Security contexts of pods and containers (k8s: core/validation). */
-import { forbiddenField, invalidField, requiredField } from '../../../../../machinery/field-error';
-import type { JsonObject } from '../../../../../machinery/object';
-import { isTrueAt, listAt, textAt, valueAt } from '../../../fields';
-import { all, each, fields, object, oneOf, required, text, type Check } from '../../../validation/check';
-import { distinct, type FieldErrors } from '../../../validation/check';
+/** Security contexts and user namespaces of pods and containers (k8s: core/validation). */
+import { listAt } from '../../../../../machinery/fields';
+import {
+  all,
+  distinct,
+  each,
+  fields,
+  forbidden,
+  invalidIfSet,
+  maxBytes,
+  misplaced,
+  object,
+  oneOf,
+  required,
+  requiredPointer,
+  textThat,
+  untilError,
+  when,
+  type Check,
+} from '../../../validation/check';
 import { descendingPath, unixId } from '../../../validation/formats';
+import { everyContainer } from '../container-lists';
+import { windowsOptions } from './operating-system';
 
-/** A profile that may lie on the node; `subject` is how messages call it. */
-function profile(subject: string, field: string): Check {
-  const type = required(
-    oneOf('Localhost', 'RuntimeDefault', 'Unconfined'),
-    `type is required when ${field} is set`,
-  );
-  return object((found, at) => {
-    const errors = [...type(found['type'], `${at}.type`)];
-    const [local, place] = [valueAt(found, 'localhostProfile'), `${at}.localhostProfile`];
-    if (found['type'] !== 'Localhost') {
-      const detail = `can only be set when ${subject} type is Localhost`;
-      return local === undefined ? errors : [...errors, invalidField(place, local, detail)];
-    }
-    if (local === undefined || local === '') {
-      return [...errors, requiredField(place, `must be set when ${subject} type is Localhost`)];
-    }
-    return errors;
+const profileType = (field: string): Check =>
+  fields({
+    type: required(
+      oneOf('Localhost', 'RuntimeDefault', 'Unconfined'),
+      `type is required when ${field} is set`,
+    ),
   });
+
+/** `localhostProfile` goes with the type Localhost alone. */
+function localProfile(subject: string, check: Check): Check {
+  const condition = `when ${subject} type is Localhost`;
+  const local = fields({
+    localhostProfile: untilError(requiredPointer(`must be set ${condition}`), check),
+  });
+  const other = fields({ localhostProfile: invalidIfSet(`can only be set ${condition}`) });
+  return object((profile, at) => (profile['type'] === 'Localhost' ? local : other)(profile, at));
 }
 
-const appArmorProfile = profile('AppArmor', 'appArmorProfile');
+const seccompProfile = all(profileType('seccompProfile'), localProfile('seccomp', descendingPath));
 
-const seccompProfile = all(
-  profile('seccomp', 'seccompProfile'),
-  fields({ localhostProfile: descendingPath }),
+const appArmorName = required(
+  all(
+    textThat((name) => name === name.trim(), 'must not be padded with whitespace'),
+    maxBytes(4095),
+  ),
+  'must be set when AppArmor type is Localhost',
+);
+
+/** `appArmorProfile` */
+export const appArmorProfile = untilError(
+  profileType('appArmorProfile'),
+  localProfile('AppArmor', appArmorName),
 );
 
 const sysctlPattern = '^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$';
-const sysctlName = text((name) =>
-  name.length <= 253 && new RegExp(sysctlPattern).test(name)
-    ? []
-    : [`must have at most 253 characters and match regex ${sysctlPattern}`],
+const sysctlExpression = new RegExp(sysctlPattern);
+const sysctlName = textThat(
+  (name) => name.length <= 253 && sysctlExpression.test(name),
+  `must have at most 253 characters and match regex ${sysctlPattern}`,
 );
 
-/** `spec.securityContext` */
-export const podSecurityContext = fields({
+const networkSysctls = /^net[./]/;
+const ipcSysctls =
+  /^(kernel[./](sem|shm(all|max|mni|_rmid_forced)?|msg(max|mnb|mni)?)$|fs\.mqueue\.|fs\/mqueue\/)/;
+
+/** A pod may not tune a namespace that it shares with its node. */
+function hostSysctls(field: string, sysctls: RegExp): Check {
+  const name = textThat(
+    (found) => !sysctls.test(found),
+    `may not be specified when '${field}' is true`,
+  );
+  return when(
+    (spec) => spec[field] === true,
+    fields({ securityContext: fields({ sysctls: each(fields({ name })) }) }),
+  );
+}
+
+const podSecurityContext = fields({
   fsGroup: unixId,
   runAsUser: unixId,
   runAsGroup: unixId,
@@ -49,10 +87,30 @@ export const podSecurityContext = fields({
   sysctls: all(each(fields({ name: required(sysctlName) })), distinct('name')),
   fsGroupChangePolicy: oneOf('Always', 'OnRootMismatch'),
   seccompProfile,
+  windowsOptions,
   appArmorProfile,
   supplementalGroupsPolicy: oneOf('Merge', 'Strict'),
-  seLinuxChangePolicy: oneOf('MountOption', 'Recursive'),
+  // MountOption needs the feature gate SELinuxMount, which is off.
+  seLinuxChangePolicy: oneOf('Recursive'),
 });
+
+/** Checks a pod spec's `securityContext`, also against the node's namespaces that it uses. */
+export const podSecurity = all(
+  fields({ securityContext: podSecurityContext }),
+  when(
+    ({ hostPID, shareProcessNamespace }) => hostPID === true && shareProcessNamespace === true,
+    misplaced(
+      'shareProcessNamespace',
+      invalidIfSet('ShareProcessNamespace and HostPID cannot both be enabled'),
+      'securityContext.shareProcessNamespace',
+    ),
+  ),
+  hostSysctls('hostNetwork', networkSysctls),
+  hostSysctls('hostIPC', ipcSysctls),
+);
+
+const escalates = (what: string): Check =>
+  invalidIfSet(`cannot set \`allowPrivilegeEscalation\` to false and ${what}`);
 
 /** `securityContext` of a container. */
 export const containerSecurityContext = all(
@@ -62,30 +120,35 @@ export const containerSecurityContext = all(
     procMount: oneOf('Default', 'Unmasked'),
     seccompProfile,
   }),
-  object(escalationErrors),
-  fields({ appArmorProfile }),
+  when(
+    ({ allowPrivilegeEscalation }) => allowPrivilegeEscalation === false,
+    when(({ privileged }) => privileged === true, escalates('`privileged` to true')),
+    when(
+      ({ capabilities }) => listAt(capabilities, 'add').includes('CAP_SYS_ADMIN'),
+      escalates('`capabilities.Add` CAP_SYS_ADMIN'),
+    ),
+  ),
+  fields({ windowsOptions, appArmorProfile }),
 );
 
-function escalationErrors(context: JsonObject, at: string): FieldErrors {
-  if (valueAt(context, 'allowPrivilegeEscalation') !== false) return [];
-  const contradicts = (what: string): FieldErrors[number] =>
-    invalidField(at, context, `cannot set \`allowPrivilegeEscalation\` to false and ${what}`);
-  return [
-    ...(isTrueAt(context, 'privileged') ? [contradicts('`privileged` to true')] : []),
-    ...listAt(context, 'capabilities', 'add')
-      .filter((capability) => textAt(capability) === 'CAP_SYS_ADMIN')
-      .map(() => contradicts('`capabilities.Add` CAP_SYS_ADMIN')),
-  ];
-}
+const needsHostUsers = forbidden('when `hostUsers` is false');
 
-/** A pod with users of its own shares no namespace with its node. */
-export function hostNamespaceErrors(spec: JsonObject, at: string): FieldErrors {
-  if (valueAt(spec, 'hostUsers') !== false) return [];
-  // k8s writes two of the three names as its own fields are called.
-  const names = { hostNetwork: 'hostNetwork', hostPID: 'HostPID', hostIPC: 'HostIPC' };
-  return Object.entries(names).flatMap(([field, shown]) =>
-    isTrueAt(spec, field)
-      ? [forbiddenField(`${at}.${shown}`, 'when `pod.Spec.HostUsers` is false')]
-      : [],
-  );
-}
+const withOwnUsers = all(
+  fields({ hostNetwork: needsHostUsers }),
+  misplaced('hostPID', needsHostUsers, 'HostPID'),
+  misplaced('hostIPC', needsHostUsers, 'HostIPC'),
+  everyContainer(fields({ volumeDevices: needsHostUsers })),
+);
+
+const maskedProc = textThat(
+  (type) => type !== 'Unmasked',
+  '`hostUsers` must be false to use `Unmasked`',
+);
+const withHostUsers = everyContainer(
+  fields({ securityContext: fields({ procMount: maskedProc }) }),
+);
+
+/** Checks a pod spec for what `hostUsers` allows. */
+export const userNamespace = object((spec, at) =>
+  (spec['hostUsers'] === false ? withOwnUsers : withHostUsers)(spec, at),
+);

@@ -2,7 +2,11 @@
  * `pods/resize` (K46): what the containers of a pod may use is changed while they run. Nothing else
  * of the pod changes that way. Pure. k8s: core/validation, ValidatePodResize.
  */
-import { forbiddenField, invalidField, type FieldError } from '../../../../machinery/field-error';
+import {
+  forbiddenField,
+  invalidField,
+  type FieldError,
+} from '../../../../../machinery/field-error';
 import {
   listAt,
   objectAt,
@@ -10,11 +14,14 @@ import {
   textAt,
   valueAt,
   withoutFields,
-} from '../../../../machinery/fields';
-import { sameJson } from '../../../../machinery/json';
-import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
-import { withOwnersOf } from '../../../object-meta';
-import { qualityOfService } from './quality-of-service';
+} from '../../../../../machinery/fields';
+import { sameJson } from '../../../../../machinery/json';
+import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
+import { withOwnersOf } from '../../../../object-meta';
+import type { ObjectPart } from '../../../../strategy';
+import { isMirrorPod } from '../annotations';
+import { qualityOfService } from '../quality-of-service';
+import { isWindows } from '../spec/operating-system';
 
 type Errors = readonly FieldError[];
 type Containers = readonly JsonObject[];
@@ -22,12 +29,15 @@ type Containers = readonly JsonObject[];
 const LISTS = ['containers', 'initContainers'] as const;
 const RESIZABLE = ['cpu', 'memory'];
 
+/** Writes the resources of a pod and its containers. */
+export const resizePart: ObjectPart = { prepare: withNewResources, errors: resizeErrors };
+
 /** The old pod with the resources that the new one asks for. */
-export function withNewResources(
-  object: KubernetesObject,
-  old: KubernetesObject,
-): KubernetesObject {
+function withNewResources(object: KubernetesObject, old: KubernetesObject): KubernetesObject {
   const [spec, before] = [objectAt(object, 'spec'), objectAt(old, 'spec')];
+  // With other containers than before, the pod is validated, and rejected, as it was sent.
+  if (LISTS.some((list) => listAt(spec, list).length !== listAt(before, list).length))
+    return object;
   const lists = LISTS.filter((name) => before[name] !== undefined || spec[name] !== undefined);
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
   const { resources } = spec;
@@ -51,15 +61,14 @@ function haveSameNames(some: Containers, others: Containers): boolean {
 }
 
 /** What is wrong with a change of resources. */
-export function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
-  if (old.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined) {
-    return [forbiddenField('', 'static pods cannot be resized')];
+function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
+  if (isMirrorPod(old.metadata)) {
+    return [forbiddenField('[]', 'static pods cannot be resized')];
   }
-  if (textAt(old, 'spec', 'os', 'name') === 'windows') {
-    return [forbiddenField('', 'windows pods cannot be resized')];
+  if (isWindows(old['spec'])) {
+    return [forbiddenField('[]', 'windows pods cannot be resized')];
   }
   const [spec, before] = [objectAt(pod, 'spec'), objectAt(old, 'spec')];
-  // Who writes the whole status may have left it out.
   const qosClass = textAt(old, 'status', 'qosClass') || qualityOfService(old);
   const detail = 'Pod QOS Class may not change as a result of resizing';
   const errors = [
@@ -67,22 +76,11 @@ export function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Erro
     ...(canNodeResize(old)
       ? []
       : [forbiddenField('spec', 'Pod running on node without support for resize')]),
+    ...podLevelErrors(spec, before),
   ];
   const others = LISTS.flatMap((name) => orderErrors(spec, before, name));
   if (others.length > 0) return [...errors, ...others];
-  return [
-    ...errors,
-    ...changeErrors(spec, before, { at: 'spec', what: 'resources' }),
-    ...LISTS.flatMap((list) =>
-      objectsAt(before, list).flatMap((container, i) => {
-        const isSidecar = textAt(container, 'restartPolicy') === 'Always';
-        const now = objectsAt(spec, list)[i] ?? {};
-        if (list === 'initContainers' && !isSidecar) return lastingErrors(now, container);
-        const what = list === 'containers' ? 'resources' : 'resources for sidecar containers';
-        return changeErrors(now, container, { at: `spec.${list}[${String(i)}]`, what });
-      }),
-    ),
-  ];
+  return [...errors, ...LISTS.flatMap((list) => containerChangeErrors(spec, before, list))];
 }
 
 /** A kubelet that can resize says what its running containers have. */
@@ -106,27 +104,52 @@ function orderErrors(spec: JsonObject, before: JsonObject, list: string): Errors
   );
 }
 
-/** They have run, or will have before anybody looks. */
-function lastingErrors(now: JsonObject, was: JsonObject): Errors {
-  const detail = 'resources for non-sidecar init containers are immutable';
-  return sameJson(now, was) ? [] : [forbiddenField('spec', detail)];
+function podLevelErrors(spec: JsonObject, before: JsonObject): Errors {
+  if (before['resources'] !== undefined && spec['resources'] === undefined) {
+    return [forbiddenField('spec.resources', 'pod-level resources cannot be removed')];
+  }
+  const errors = shortenedLists(spec, before).map((list) =>
+    forbiddenField(`spec.resources.${list}`, `pod-level resource ${list} cannot be removed`),
+  );
+  if (sameJson(withoutResizable(spec), withoutResizable(before))) return errors;
+  return [
+    ...errors,
+    forbiddenField('spec', 'only cpu and memory resources are mutable at pod-level'),
+  ];
 }
 
-/** CPU and memory may be another amount, but not unlimited all at once; the rest stays. */
-function changeErrors(
-  now: JsonObject,
-  was: JsonObject,
-  { at, what }: { readonly at: string; readonly what: string },
-): Errors {
-  const removed = ['requests', 'limits'].flatMap((list) => {
-    const after = objectAt(now, 'resources', list);
-    const isKept = Object.keys(objectAt(was, 'resources', list)).every((name) => name in after);
-    const detail = `resource ${list} cannot be removed`;
-    return isKept ? [] : [forbiddenField(`${at}.resources.${list}`, detail)];
+function containerChangeErrors(spec: JsonObject, before: JsonObject, field: string): Errors {
+  const containers = objectsAt(spec, field);
+  const isInit = field === 'initContainers';
+  return objectsAt(before, field).flatMap((was, i) => {
+    const now = containers[i] ?? {};
+    const at = `spec.${field}[${i}]`;
+    const errors = shortenedLists(now, was).map((list) =>
+      forbiddenField(`${at}.resources.${list}`, `resource ${list} cannot be removed`),
+    );
+    // Kubernetes compares the old container with the new one less its claims.
+    if (!sameJson({ ...withoutResizable(now), claims: [] }, withoutResizable(was))) {
+      const what = isInit ? 'resources for init or sidecar containers' : 'resources';
+      errors.push(forbiddenField(isInit ? at : 'spec', `only cpu and memory ${what} are mutable`));
+    }
+    const needsRestart = objectsAt(now, 'resizePolicy').some(
+      ({ restartPolicy }) => restartPolicy === 'RestartContainer',
+    );
+    if (isInit && now['restartPolicy'] !== 'Always' && needsRestart && !sameJson(now, was)) {
+      const detail =
+        'non-sidecar init containers with a resize policy of RestartContainer cannot be resized';
+      errors.push(forbiddenField(at, detail));
+    }
+    return errors;
   });
-  const detail = `only cpu and memory ${what} are mutable`;
-  const isRestSame = sameJson(withoutResizable(now), withoutResizable(was));
-  return [...removed, ...(isRestSame ? [] : [forbiddenField('spec', detail)])];
+}
+
+/** Which of `requests` and `limits` lost a resource. */
+function shortenedLists(now: JsonObject, was: JsonObject): readonly string[] {
+  return ['requests', 'limits'].filter((list) => {
+    const after = objectAt(now, 'resources', list);
+    return Object.keys(objectAt(was, 'resources', list)).some((name) => !(name in after));
+  });
 }
 
 function withoutResizable({ resources, resizePolicy = null }: JsonObject): JsonObject {

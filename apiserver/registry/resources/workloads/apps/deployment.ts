@@ -1,0 +1,55 @@
+/** Deployments (k8s: apps/validation, registry/apps/deployment). */
+import { unsupportedField } from '../../../../machinery/field-error';
+import { numberAt } from '../../../../machinery/fields';
+import { withMetadata } from '../../../object-meta';
+import { immutable } from '../../validation/change';
+import { all, fields, forbidden, invalidIfSet, object, when } from '../../validation/check';
+import { countOrPercent, isZeroCount } from '../../validation/formats';
+import { countOrShare, counts } from '../counts';
+import type { WorkloadRules } from '../rules';
+import { dropGatedTemplateFields, nameAndTemplateWarnings } from '../templates';
+import { deploymentDefaults } from './defaults';
+import { replicaSetSpec } from './replica-set';
+import { deploymentStatusErrors } from './status';
+
+const rollingUpdate = all(
+  fields({ maxUnavailable: countOrShare, maxSurge: countOrPercent }),
+  when(
+    ({ maxUnavailable, maxSurge }) => isZeroCount(maxUnavailable) && isZeroCount(maxSurge),
+    fields({ maxUnavailable: invalidIfSet('may not be 0 when `maxSurge` is 0') }),
+  ),
+);
+
+const rolling = fields({ rollingUpdate });
+const recreating = fields({
+  rollingUpdate: forbidden("may not be specified when strategy `type` is 'Recreate'"),
+});
+
+const strategy = object((found, at) => {
+  if (found['type'] === 'RollingUpdate') return rolling(found, at);
+  if (found['type'] === 'Recreate') return recreating(found, at);
+  return [unsupportedField(at, found, ['Recreate', 'RollingUpdate'])];
+});
+
+const deploymentSpec = all(
+  replicaSetSpec,
+  fields({ strategy }),
+  counts('revisionHistoryLimit', 'progressDeadlineSeconds'),
+  when(
+    (spec) =>
+      (numberAt(spec, 'progressDeadlineSeconds') ?? 0) <= (numberAt(spec, 'minReadySeconds') ?? 0),
+    fields({ progressDeadlineSeconds: invalidIfSet('must be greater than minReadySeconds') }),
+  ),
+);
+
+/** Deployment */
+export const deployments: WorkloadRules = {
+  defaults: deploymentDefaults,
+  prepare: dropGatedTemplateFields,
+  prepareForStatusUpdate: (deployment, old) =>
+    withMetadata({ ...deployment, spec: old['spec'] }, { labels: old.metadata.labels }),
+  validate: ({ spec }) => deploymentSpec(spec, 'spec'),
+  validateUpdate: immutable('spec.selector'),
+  validateStatusUpdate: deploymentStatusErrors,
+  warnings: nameAndTemplateWarnings,
+};

@@ -1,0 +1,139 @@
+/** StatefulSets (k8s: apps/validation, registry/apps/statefulset). */
+import { forbiddenField, invalidField } from '../../../../machinery/field-error';
+import {
+  listAt,
+  numberAt,
+  objectAt,
+  objectsAt,
+  textAt,
+  withoutFields,
+} from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
+import type { KubernetesObject } from '../../../../machinery/object';
+import {
+  all,
+  alwaysOneOf,
+  atLeast,
+  each,
+  fields,
+  invalidIfSet,
+  object,
+  optional,
+  present,
+  required,
+  textThat,
+  type FieldErrors,
+} from '../../validation/check';
+import { claimSpec, claimSpecWarnings } from '../../validation/claims';
+import { dnsLabel, isZeroCount } from '../../validation/formats';
+import { countOrShare, counts } from '../counts';
+import { dropping, maxUnavailableGate, podSpecGatesAt } from '../gated-fields';
+import { podTemplate } from '../pod/validation';
+import type { WorkloadRules } from '../rules';
+import { narrowSelector, neverEnding, selectedTemplate, templateWarnings } from '../templates';
+import { statefulSetDefaults } from './defaults';
+import { statefulSetStatusErrors } from './status';
+
+const maxUnavailable = optional(
+  all(countOrShare, (value, at) =>
+    isZeroCount(value) ? [invalidField(at, value, 'cannot be 0')] : [],
+  ),
+);
+const rolling = fields({ rollingUpdate: fields({ partition: atLeast(0), maxUnavailable }) });
+const onDelete = fields({
+  rollingUpdate: invalidIfSet("only allowed for updateStrategy 'RollingUpdate'"),
+});
+
+const updateStrategy = object((strategy, at) => {
+  if (strategy['type'] === 'RollingUpdate') return rolling(strategy, at);
+  if (strategy['type'] === 'OnDelete') return onDelete(strategy, at);
+  return [invalidField(at, strategy, "must be 'RollingUpdate' or 'OnDelete'")];
+});
+
+/** The template as the controller completes it: with a volume for each claim, and its own names. */
+const completedTemplate = object((spec, at) => {
+  const template = objectAt(spec, 'template');
+  const names = new Set(
+    listAt(spec, 'volumeClaimTemplates').map((claim) => textAt(claim, 'metadata', 'name')),
+  );
+  const podSpec = withoutFields(objectAt(template, 'spec'), 'hostname', 'subdomain');
+  const volumes = [
+    ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ...listAt(podSpec, 'volumes').filter((volume) => !names.has(textAt(volume, 'name'))),
+  ];
+  return podTemplate({ ...template, spec: { ...podSpec, volumes } }, `${at}.template`);
+});
+
+const retention = alwaysOneOf('Retain', 'Delete');
+
+const statefulSetSpec = all(
+  fields({
+    podManagementPolicy: textThat(
+      (policy) => policy === 'OrderedReady' || policy === 'Parallel',
+      "must be 'OrderedReady' or 'Parallel'",
+    ),
+    updateStrategy,
+    persistentVolumeClaimRetentionPolicy: fields({ whenDeleted: retention, whenScaled: retention }),
+    replicas: atLeast(0),
+    minReadySeconds: atLeast(0),
+    ordinals: counts('start'),
+    selector: required(narrowSelector('statefulset')),
+  }),
+  selectedTemplate('', completedTemplate),
+  fields({ template: neverEnding('StatefulSet') }),
+);
+
+const newSpec = all(
+  fields({
+    volumeClaimTemplates: each(fields({ spec: claimSpec })),
+    serviceName: present(dnsLabel),
+  }),
+  statefulSetSpec,
+);
+
+const mutableFields = [
+  'replicas',
+  'ordinals',
+  'template',
+  'updateStrategy',
+  'revisionHistoryLimit',
+  'persistentVolumeClaimRetentionPolicy',
+  'minReadySeconds',
+];
+
+function validateUpdate(set: KubernetesObject, old: KubernetesObject): FieldErrors {
+  const [now, was] = [set, old].map((one) =>
+    withoutFields(objectAt(one, 'spec'), ...mutableFields),
+  );
+  if (sameJson(now, was)) return [];
+  const names = mutableFields.map((name) => `'${name}'`);
+  const list = `${names.slice(0, -1).join(', ')} and ${names.at(-1) ?? ''}`;
+  const detail = `updates to statefulset spec for fields other than ${list} are forbidden`;
+  return [forbiddenField('spec', detail)];
+}
+
+const unlimitedHistory =
+  'spec.revisionHistoryLimit: a negative value retains all historical revisions; ' +
+  'a value >= 0 is recommended';
+
+function warnings(set: KubernetesObject, old?: KubernetesObject): readonly string[] {
+  // Kubernetes spells this path in two ways.
+  const suffix = old === undefined ? '' : '.Spec';
+  return [
+    ...templateWarnings(set, old),
+    ...objectsAt(set, 'spec', 'volumeClaimTemplates').flatMap(({ spec }, i) =>
+      claimSpecWarnings(spec, `spec.volumeClaimTemplates[${i}]${suffix}`),
+    ),
+    ...((numberAt(set, 'spec', 'revisionHistoryLimit') ?? 0) < 0 ? [unlimitedHistory] : []),
+  ];
+}
+
+/** StatefulSet */
+export const statefulSets: WorkloadRules = {
+  defaults: statefulSetDefaults,
+  prepare: dropping([maxUnavailableGate, ...podSpecGatesAt('spec', 'template', 'spec')]),
+  validate: ({ spec }, old) => (old === undefined ? newSpec : statefulSetSpec)(spec, 'spec'),
+  validateUpdate,
+  validateStatusUpdate: statefulSetStatusErrors,
+  warnings,
+};

@@ -1,0 +1,100 @@
+/** CronJobs (k8s: batch/validation, registry/batch/cronjob). */
+import { invalidField, unsupportedField } from '../../../../machinery/field-error';
+import { textAt, valueAt } from '../../../../machinery/fields';
+import type { KubernetesObject } from '../../../../machinery/object';
+import {
+  all,
+  atLeast,
+  fields,
+  invalidIfSet,
+  oneOf,
+  required,
+  text,
+  textThat,
+  type FieldErrors,
+} from '../../validation/check';
+import { dropping, podSpecGatesAt } from '../gated-fields';
+import type { WorkloadRules } from '../rules';
+import { scheduleProblem } from './cron-schedule';
+import { cronJobDefaults } from './defaults';
+import { jobSpec, jobWarnings } from './job-spec';
+
+/** Whether the IANA database has a zone of exactly this name. */
+function isTimeZone(name: string): boolean {
+  if (!/^[A-Z][\w+-]*(\/[A-Z][\w+-]*)*$/.test(name)) return false;
+  // ICU also knows Java's abbreviations, such as PST, which are not IANA names.
+  if (/^[A-Z]{2}T$/.test(name)) return /^([CEMW]ET|[EHM]ST|GMT|UCT)$/.test(name);
+  try {
+    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions();
+    // Intl ignores case, and resolves an alias to another name.
+    return timeZone === name || timeZone.toLowerCase() !== name.toLowerCase();
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
+const timeZone = text((name) => {
+  if (name === '') return ['timeZone must be nil or non-empty string'];
+  if (name.toLowerCase() === 'local') {
+    return ['timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones'];
+  }
+  return isTimeZone(name) ? [] : [`unknown time zone ${name}`];
+});
+
+const schedule = text((found) => {
+  const problem = scheduleProblem(found.replace(/^(CRON_)?TZ=\S* +/, ''));
+  return problem === undefined ? [] : [problem];
+});
+
+const hasZoneInSchedule = (job: KubernetesObject | undefined): boolean =>
+  textAt(job, 'spec', 'schedule').includes('TZ');
+
+/** A zone in the schedule may stay, but not be added. */
+function scheduleZoneErrors(job: KubernetesObject, old: KubernetesObject | undefined): FieldErrors {
+  if (!hasZoneInSchedule(job)) return [];
+  if (hasZoneInSchedule(old) && valueAt(job, 'spec', 'timeZone') === undefined) return [];
+  const detail = hasZoneInSchedule(old)
+    ? 'cannot use both timeZone field and TZ or CRON_TZ in schedule'
+    : 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead';
+  return [invalidField('spec.schedule', textAt(job, 'spec', 'schedule'), detail)];
+}
+
+const generatedSelector = fields({
+  selector: invalidIfSet('`selector` will be auto-generated'),
+  manualSelector: (value, at) =>
+    value === true ? [unsupportedField(at, value, ['nil', 'false'])] : [],
+});
+
+const cronJobSpec = fields({
+  schedule: required(schedule),
+  startingDeadlineSeconds: atLeast(0),
+  timeZone,
+  concurrencyPolicy: required(oneOf('Allow', 'Forbid', 'Replace')),
+  jobTemplate: fields({ spec: all(jobSpec, generatedSelector) }),
+  successfulJobsHistoryLimit: atLeast(0),
+  failedJobsHistoryLimit: atLeast(0),
+});
+
+/** Its jobs add 11 characters for their start time. */
+const shortName = textThat((name) => name.length <= 52, 'must be no more than 52 characters');
+
+const specWarnings = jobWarnings('spec.jobTemplate.spec');
+const zoneWarning =
+  'cannot use TZ or CRON_TZ in spec.spec.schedule, use timeZone instead, see ' +
+  'https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/ for more details';
+
+/** CronJob */
+export const cronJobs: WorkloadRules = {
+  defaults: cronJobDefaults,
+  prepare: dropping(podSpecGatesAt('spec', 'jobTemplate', 'spec', 'template', 'spec')),
+  validate: (job, old) => [
+    ...scheduleZoneErrors(job, old),
+    ...cronJobSpec(job['spec'], 'spec'),
+    ...(old === undefined ? shortName(job.metadata.name, 'metadata.name') : []),
+  ],
+  warnings: (job, old) => [
+    ...specWarnings(job, old),
+    ...(hasZoneInSchedule(job) ? [zoneWarning] : []),
+  ],
+};

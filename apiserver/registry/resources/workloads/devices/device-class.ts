@@ -1,0 +1,15 @@
+/** DeviceClasses (k8s: resource/validation). */
+import { fields, textThat } from '../../validation/check';
+import { isExtended } from '../../validation/quantities';
+import type { WorkloadRules } from '../rules';
+import { boundedList, deviceConfiguration } from './common';
+import { deviceSelectors } from './selectors';
+
+const classSpec = fields({
+  selectors: deviceSelectors,
+  config: boundedList(32, deviceConfiguration),
+  extendedResourceName: textThat(isExtended, 'must be a valid extended resource name'),
+});
+
+/** DeviceClass */
+export const deviceClasses: WorkloadRules = { validate: ({ spec }) => classSpec(spec, 'spec') };

@@ -1,0 +1,133 @@
+/** ResourceSlices (k8s: resource/validation, registry/resource/resourceslice). */
+import { invalidField, requiredField } from '../../../../machinery/field-error';
+import { listAt, objectAt, objectsAt, textAt } from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
+import { immutable } from '../../validation/change';
+import {
+  all,
+  fields,
+  isUnset,
+  number,
+  object,
+  required,
+  textThat,
+  untilError,
+  when,
+  type Check,
+} from '../../validation/check';
+import { dnsLabel, dnsSubdomain } from '../../validation/formats';
+import { greaterThanZero, nodeSelector } from '../../validation/scheduling';
+import { driverName } from '../../validation/volumes';
+import { dropGatedSliceFields } from '../gated-fields';
+import type { WorkloadRules } from '../rules';
+import { boundedSet, keyedBy, poolName } from './common';
+import { taintsAddedAt } from './defaults';
+import { deviceCounters, publishedDevice } from './device';
+
+const nodeFields = ['nodeName', 'nodeSelector', 'allNodes'];
+
+const trueIfSet: Check = (value, at) =>
+  value === false ? [invalidField(at, value, 'must be either unset or set to true')] : [];
+
+function nodeSelection(emptyNameDetail: string): Check {
+  return fields({
+    nodeName: untilError(
+      textThat((name) => name !== '', emptyNameDetail),
+      dnsSubdomain,
+    ),
+    nodeSelector,
+    allNodes: trueIfSet,
+    perDeviceNodeSelection: trueIfSet,
+  });
+}
+
+function exactlyOne(names: readonly string[], detail: string, ifSeveral = ''): Check {
+  return object((owner, at) => {
+    const given = names.filter((name) => !isUnset(owner[name]) && owner[name] !== false);
+    if (given.length === 0) return [requiredField(at, detail)];
+    const shown = `{${given.map((name) => `\`${name}\``).join(', ')}}`;
+    return given.length === 1 ? [] : [invalidField(at, shown, detail + ifSeveral)];
+  });
+}
+
+const perDevice = '`perDeviceNodeSelection` is set to true in the ResourceSlice spec';
+
+const deviceWithNodes = all(
+  publishedDevice,
+  nodeSelection('must not be empty'),
+  exactlyOne(
+    nodeFields,
+    'exactly one of `nodeName`, `nodeSelector`, or `allNodes` is required when ' + perDevice,
+  ),
+);
+
+const deviceWithoutNodes = all(
+  publishedDevice,
+  object((device, at) => {
+    if (nodeFields.every((name) => device[name] === undefined)) return [];
+    const detail = '`nodeName`, `nodeSelector` and `allNodes` can only be set if ' + perDevice;
+    return [invalidField(at, null, detail)];
+  }),
+);
+
+const deviceList = object(({ devices, perDeviceNodeSelection }, at) => {
+  const areLarge = objectsAt(devices).some(
+    ({ taints, consumesCounters }) => !isUnset(taints) || !isUnset(consumesCounters),
+  );
+  const device = perDeviceNodeSelection === true ? deviceWithNodes : deviceWithoutNodes;
+  return boundedSet(areLarge ? 64 : 128, device, keyedBy('name'))(devices, `${at}.devices`);
+});
+
+const oneTerm: Check = (terms, at) =>
+  listAt(terms).length === 1
+    ? []
+    : [invalidField(at, terms, 'must have exactly one node selector term')];
+
+const sliceSpec = all(
+  fields({
+    driver: driverName,
+    pool: fields({
+      name: poolName,
+      resourceSliceCount: greaterThanZero,
+      generation: number((found) => found >= 0, 'must be greater than or equal to zero'),
+    }),
+  }),
+  nodeSelection('must be either unset or set to a non-empty string'),
+  fields({ nodeSelector: fields({ nodeSelectorTerms: oneTerm }) }),
+  exactlyOne(
+    [...nodeFields, 'perDeviceNodeSelection'],
+    'exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required',
+    ', but multiple fields are set',
+  ),
+  when(
+    ({ sharedCounters, devices }) => !isUnset(sharedCounters) && !isUnset(devices),
+    (_, at) => [invalidField(at, '', 'only one of `sharedCounters` or `devices` is allowed')],
+  ),
+  deviceList,
+  fields({
+    sharedCounters: boundedSet(
+      8,
+      fields({ name: required(dnsLabel), counters: deviceCounters }),
+      keyedBy('name'),
+    ),
+  }),
+);
+
+/** ResourceSlice */
+export const resourceSlices: WorkloadRules = {
+  prepare(sent, old, { now }) {
+    const slice = dropGatedSliceFields(sent, old);
+    // Earlier releases stored taints without a time; dating them alone is no new generation.
+    if (sameJson(slice['spec'], old?.['spec'])) return slice;
+    return { ...slice, spec: taintsAddedAt(now)(objectAt(slice, 'spec')) };
+  },
+  validate: ({ spec }) => sliceSpec(spec, 'spec'),
+  validateUpdate: immutable('spec.pool.name', 'spec.driver', 'spec.nodeName'),
+  warnings({ spec }) {
+    const driver = textAt(spec, 'driver');
+    if (driver === driver.toLowerCase()) return [];
+    return [
+      `spec.driver: driver names should be lowercase; "${driver}" contains uppercase characters`,
+    ];
+  },
+};

@@ -1,0 +1,106 @@
+/** What the server writes into a pod before it is validated (k8s: registry/core/pod/strategy). */
+import { listAt, objectAt, textAt, textsAt, valueAt } from '../../../../machinery/fields';
+import { isJsonObject } from '../../../../machinery/json';
+import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../../../machinery/object';
+import type { StrategyContext } from '../../../strategy';
+import { absent, all, each, ensured, inside, type Fill } from '../../defaults/fill';
+import { dropGatedPodFields, dropGatedPodStatus } from '../gated-fields';
+import { containerLists } from './container-lists';
+import { annotatedAppArmor, appArmorWarnings } from './profile-annotations';
+import { qualityOfService } from './quality-of-service';
+import { isWindows } from './spec/operating-system';
+
+/** Adds the pod's own values of a term's label keys to the term's selector. */
+function labelKeysInSelector(labels: JsonObject): Fill {
+  const requirements = (keys: Json | undefined, operator: string): readonly JsonObject[] =>
+    textsAt(keys)
+      .filter((key) => Object.hasOwn(labels, key))
+      .map((key) => ({ key, operator, values: [textAt(labels, key)] }));
+  return (term) => {
+    const { labelSelector, matchLabelKeys, mismatchLabelKeys } = term;
+    const added = [
+      ...requirements(matchLabelKeys, 'In'),
+      ...requirements(mismatchLabelKeys, 'NotIn'),
+    ];
+    if (added.length === 0 || !isJsonObject(labelSelector)) return term;
+    const matchExpressions = [...listAt(labelSelector, 'matchExpressions'), ...added];
+    return { ...term, labelSelector: { ...labelSelector, matchExpressions } };
+  };
+}
+
+function withLabelKeys(spec: JsonObject, { labels = {} }: ObjectMeta): JsonObject {
+  if (spec['affinity'] === undefined && spec['topologySpreadConstraints'] === undefined)
+    return spec;
+  const term = labelKeysInSelector(labels);
+  const terms = all(
+    each('requiredDuringSchedulingIgnoredDuringExecution', term),
+    each('preferredDuringSchedulingIgnoredDuringExecution', inside('podAffinityTerm', term)),
+  );
+  return all(
+    inside('affinity', inside('podAffinity', terms), inside('podAntiAffinity', terms)),
+    each('topologySpreadConstraints', term),
+  )(spec);
+}
+
+/** The pod's spec, with its AppArmor annotations copied to the containers' fields. */
+function specWithAppArmor(pod: KubernetesObject, context: StrategyContext): JsonObject {
+  const spec = objectAt(pod, 'spec');
+  const warnings = appArmorWarnings(pod, '');
+  if (warnings.length === 0 || isWindows(spec)) return spec;
+  for (const warning of warnings) context.warn?.(warning);
+  const copy: Fill = (container) => {
+    const appArmorProfile = annotatedAppArmor(pod, container);
+    if (appArmorProfile === undefined) return container;
+    return ensured('securityContext', absent({ appArmorProfile }))(container);
+  };
+  return all(...containerLists.map((list) => each(list, copy)))(spec);
+}
+
+function initialStatus(pod: KubernetesObject, now: string): JsonObject {
+  const status = {
+    phase: 'Pending',
+    qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService(pod),
+  };
+  if (listAt(pod, 'spec', 'schedulingGates').length === 0) return status;
+  const condition = {
+    lastTransitionTime: now,
+    message: 'Scheduling is blocked due to non-empty scheduling gates',
+    reason: 'SchedulingGated',
+    status: 'False',
+    type: 'PodScheduled',
+  };
+  return { conditions: [condition], ...status };
+}
+
+/** A pod as it is to be created. */
+export function prepareNewPod(sent: KubernetesObject, context: StrategyContext): KubernetesObject {
+  const pod = dropGatedPodFields(sent);
+  const spec = withLabelKeys(specWithAppArmor(pod, context), pod.metadata);
+  return { ...pod, spec, status: initialStatus(pod, context.now) };
+}
+
+/** Keeps a field that a client left out, perhaps because it does not know it. */
+function keeping(name: string, old: Json | undefined): Fill {
+  const value = valueAt(old, name);
+  return value === undefined ? all() : absent({ [name]: value });
+}
+
+/** A pod as it is to be written through `/status`. */
+export function preparePodStatus(pod: KubernetesObject, old: KubernetesObject): KubernetesObject {
+  // Conditions of one type pair up in order.
+  const oldConditions = new Map<string, Json[]>();
+  for (const condition of listAt(old, 'status', 'conditions').toReversed()) {
+    const type = textAt(condition, 'type');
+    if (!oldConditions.has(type)) oldConditions.set(type, []);
+    oldConditions.get(type)?.push(condition);
+  }
+  const status = all(
+    keeping('qosClass', old['status']),
+    keeping('observedGeneration', old['status']),
+    each('conditions', (condition) =>
+      keeping('observedGeneration', oldConditions.get(textAt(condition, 'type'))?.pop())(condition),
+    ),
+  )(objectAt(pod, 'status'));
+  const metadata = { ...pod.metadata, ownerReferences: old.metadata['ownerReferences'] };
+  return dropGatedPodStatus({ ...old, metadata, status }, old);
+}
