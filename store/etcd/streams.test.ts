@@ -9,7 +9,7 @@ import { isLongRun } from '../../base/testing/run-size';
 import type { Revision } from '../kv';
 import { ALL_KEYS, EtcdCaller, idOf, SERVED, withEtcd } from '../testing/etcd-member';
 import type { LeaderHealth } from '../wire';
-import { MessageFramer, MessageReader } from './grpc';
+import { frameMessage, MessageReader } from './grpc';
 import { KV, Watch, type Of } from './proto';
 
 type WatchResponse = Of<typeof Watch.watch.response>;
@@ -176,7 +176,7 @@ t.test('answers that nobody reads take no more memory than there is for them', a
   const ask = (): ClientHttp2Stream => {
     const stream = session.request({ ...head, ':path': KV.range.path });
     stream.on('error', () => undefined);
-    stream.end(new MessageFramer().frame(KV.range.request, ALL_KEYS));
+    stream.end(frameMessage(KV.range.request, ALL_KEYS));
     return stream;
   };
   const unread = ask();
@@ -238,7 +238,6 @@ t.test('nor do those in JSON, nor bodies that nobody wants', async (t) => {
 t.test('very many idle watches on one stream are nobody’s burden', async (t) => {
   const { caller, address } = await withEtcd(t);
   const count = isLongRun ? 100_000 : 10_000;
-  const framer = new MessageFramer();
   const session = connectHttp2(`http://${address}`);
   t.teardown(() => session.destroy());
   const head = { ':method': 'POST', ':path': Watch.watch.path, 'content-type': 'application/grpc' };
@@ -254,14 +253,14 @@ t.test('very many idle watches on one stream are nobody’s burden', async (t) =
     }
   });
   const requests = Array.from({ length: count }, (_, i) =>
-    framer.frame(Watch.watch.request, { createRequest: { key: utf8(`key ${i}`) } }),
+    frameMessage(Watch.watch.request, { createRequest: { key: utf8(`key ${i}`) } }),
   );
   stream.write(Buffer.concat(requests));
   while (created < count) await once(stream, 'data');
   await caller.ask(KV.put, { key: utf8('key 77') });
   while (answers.length < 1) await once(stream, 'data');
   t.match(answers, [{ watchId: idOf(77), events: [{ kv: { key: utf8('key 77') } }] }]);
-  stream.write(framer.frame(Watch.watch.request, { progressRequest: {} }));
+  stream.write(frameMessage(Watch.watch.request, { progressRequest: {} }));
   while (answers.length < 2) await once(stream, 'data');
   t.match(answers[1], { watchId: NO_WATCH, header: { revision: 2 } });
 });

@@ -7,7 +7,7 @@ import { BoundedQueue } from '../../../base/async/bounded-queue';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Http2Connection, Http2End, Http2Request } from '../../../base/ports/http2-client';
 import { isStoreError, storeError, type StoreError, type StoreErrorCode } from '../../errors';
-import { errorOfTrailers, GrpcError, MessageFramer, MessageReader } from '../grpc';
+import { errorOfTrailers, GrpcError, frameMessage, MessageReader } from '../grpc';
 import type { Given, Method, MethodKind } from '../proto';
 import { failureOf } from './failure';
 import { EtcdMembers, type EtcdMembersOptions } from './members';
@@ -40,7 +40,6 @@ const RETRY_READS: ReadonlySet<StoreErrorCode> = new Set([
 export class EtcdCalls {
   readonly clock: Clock;
   readonly #members: EtcdMembers;
-  readonly #framer = new MessageFramer();
 
   constructor(options: EtcdMembersOptions) {
     this.clock = options.clock;
@@ -85,7 +84,7 @@ export class EtcdCalls {
     const onAbort = (): void => messages.end();
     signal.addEventListener('abort', onAbort, { once: true });
     // Not finished: etcd ends a watch when there is nothing more to come.
-    request.write(this.#framer.frame(method.request, message));
+    request.write(frameMessage(method.request, message));
     try {
       yield* messages;
     } finally {
@@ -125,7 +124,7 @@ export class EtcdCalls {
         request.cancel();
       });
       signal?.addEventListener('abort', onAbort, { once: true });
-      request.write(this.#framer.frame(method.request, message));
+      request.write(frameMessage(method.request, message));
       request.finish();
     });
   }

@@ -7,7 +7,7 @@ import {
   errorOfTrailers,
   formatTimeout,
   GrpcError,
-  MessageFramer,
+  frameMessage,
   MessageReader,
   onServerStream,
   parseTimeoutMs,
@@ -15,7 +15,6 @@ import {
 } from '.';
 
 t.test('messages come out whole, wherever the stream is cut', (t) => {
-  const framer = new MessageFramer();
   fc.assert(
     fc.property(
       fc.array(fc.nat(20), { maxLength: 5 }),
@@ -23,7 +22,7 @@ t.test('messages come out whole, wherever the stream is cut', (t) => {
       (lengths, cuts) => {
         const values = lengths.map((length) => utf8('x'.repeat(length)));
         const stream = Buffer.concat(
-          values.map((value) => framer.frame(KV.put.request, { value })),
+          values.map((value) => frameMessage(KV.put.request, { value })),
         );
         const reader = new MessageReader(100);
         const edges = [0, ...cuts.sort((a, b) => a - b), stream.length];

@@ -9,7 +9,7 @@ export {
   type Receiver,
 } from './implementation';
 export type { HeldBytes } from './held-bytes';
-export { MessageFramer, MessageReader } from './message-frames';
+export { frameMessage, MessageReader } from './message-frames';
 export { GrpcServer } from './server';
 export {
   errorOfTrailers,

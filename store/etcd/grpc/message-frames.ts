@@ -8,22 +8,25 @@ import { GrpcError } from './status';
 
 const PREFIX_BYTES = 5;
 
-/** Makes the bytes of messages. */
-export class MessageFramer {
-  /** Prefix and message, which the caller owns. */
-  frame<T extends object>(type: MessageType<T>, message: Given<T>): Uint8Array {
-    return concatBytes(...this.pieces(type, message));
-  }
+/** Prefix and message, which the caller owns. */
+export function frameMessage<T extends object>(
+  type: MessageType<T>,
+  message: Given<T>,
+): Uint8Array {
+  return concatBytes(...framePieces(type, message));
+}
 
-  /** The same in pieces, which must not be changed: other messages may share them. */
-  pieces<T extends object>(type: MessageType<T>, message: Given<T>): readonly Uint8Array[] {
-    const pieces = encodePieces(type, message, PREFIX_BYTES);
-    const [first = EMPTY_BYTES] = pieces;
-    const length = pieces.reduce((sum, piece) => sum + piece.length, -PREFIX_BYTES);
-    first[0] = 0; // Not compressed.
-    new DataView(first.buffer, first.byteOffset).setUint32(1, length);
-    return pieces;
-  }
+/** The same in pieces, which must not be changed: other messages may share them. */
+export function framePieces<T extends object>(
+  type: MessageType<T>,
+  message: Given<T>,
+): readonly Uint8Array[] {
+  const pieces = encodePieces(type, message, PREFIX_BYTES);
+  const [first = EMPTY_BYTES] = pieces;
+  const length = pieces.reduce((sum, piece) => sum + piece.length, -PREFIX_BYTES);
+  first[0] = 0; // Not compressed.
+  new DataView(first.buffer, first.byteOffset).setUint32(1, length);
+  return pieces;
 }
 
 /** Puts the pieces of a stream together. */

@@ -3,14 +3,13 @@ import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Http2Headers, Http2Stream } from '../../../base/http';
 import type { HeldBytes } from './held-bytes';
 import type { Call, Implementation, OnAnswer } from './implementation';
-import type { MessageFramer } from './message-frames';
+import { framePieces } from './message-frames';
 import { GrpcError, trailersOf } from './status';
 import { parseTimeoutMs } from './timeout';
 
 /** What a call needs of its server. */
 export interface ServerCallOptions {
   readonly clock: Clock;
-  readonly framer: MessageFramer;
   readonly memory: HeldBytes;
   readonly onAnswer: OnAnswer;
   /** What an error of an implementation means to a caller. */
@@ -77,7 +76,7 @@ export class ServerCall implements Call<object> {
   send(message: object): void {
     if (this.#method === undefined || this.#hasEnded) return;
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
-    const pieces = this.#options.framer.pieces(this.#method.response, message);
+    const pieces = framePieces(this.#method.response, message);
     for (const piece of pieces) this.#stream.write(piece);
   }
 

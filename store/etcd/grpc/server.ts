@@ -14,7 +14,6 @@ import {
 } from '../../../base/http';
 import type { HeldBytes } from './held-bytes';
 import type { Implementation, OnAnswer } from './implementation';
-import { MessageFramer } from './message-frames';
 import { RequestPump } from './request-pump';
 import { ServerCall, type ServerCallOptions } from './server-call';
 import { GrpcError } from './status';
@@ -55,7 +54,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     const { clock, toGrpcError, implementations, memory, onAnswer } = options;
     this.#options = options;
-    this.#callOptions = { clock, toGrpcError, memory, onAnswer, framer: new MessageFramer() };
+    this.#callOptions = { clock, toGrpcError, memory, onAnswer };
     this.#implementations = new Map(implementations.map((each) => [each.method.path, each]));
   }
 
