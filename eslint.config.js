@@ -10,7 +10,7 @@ const restrictedGlobals = [
   'setImmediate',
   'queueMicrotask',
   'process',
-].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (floors 0 to 8).' }));
+].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (layers 0 to 8).' }));
 
 module.exports = tseslint.config(
   { ignores: ['dist/', '**/generated/', 'node_modules/', '.tap/', '.cache/'] },

@@ -96,7 +96,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       const value = valueFor(bytes, (writer, each) => writeClientMessage(writer, 1, put(each)));
       return said(world.run(world.client(['a']).optimisticPut(KEY, value, NONE)));
     },
-    above: /^Cannot send optimisticPut as it exceeds 4194304 bytes$/,
+    above: /^Store request optimisticPut is too large: it exceeds 4194304 bytes$/,
   },
   answerBytesMax: {
     largest: WIRE_LIMITS.answerBytesMax,
@@ -112,7 +112,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       await turn();
       return link.failure();
     },
-    above: /^Cannot send an answer as it exceeds 14680064 bytes$/,
+    above: /^Response too large: it exceeds 14680064 bytes$/,
   },
   requestsPerConnectionMax: {
     largest: WIRE_LIMITS.requestsPerConnectionMax - 1,
@@ -147,7 +147,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       await turn();
       return link.failure();
     },
-    above: /^Cannot watch as the connection has 65536 watches$/,
+    above: /^Too many watches: the connection already has 65536$/,
   },
 };
 

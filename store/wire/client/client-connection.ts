@@ -124,7 +124,7 @@ export class ClientConnection implements LinkHandler {
     if (this.#state === 'gone') return;
     const { body } = message;
     if (body.kind === 'hello') this.#greet(body);
-    else if (this.#state !== 'ready') this.close('the replica did not introduce itself');
+    else if (this.#state !== 'ready') this.close('the replica sent no handshake');
     else if (body.kind === 'health') {
       this.#hasLeader = body.hasLeader;
       this.#owner.onHealth(this);
@@ -134,11 +134,11 @@ export class ClientConnection implements LinkHandler {
 
   #greet(hello: Extract<ServerBody, { readonly kind: 'hello' }>): void {
     if (this.#state !== 'dialling') {
-      this.close('the replica introduced itself twice');
+      this.close('the replica sent a second handshake');
       return;
     }
     if (hello.protocolVersion !== PROTOCOL_VERSION) {
-      this.close(`the replica speaks version ${hello.protocolVersion} of the protocol`);
+      this.close(`the replica uses unsupported protocol version ${hello.protocolVersion}`);
       return;
     }
     this.#clusterId = hello.clusterId;

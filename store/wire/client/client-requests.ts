@@ -84,7 +84,9 @@ export class ClientRequests {
   request(body: ClientBody, isWrite: boolean, signal?: AbortSignal): Promise<ServerBody> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) {
-        reject(storeError('STORE_STOPPED', `Cannot ${body.kind} as the client is closed`));
+        reject(
+          storeError('STORE_STOPPED', `Store request ${body.kind} failed: the client is closed`),
+        );
         return;
       }
       const { clock, timeoutMs } = this.#host;
@@ -157,9 +159,12 @@ export class ClientRequests {
       if (pending.connection !== connection) continue;
       this.#sent.delete(id);
       if (pending.isWrite && pending.isSent) {
-        const message = `Cannot tell whether ${pending.body.kind} was done as the connection to`;
+        const message = `Outcome of ${pending.body.kind} unknown: the connection to`;
         pending.reject(
-          storeError('STORE_CONNECTION_LOST', `${message} ${connection.address} ended: ${reason}`),
+          storeError(
+            'STORE_CONNECTION_LOST',
+            `${message} ${connection.address} was lost: ${reason}`,
+          ),
         );
         continue;
       }
@@ -175,7 +180,9 @@ export class ClientRequests {
     this.#cancelSweep?.();
     for (const pending of this.#all()) {
       const code = pending.isWrite && pending.isSent ? 'STORE_CONNECTION_LOST' : 'STORE_STOPPED';
-      pending.reject(storeError(code, `Cannot ${pending.body.kind} as the client is closed`));
+      pending.reject(
+        storeError(code, `Store request ${pending.body.kind} failed: the client is closed`),
+      );
     }
     this.#sent.clear();
     this.#waiting.clear();
@@ -230,7 +237,7 @@ export class ClientRequests {
       this.#sent.delete(id);
       const error = storeError(
         'STORE_TIMEOUT',
-        `Cannot complete ${pending.body.kind} in time: no answer`,
+        `Store request ${pending.body.kind} timed out: no response`,
       );
       pending.reject(error);
       if (pending.connection === undefined) continue;
@@ -240,7 +247,7 @@ export class ClientRequests {
     for (const pending of this.#waiting) {
       if (pending.deadlineMs > nowMs) continue;
       this.#waiting.delete(pending);
-      const message = `Cannot ${pending.body.kind} as no replica can be reached`;
+      const message = `Store request ${pending.body.kind} failed: all replicas are unreachable`;
       pending.reject(
         pending.lastError ?? storeError('STORE_UNREACHABLE', `${message}: ${this.#host.reason()}`),
       );
@@ -264,11 +271,11 @@ function write(connection: ClientConnection, id: number, pending: Pending): Stor
   const { kind } = pending.body;
   try {
     if (connection.write(id, pending.body, pending)) return undefined;
-    const message = `Cannot send ${kind} as it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
+    const message = `Store request ${kind} is too large: it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
     return storeError('STORE_TOO_LARGE', message);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    const message = `Cannot send ${kind} as it has no encoding: ${error.message}`;
+    const message = `Failed to encode store request ${kind}: ${error.message}`;
     return storeError('STORE_INVALID', message, { cause: error });
   }
 }

@@ -115,7 +115,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   /** Sends what was collected, and ends the connection. */
   close(): void {
     this.#cork.flush();
-    this.#link.close(1001, 'replica stops');
+    this.#link.close(1001, 'replica is shutting down');
   }
 
   isCongested(): boolean {
@@ -132,7 +132,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     if (!isVast) writeServerMessage(writer, id, body);
     if (isVast || writer.length - before > answerBytesMax) {
       writer.rewind(before);
-      const message = `Cannot send an answer as it exceeds ${answerBytesMax} bytes`;
+      const message = `Response too large: it exceeds ${answerBytesMax} bytes`;
       const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
       writeServerMessage(writer, id, { kind: 'failure', failure });
     }
@@ -183,7 +183,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   #request(id: number, body: RequestBody): void {
     if (this.#context.isStopping()) {
-      this.#answer(id, body.kind, storeError('STORE_STOPPED', 'Cannot serve as member stops'));
+      this.#answer(
+        id,
+        body.kind,
+        storeError('STORE_STOPPED', 'Request rejected: the member is shutting down'),
+      );
       return;
     }
     this.#requests += 1;
@@ -303,7 +307,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   #openWatch(id: number, { range, startRevision, filter, fragments }: WatchBody): void {
     if (this.#watches.size >= WIRE_LIMITS.watchesPerConnectionMax) {
-      const message = `Cannot watch as the connection has ${this.#watches.size} watches`;
+      const message = `Too many watches: the connection already has ${this.#watches.size}`;
       const failure = toWireFailure(storeError('STORE_OVERLOADED', message));
       this.write(id, { kind: 'watchEnded', failure });
       return;
