@@ -81,7 +81,7 @@ export class Storages {
   of(resource: GroupResource): Storage {
     const storage = this.#byName.get(groupResourceName(resource));
     if (storage === undefined) {
-      throw new Error(`Cannot find a storage as unknown: received ${groupResourceName(resource)}`);
+      throw new Error(`No storage is registered for ${groupResourceName(resource)}`);
     }
     return storage;
   }
