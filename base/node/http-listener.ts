@@ -58,7 +58,7 @@ const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0');
 const NOBODY: Pick<WebHandler, 'onRequest'> = {
   onRequest: (_request, response) => {
     response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
-    response.end('This port speaks the WebSocket protocol of keelson replicas only.\n');
+    response.end('This port serves only the WebSocket protocol of keelson replicas.\n');
   },
 };
 
@@ -173,7 +173,7 @@ export function closerOf(server: Server): () => Promise<void> {
 export function listenOn(server: Server, address: string): Promise<string> {
   const wanted = parseAddress(address);
   if (wanted === undefined) {
-    const message = `Cannot listen as an address is host:port: received ${JSON.stringify(address)}`;
+    const message = `Invalid listen address ${JSON.stringify(address)}: expected host:port`;
     return Promise.reject(nodeError('NETWORK_ADDRESS_UNUSABLE', message));
   }
   return new Promise((resolve, reject) => {

@@ -110,7 +110,8 @@ class NodeHttp2Connection implements Http2Connection {
     if (this.#requests === 0 || session.destroyed) return;
     let isAlive = false;
     const judge = (): void => {
-      if (!isAlive) session.destroy(new Error(`no sign of life for ${PING_TIMEOUT_MS} ms`));
+      if (!isAlive)
+        session.destroy(new Error(`keepalive ping timed out after ${PING_TIMEOUT_MS} ms`));
     };
     // After a stall of this process a sign may have come and not been read: so that comes first.
     const timer = setTimeout(() => setImmediate(judge), PING_TIMEOUT_MS);

@@ -43,30 +43,22 @@ const GAUGES: readonly Row[] = [
     'Index of the last entry that is applied.',
     (f) => f.appliedIndex,
   ],
-  [
-    'etcd_server_proposals_pending',
-    'Commands of this member that are not applied yet.',
-    (f) => f.proposalsPending,
-  ],
+  ['etcd_server_proposals_pending', 'Pending proposals of this member.', (f) => f.proposalsPending],
   ['etcd_debugging_mvcc_current_revision', 'Revision of the store.', (f) => f.revision],
   [
     'etcd_debugging_mvcc_compact_revision',
-    'Revision below which history is forgotten.',
+    'Revision of the last compaction.',
     (f) => f.compactRevision,
   ],
   ['etcd_debugging_mvcc_keys_total', 'Keys of the store.', (f) => f.keys],
   ['etcd_debugging_mvcc_watcher_total', 'Open watches.', (f) => f.watchers],
   [
     'etcd_debugging_mvcc_slow_watcher_total',
-    'Open watches that have not got all events yet.',
+    'Watchers that are behind the current revision.',
     (f) => f.slowWatchers,
   ],
-  [
-    'etcd_server_quota_backend_bytes',
-    'Size of the state above which the cluster refuses what grows.',
-    (f) => f.quotaBytes,
-  ],
-  ['keelson_raft_term', 'Term that this member is in.', (f) => f.term],
+  ['etcd_server_quota_backend_bytes', 'Storage quota in bytes.', (f) => f.quotaBytes],
+  ['keelson_raft_term', 'Current Raft term.', (f) => f.term],
   [
     'keelson_wal_disk_is_healthy',
     '0 while the disk of the log has no space or a sync takes too long.',
@@ -79,12 +71,12 @@ const ALARM_KINDS: readonly AlarmKind[] = ['noSpace', 'corrupt'];
 const COUNTERS: readonly Row[] = [
   [
     'etcd_server_leader_changes_seen_total',
-    'How often this member learned of another leader.',
+    'Leader changes seen by this member.',
     (f) => f.leaderChanges,
   ],
   [
     'etcd_server_proposals_failed_total',
-    'Commands of this member that were given up before they were applied.',
+    'Failed proposals of this member.',
     (f) => f.proposalsFailed,
   ],
 ];
@@ -92,28 +84,28 @@ const COUNTERS: readonly Row[] = [
 const TRAFFIC = [
   {
     name: 'etcd_network_peer_sent_bytes_total',
-    help: 'Bytes of frames sent to other members, by their names.',
+    help: 'Bytes of frames sent to other members, by member name.',
     label: 'To',
     isOfMembers: true,
     read: (traffic: Traffic) => traffic.sentBytes,
   },
   {
     name: 'etcd_network_peer_received_bytes_total',
-    help: 'Bytes of frames received from other members, by their names.',
+    help: 'Bytes of frames received from other members, by member name.',
     label: 'From',
     isOfMembers: true,
     read: (traffic: Traffic) => traffic.receivedBytes,
   },
   {
     name: 'keelson_network_client_sent_bytes_total',
-    help: 'Bytes of frames sent to clients, by the names of their certificates.',
+    help: 'Bytes of frames sent to clients, by certificate common name.',
     label: 'client',
     isOfMembers: false,
     read: (traffic: Traffic) => traffic.sentBytes,
   },
   {
     name: 'keelson_network_client_received_bytes_total',
-    help: 'Bytes of frames received from clients, by the names of their certificates.',
+    help: 'Bytes of frames received from clients, by certificate common name.',
     label: 'client',
     isOfMembers: false,
     read: (traffic: Traffic) => traffic.receivedBytes,
@@ -164,25 +156,25 @@ export class ReplicaMetrics {
     }));
     const size = registry.gauge({
       name: 'etcd_mvcc_db_total_size_in_bytes',
-      help: 'About the space that the state takes on disk.',
+      help: 'Approximate database size on disk.',
     });
     const alarms = registry.gauge({
       name: 'keelson_store_alarms',
-      help: 'Members that an alarm is up for: noSpace refuses what grows, corrupt all writes.',
+      help: 'Members with an active alarm: noSpace rejects writes that add data, corrupt all writes.',
       labelNames: ['kind'],
     });
     const answers = registry.counter({
       name: 'keelson_store_requests_total',
-      help: 'Requests that were answered, by kind; outcome is ok or the code of the failure.',
+      help: 'Completed requests by kind; outcome is ok or the error code.',
       labelNames: ['kind', 'outcome'],
     });
     const rebuilt = registry.gauge({
       name: 'keelson_store_rebuilt_timestamp_seconds',
-      help: 'When the state was last damaged and built anew; 0 for never.',
+      help: 'When the database was last rebuilt after corruption; 0 if never.',
     });
     const memory = registry.gauge({
       name: 'process_resident_memory_bytes',
-      help: 'Memory of this process.',
+      help: 'Resident memory of this process.',
     });
     const bytes = TRAFFIC.map(({ name, help, label, isOfMembers, read }) => ({
       isOfMembers,
