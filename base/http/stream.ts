@@ -61,10 +61,11 @@ export class Http2Stream {
     // After a reset with NO_ERROR, Node would wait for the body to be read, then emit 'end'.
     native.on('aborted', () => process.nextTick(() => native.destroy()));
     native.on('end', () => {
-      if (native.closed) native.destroy();
-      else this.#reader?.onEnd();
+      if (!native.closed) this.#reader?.onEnd();
+      // Deferred until the last write has completed: otherwise Node builds an error for it.
+      else if (!native.destroyed) setImmediate(() => native.destroy());
     });
-    native.on('data', (chunk: Buffer) => this.#receive(chunk));
+    if (!native.endAfterHeaders) native.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
   /** Memory held by response data that the client has not yet taken. */
@@ -83,13 +84,15 @@ export class Http2Stream {
 
   /** Sets the reader, before any data arrives. */
   attach(reader: StreamReader): void {
-    if (!this.#isClosed) this.#reader = reader;
+    if (this.#isClosed) return;
+    this.#reader = reader;
+    if (this.#native.endAfterHeaders) reader.onEnd();
   }
 
   /** Asks for more of the request body. */
   grant(): void {
     this.#ungrantedBytes = 0;
-    this.#native.resume();
+    if (this.#native.isPaused()) this.#native.resume();
   }
 
   /** Sends `100 Continue`. */
@@ -174,9 +177,12 @@ export class Http2Stream {
 
   #finish(): void {
     const native = this.#native;
+    // Node resets a stream that was never read, which could overtake the end of the response.
+    native.resume();
     if (!native.writableEnded) native.end();
     // A gRPC client keeps its side of a streaming call open until it sees the reset.
-    if (!native.readableEnded) this.#resetAfter(this.#trailers === undefined ? DISCARD_MS : 1);
+    const isUploading = !native.endAfterHeaders && !native.readableEnded;
+    if (isUploading) this.#resetAfter(this.#trailers === undefined ? DISCARD_MS : 1);
     this.#close();
   }
 

@@ -6,7 +6,7 @@ import {
   type Http2Stream,
   type StreamReader,
 } from '../../../base/http';
-import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
+import { ABORTED } from '../../../base/async/shared-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import type { Peer } from './client-certificate';
@@ -43,7 +43,7 @@ const NO_BYTES = Buffer.alloc(0);
 export class Http2Exchange implements StreamReader {
   readonly #options: ExchangeOptions;
   readonly #stream: Http2Stream;
-  readonly #controller = sharedAbortController();
+  readonly #controller = new AbortController();
   /** What has come of it, and room for more. Copied: a piece may hold many times its memory. */
   #body: Buffer = NO_BYTES;
   #bytes = 0;

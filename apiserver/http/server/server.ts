@@ -10,7 +10,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
-import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
+import { ABORTED } from '../../../base/async/shared-abort';
 import { HEADER_BYTES_MAX, utf8HeaderValue } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
@@ -187,7 +187,7 @@ export class ApiHttpServer {
     upgrade?: UpgradeRequest,
   ): Promise<void> {
     const { handle, logger } = this.#options;
-    const controller = sharedAbortController();
+    const controller = new AbortController();
     this.#busy.add(controller);
     const abort = (): void => controller.abort(ABORTED);
     response.on('close', abort);
