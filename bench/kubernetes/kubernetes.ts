@@ -16,7 +16,8 @@ const USER = 'bench';
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const OBJECTS = 500;
 const ROUNDS = 2;
-const WARM_UP_SECONDS = 3;
+/** V8 needs tens of thousands of requests to optimize the code. */
+const WARM_UP_SECONDS = 6;
 
 /** The loads. Creates go to another namespace, so that both servers list the same objects. */
 export const KUBERNETES_PARTS = {
