@@ -157,3 +157,15 @@ t.test('AbortSignal.any sees a client disconnect', async (t) => {
     [{ name: 'AbortError' }, { name: 'AbortError' }],
   );
 });
+
+const keepsSpaces = Number.parseInt(process.versions.node) >= 24;
+const needsNode24 = {
+  skip: keepsSpaces ? false : 'older Node.js drops the header (docs/limits.md)',
+};
+
+t.test('an impersonation header that ends in a space is kept', needsNode24, async (t) => {
+  const session = await session2(await startServer(t, echo));
+  t.teardown(() => session.destroy());
+  const text = await textOf(session.request({ ':path': '/', 'impersonate-group': 'dev ' }));
+  t.match(JSON.parse(text), { groups: 'dev ' });
+});
