@@ -98,9 +98,15 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   return async (request) => {
     const context = newContext(parts, request);
     const response = await run(context);
-    const own = { 'audit-id': context.auditId, 'cache-control': 'no-cache, private' };
+    // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
+    const headers = {
+      'audit-id': context.auditId,
+      'cache-control': 'no-cache, private',
+      ...response.headers,
+    };
+    const complete = { ...response, headers };
     const warning = context.warnings.headers();
-    return withHeaders(response, warning.length === 0 ? own : { ...own, warning });
+    return warning.length === 0 ? complete : withHeaders(complete, { warning });
   };
 }
 
