@@ -1,12 +1,11 @@
 import t from 'tap';
 import {
-  checkExpression,
+  compileExpression,
   CostExceeded,
   dyn,
   errorText,
   Evaluator,
   ExpressionError,
-  parseExpression,
   typeNamed,
   type CelValue,
   type Type,
@@ -40,9 +39,9 @@ const types = new Map([['self', self]]);
 const values = new Map([['self', mapValue(fields)]]);
 
 function evaluate(text: string, budget = 1_000_000): CelValue {
-  const node = parseExpression(text);
-  checkExpression(node, types);
-  return new Evaluator(budget).evaluate(node, values);
+  const compiled = compileExpression(text, types, 'stored');
+  if (compiled instanceof Error) throw compiled;
+  return new Evaluator(budget).evaluate(compiled.node, values);
 }
 
 t.test('expressions that are true', (t) => {
@@ -233,5 +232,49 @@ t.test('what costs little takes little time', (t) => {
     `(bytes('${long}') + bytes('${long}')).size() == 1200000`,
   ];
   for (const expression of expressions) t.ok(evaluate(expression), expression.slice(0, 40));
+  t.end();
+});
+
+const isValid = (text: string) => !(compileExpression(text, types, 'new') instanceof Error);
+
+t.test('the grammar is that of cel-go', (t) => {
+  const expressions = [
+    '.5 == 5e-1 && 0x1F == 31 && 010 == 10 && -9223372036854775808 < 0 && 3 -1 == 2',
+    String.raw`r'\' == '\\' && br'a' == b'\141' && '\xe9' == '\u00e9' && '''a'b''' == "a'b"`,
+    String.raw`size(b'é') == 2 && size(b'\xe9') == 1`,
+    '1 == 1 in [true] // comment',
+    `[${'1,'.repeat(1001)}].size() == 1001`,
+    '[1].all(prototype, prototype < .self.n)',
+    "type(duration('1s')) == google.protobuf.Duration",
+    "b'a' < bytes(b'b') && timestamp(60) == timestamp('1970-01-01T00:01:00Z')",
+    'self != null && self.port != null',
+    `${'!'.repeat(20_000)}true`,
+    `${'true && '.repeat(5000)}true`,
+  ];
+  for (const text of expressions) t.ok(isValid(text) && evaluate(text), text.slice(0, 60));
+  const invalid = [
+    String.raw`'\d' == ''`,
+    "'a\nb' == ''",
+    '[1].all(if, true)',
+    '('.repeat(20_000),
+    `1${' + 1'.repeat(20_000)} > 0`,
+    `self.port${'.a'.repeat(20_000)}`,
+    `'${'a'.repeat(100_000)}' == ''`,
+  ];
+  for (const text of invalid) t.notOk(isValid(text), text.slice(0, 60));
+  t.end();
+});
+
+t.test('what only keelson 0.1.0 accepted is rejected when new, and runs when stored', (t) => {
+  const expressions = [
+    'cel.bind(x, self.n, x > 1)',
+    'self.n != null && self.list != null',
+    '9223372036854775808 > 0',
+    'true == 1 < 2',
+    "size('a',) == 1",
+    'true ? true ? true : false : false',
+    String.raw`r'\''.size() == 2`,
+  ];
+  for (const text of expressions) t.same([isValid(text), evaluate(text)], [false, true], text);
   t.end();
 });

@@ -4,7 +4,7 @@
  * value; what does not exist is refused here and never ignored.
  */
 import { callFunction, callOf, isFunction, overloadsFor } from './functions';
-import { ExpressionError, macroOf, type Macro, type Node } from './syntax';
+import { ExpressionError, macroOf, type Dialect, type Macro, type Node } from './syntax';
 import { accepts, common, dyn, typeNamed, typeText, type Type } from './cel-type';
 import { EvaluationError } from './values';
 
@@ -23,6 +23,7 @@ export interface CheckedExpression {
 /** What is known where a part of an expression stands. */
 interface Scope {
   readonly names: TypeScope;
+  readonly dialect: Dialect;
   /** Whether lists and maps may have items of several types: what is formatted may. */
   readonly isMixed: boolean;
   /** Filled with the types of all parts. */
@@ -37,7 +38,18 @@ const [bool, int, string] = ['bool', 'int', 'string'].map((name) => typeNamed(na
 
 /** Names that stand for types, for `type(x) == int`. */
 export const typeNames: readonly string[] = [
-  ...['int', 'double', 'string', 'bool', 'bytes', 'list', 'map', 'null_type'],
+  'int',
+  'double',
+  'string',
+  'bool',
+  'bytes',
+  'list',
+  'map',
+  'null_type',
+  'optional_type',
+  'type',
+  'google.protobuf.Duration',
+  'google.protobuf.Timestamp',
 ];
 
 /**
@@ -47,9 +59,13 @@ export const typeNames: readonly string[] = [
 const keyTypes: ReadonlySet<string> = new Set(['bool', 'double', 'dyn', 'int', 'string']);
 
 /** Finds the types of an expression; throws an {@link ExpressionError} if it cannot be used. */
-export function checkExpression(node: Node, names: TypeScope): CheckedExpression {
+export function checkExpression(
+  node: Node,
+  names: TypeScope,
+  dialect: Dialect = 'kubernetes',
+): CheckedExpression {
   const types = new Map<Node, Type>();
-  return { node, type: typeOf(node, { names, isMixed: false, types }), types };
+  return { node, type: typeOf(node, { names, dialect, isMixed: false, types }), types };
 }
 
 function typeOf(node: Node, scope: Scope): Type {
@@ -73,7 +89,7 @@ function judge(node: Node, scope: Scope): Type {
     case '[]':
     case '[?]': {
       const [container, key] = node.args;
-      const found = itemType(typeOf(container, scope), typeOf(key, scope), node);
+      const found = itemType(typeOf(container, scope), typeOf(key, scope), node, scope);
       return node.op === '[?]' && found.name !== 'optional' ? typeNamed('optional', found) : found;
     }
     case 'list':
@@ -93,7 +109,8 @@ function judge(node: Node, scope: Scope): Type {
       const [condition, yes, no] = node.args;
       const types = [condition, yes, no].map((each) => typeOf(each, scope));
       const [asked = dyn, first = dyn, second = dyn] = types;
-      if (!fits(bool, asked) || !fits(first, second)) throw mismatch('_?_:_', types, node);
+      if (!fits(scope, bool, asked) || !fits(scope, first, second))
+        throw mismatch('_?_:_', types, node);
       return common(first, second);
     }
     case 'call':
@@ -105,13 +122,13 @@ function judge(node: Node, scope: Scope): Type {
     default: {
       const [left, right] = node.args;
       const types = [typeOf(left, scope), typeOf(right, scope)];
-      return operatorType(node.op, types, node);
+      return operatorType(node.op, types, node, scope);
     }
   }
 }
 
 function literalType(node: Node & { readonly op: 'value' }): Type {
-  const value: unknown = node.args;
+  const value = node.args;
   if (value === null) return typeNamed('null');
   switch (typeof value) {
     case 'bigint':
@@ -123,8 +140,7 @@ function literalType(node: Node & { readonly op: 'value' }): Type {
     case 'boolean':
       return bool;
     default:
-      if (value instanceof Uint8Array) return typeNamed('bytes');
-      throw new ExpressionError('unsigned integers are not supported by keelson', node.start);
+      return typeNamed('bytes');
   }
 }
 
@@ -148,12 +164,13 @@ function fieldType(type: Type, name: string, node: Node): Type {
   return found;
 }
 
-function itemType(container: Type, key: Type, node: Node): Type {
+function itemType(container: Type, key: Type, node: Node, scope: Scope): Type {
   const [first = dyn, second = dyn] = container.of;
   if (container.name === 'dyn') return dyn;
-  if (container.name === 'optional') return typeNamed('optional', itemType(first, key, node));
-  if (container.name === 'list' && fits(int, key)) return first;
-  if (container.name === 'map' && fits(first, key)) return second;
+  if (container.name === 'optional')
+    return typeNamed('optional', itemType(first, key, node, scope));
+  if (container.name === 'list' && fits(scope, int, key)) return first;
+  if (container.name === 'map' && fits(scope, first, key)) return second;
   throw mismatch('_[_]', [container, key], node);
 }
 
@@ -161,7 +178,7 @@ function commonType(nodes: readonly Node[], scope: Scope): Type {
   let all: Type | undefined;
   for (const node of nodes) {
     const type = typeOf(node, scope);
-    if (all !== undefined && !scope.isMixed && !fits(all, type) && !fits(type, all)) {
+    if (all !== undefined && !scope.isMixed && !fits(scope, all, type) && !fits(scope, type, all)) {
       const text = `expected type '${typeText(all)}' but found '${typeText(type)}'`;
       throw new ExpressionError(text, node.start);
     }
@@ -170,21 +187,21 @@ function commonType(nodes: readonly Node[], scope: Scope): Type {
   return all ?? dyn;
 }
 
-function operatorType(operator: string, types: readonly Type[], node: Node): Type {
+function operatorType(operator: string, types: readonly Type[], node: Node, scope: Scope): Type {
   const [left = dyn, right = dyn] = types;
   const name = `_${operator}_`;
   switch (operator) {
     case '&&':
     case '||':
-      if (!fits(bool, left) || !fits(bool, right)) throw mismatch(name, types, node);
+      if (!fits(scope, bool, left) || !fits(scope, bool, right)) throw mismatch(name, types, node);
       return bool;
     case '==':
     case '!=':
-      if (!fits(left, right) && !fits(right, left)) throw mismatch(name, types, node);
+      if (!fits(scope, left, right) && !fits(scope, right, left)) throw mismatch(name, types, node);
       return bool;
     case 'in': {
       if (right.name !== 'list') return functionType('@in', types, node);
-      if (!fits(right.of[0] ?? dyn, left)) throw mismatch('@in', types, node);
+      if (!fits(scope, right.of[0] ?? dyn, left)) throw mismatch('@in', types, node);
       return bool;
     }
     default:
@@ -194,7 +211,9 @@ function operatorType(operator: string, types: readonly Type[], node: Node): Typ
 
 function callType(node: Node, scope: Scope): Type {
   const macro = macroOf(node);
-  if (macro !== undefined) return macroType(macro, node, scope);
+  // Kubernetes does not enable cel-go's bindings extension.
+  const isEnabled = macro?.name !== 'bind' || scope.dialect === 'legacy';
+  if (macro !== undefined && isEnabled) return macroType(macro, node, scope);
   const { name, args } = callOf(node) ?? { name: '', args: [] };
   if (name === 'has') {
     const [field] = args;
@@ -240,11 +259,15 @@ function functionType(name: string, types: readonly Type[], node: Node): Type {
 function macroType(macro: Macro, node: Node, scope: Scope): Type {
   const { name, condition, body } = macro;
   const range = typeOf(macro.range, scope);
+  const [first, second] = macro.variables;
+  if (first === second && scope.dialect !== 'legacy') {
+    throw new ExpressionError(`duplicate variable name: ${String(first)}`, node.start);
+  }
   const names = new Map(scope.names);
   const types = variableTypes(macro, range, node);
   macro.variables.forEach((variable, i) => names.set(variable, types[i] ?? dyn));
   const inner = { ...scope, names };
-  if (condition !== undefined && !fits(bool, typeOf(condition, inner))) {
+  if (condition !== undefined && !fits(scope, bool, typeOf(condition, inner))) {
     throw mismatch(name, [range], node);
   }
   const result = typeOf(body, inner);
@@ -261,13 +284,14 @@ function macroType(macro: Macro, node: Node, scope: Scope): Type {
     case 'transformMap':
       return typeNamed('map', types[0] ?? dyn, result);
     case 'transformMapEntry':
-      if (!fits(typeNamed('map', dyn, dyn), result)) throw mismatch(name, [range, result], node);
+      if (!fits(scope, typeNamed('map', dyn, dyn), result))
+        throw mismatch(name, [range, result], node);
       return result;
     case 'sortBy':
       functionType('.sort', [typeNamed('list', result)], node);
       return range;
     default:
-      if (!fits(bool, result)) throw mismatch(name, [range, result], node);
+      if (!fits(scope, bool, result)) throw mismatch(name, [range, result], node);
       return name === 'filter' ? typeNamed('list', types[0] ?? dyn) : bool;
   }
 }
@@ -287,8 +311,13 @@ function variableTypes({ name, variables }: Macro, range: Type, node: Node): rea
   throw new ExpressionError(`${text} (must be list, map, or dynamic)`, node.start);
 }
 
-function fits(wanted: Type, given: Type): boolean {
-  return given.name === 'null' || wanted.name === 'null' || accepts(wanted, given, new Map());
+/** Only objects and opaque types such as timestamps can be null, whatever a schema's `nullable`. */
+const NEVER_NULL = ['bool', 'bytes', 'double', 'int', 'list', 'map', 'string', 'type'];
+
+function fits({ dialect }: Scope, wanted: Type, given: Type): boolean {
+  const names = [wanted.name, given.name];
+  if (!names.includes('null')) return accepts(wanted, given, new Map());
+  return dialect === 'legacy' || !names.some((name) => NEVER_NULL.includes(name));
 }
 
 function mismatch(name: string, types: readonly Type[], node: Node): ExpressionError {

@@ -51,7 +51,7 @@ export class Evaluator {
     this.#spend(1);
     switch (node.op) {
       case 'value':
-        return node.args as CelValue;
+        return node.args;
       case 'id':
         return valueOfName(node.args, scope);
       case '.':

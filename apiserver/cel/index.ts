@@ -1,8 +1,10 @@
 /** The Common Expression Language as Kubernetes has it, as pure functions (floor 1). */
 export { checkExpression, type CheckedExpression, type TypeScope } from './check';
+export { compileExpression, type Origin } from './compile';
 export { estimateCost } from './cost';
 export { CostExceeded, Evaluator, type Scope } from './evaluate';
-export { errorText, ExpressionError, mentions, parseExpression, type Node } from './syntax';
+export { parseExpression } from './parser';
+export { errorText, ExpressionError, mentions, RESERVED_WORDS, type Node } from './syntax';
 export { dyn, typeNamed, type Type } from './cel-type';
 export {
   EvaluationError,

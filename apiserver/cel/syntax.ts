@@ -1,11 +1,60 @@
-/**
- * The syntax of CEL expressions. A package parses them; what they mean is decided in this folder,
- * where every step is counted: the package's own evaluation cannot be stopped.
- */
-import { Environment, ParseError, type ASTNode } from '@marcbachmann/cel-js';
+/** The syntax tree of a CEL expression, its macros, and errors that point into its text. */
 
-/** A part of an expression. */
-export type Node = ASTNode;
+/**
+ * `legacy` is the looser language that keelson 0.1.0 accepted, for what it stored: `cel.bind`, null
+ * in place of any type, a lower precedence of `==`, and a few more spellings.
+ */
+export type Dialect = 'kubernetes' | 'legacy';
+
+/** An operator between two operands. */
+export type BinaryOperator =
+  '||' | '&&' | '==' | '!=' | '<' | '<=' | '>' | '>=' | 'in' | '+' | '-' | '*' | '/' | '%';
+
+interface NodeOf<Op, Args> {
+  readonly op: Op;
+  readonly args: Args;
+  /** The index in the text that errors point at: the operator, or the start of a leaf. */
+  readonly start: number;
+}
+
+/** A part of an expression. `rcall` is a call with a receiver. */
+export type Node =
+  | NodeOf<'value', null | boolean | bigint | number | string | Uint8Array>
+  | NodeOf<'id', string>
+  | NodeOf<'.' | '.?', readonly [object: Node, field: string]>
+  | NodeOf<'[]' | '[?]', readonly [container: Node, key: Node]>
+  | NodeOf<'list', readonly Node[]>
+  | NodeOf<'map', readonly (readonly [key: Node, value: Node])[]>
+  | NodeOf<'?:', readonly [condition: Node, whenTrue: Node, whenFalse: Node]>
+  | NodeOf<'call', readonly [name: string, args: readonly Node[]]>
+  | NodeOf<'rcall', readonly [name: string, receiver: Node, args: readonly Node[]]>
+  | NodeOf<'!_' | '-_', Node>
+  | NodeOf<BinaryOperator, readonly [left: Node, right: Node]>;
+
+/** Words that cannot name a variable or a function. */
+export const RESERVED_WORDS: ReadonlySet<string> = new Set([
+  'as',
+  'break',
+  'const',
+  'continue',
+  'else',
+  'false',
+  'for',
+  'function',
+  'if',
+  'import',
+  'in',
+  'let',
+  'loop',
+  'namespace',
+  'null',
+  'package',
+  'return',
+  'true',
+  'var',
+  'void',
+  'while',
+]);
 
 /** What is wrong with an expression, and where. */
 export class ExpressionError extends Error {
@@ -19,36 +68,21 @@ export class ExpressionError extends Error {
   }
 }
 
-const environment = new Environment({ enableOptionalTypes: true });
-
-/** Whoever follows an expression calls itself for each level; the package has no limit for all. */
-const DEPTH_MAX = 1000;
-
-function isTooDeep(root: Node): boolean {
+/** Returns the depth of a tree; that of a leaf is 0. Uses no recursion, so any depth is safe. */
+export function depthOf(root: Node): number {
+  let deepest = 0;
   const rest: (readonly [part: unknown, depth: number])[] = [[root, 0]];
   for (let next = rest.pop(); next !== undefined; next = rest.pop()) {
     const [part, depth] = next;
-    if (depth > DEPTH_MAX) return true;
+    if (isNode(part)) deepest = Math.max(deepest, depth);
     if (Array.isArray(part)) for (const each of part) rest.push([each, depth]);
     else if (isNode(part)) rest.push([part.args, depth + 1]);
   }
-  return false;
+  return deepest;
 }
 
 function isNode(part: unknown): part is Node {
   return typeof part === 'object' && part !== null && 'op' in part && 'args' in part;
-}
-
-/** Parses an expression; throws an {@link ExpressionError}. */
-export function parseExpression(text: string): Node {
-  try {
-    const { ast } = environment.parse(text);
-    if (!isTooDeep(ast)) return ast;
-    throw new ExpressionError(`expression recursion limit exceeded: ${String(DEPTH_MAX)}`, 0);
-  } catch (error) {
-    if (!(error instanceof ParseError)) throw error;
-    throw new ExpressionError(`Syntax error: ${error.summary}`, error.range?.start ?? 0);
-  }
 }
 
 /** k8s: the text of a fault, with the line that it is in and a mark under its place. */

@@ -106,8 +106,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^@peculiar\//, /^base\/node\/certificates\.ts$/],
   [/^commander$/, /^cli\//],
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
-  [/^yaml$/, /^apiserver\/machinery\/yaml\.ts$/],
-  [/^@marcbachmann\/cel-js$/, /^apiserver\/cel\/syntax\.ts$/],
+  [/^js-yaml$/, /^apiserver\/machinery\/yaml\//],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
   [/^node:fs\/promises$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],

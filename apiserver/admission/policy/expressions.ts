@@ -3,14 +3,13 @@
  * about each write that it is for. k8s: admission/plugin/policy/validating.
  */
 import {
-  checkExpression,
+  compileExpression,
   CostExceeded,
   dyn,
   errorText,
   EvaluationError,
   Evaluator,
   ExpressionError,
-  parseExpression,
   type CelMap,
   type CelValue,
   type Node,
@@ -49,21 +48,12 @@ export function policyErrors(policy: KubernetesObject): readonly FieldError[] {
     objectsAt(policy, 'spec', list).flatMap((each, i) => {
       const text = textAt(each, field);
       if (text === '') return [];
-      const found = compiled(text);
+      const found = compileExpression(text, TYPES, 'new');
       if (!(found instanceof ExpressionError)) return [];
       const detail = `compilation failed: ${errorText(text, found)}`;
       return [invalidField(`spec.${list}[${String(i)}].${field}`, text, detail)];
     }),
   );
-}
-
-function compiled(text: string): Node | ExpressionError {
-  try {
-    return checkExpression(parseExpression(text), TYPES).node;
-  } catch (error) {
-    if (error instanceof ExpressionError) return error;
-    throw error;
-  }
 }
 
 /** Why a policy is against a write. */
@@ -169,7 +159,10 @@ const nodes = new Map<string, Node | Error>();
 const NODES_MAX = 10_000;
 
 function nodeOf(text: string): Node | Error {
-  const found = nodes.get(text) ?? compiled(text);
+  const known = nodes.get(text);
+  if (known !== undefined) return known;
+  const compiled = compileExpression(text, TYPES, 'stored');
+  const found = compiled instanceof Error ? compiled : compiled.node;
   if (nodes.size >= NODES_MAX) nodes.clear();
   nodes.set(text, found);
   return found;

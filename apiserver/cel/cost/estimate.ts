@@ -74,9 +74,6 @@ class Estimator {
       case '||':
         return this.#made(node, total(parts(node.args)));
       case '-_':
-        // A negative number is one literal.
-        if (node.args.op === 'value') return this.#made(node, 0);
-        return this.#call(node, node.op, parts([node.args]));
       case '!_':
         return this.#call(node, node.op, parts([node.args]));
       case 'call':

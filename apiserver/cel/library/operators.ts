@@ -48,6 +48,10 @@ const comparisons: Readonly<Record<string, Compare>> = {
 function comparisonLibrary(): Library {
   const entries = Object.entries(comparisons).flatMap(([name, compare]) => [
     ...ordered.map(([a, b]) => [`${name}(${a}, ${b}): bool`, compare] as const),
+    [
+      `${name}(bytes, bytes): bool`,
+      (a: Uint8Array, b: Uint8Array) => compare(Buffer.compare(a, b), 0),
+    ] as const,
     ...timed.map(([a, b]) => {
       const run = (x: Instant, y: Instant): boolean => compare(x.nanos, y.nanos);
       return [`${name}(${a}, ${b}): bool`, run] as const;
@@ -56,10 +60,18 @@ function comparisonLibrary(): Library {
   return Object.fromEntries<Implementation>(entries);
 }
 
-const later = ({ nanos }: Instant, by: bigint): Instant => ({
-  kind: 'timestamp',
-  nanos: nanos + by,
-});
+/** The start of the year 1 and of the year 10000. */
+const TIMESTAMP_MIN = -62_135_596_800n * 1_000_000_000n;
+const TIMESTAMP_END = 253_402_300_800n * 1_000_000_000n;
+
+/** A timestamp within CEL's range; fails for any other. */
+export function timestampAt(nanos: bigint): Instant {
+  if (nanos < TIMESTAMP_MIN || nanos >= TIMESTAMP_END)
+    throw new EvaluationError('timestamp overflow');
+  return { kind: 'timestamp', nanos };
+}
+
+const later = ({ nanos }: Instant, by: bigint): Instant => timestampAt(nanos + by);
 const lasting = (nanos: bigint): Duration => ({ kind: 'duration', nanos: int64(nanos) });
 
 /** The operators, under the names that errors show. */

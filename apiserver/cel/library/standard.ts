@@ -9,7 +9,7 @@ import {
   type Instant,
   type Library,
 } from '../values';
-import { int64 } from './operators';
+import { int64, timestampAt } from './operators';
 import { textOf } from './texts';
 import { parseDuration, parseInstant } from './times';
 
@@ -67,13 +67,23 @@ export const standardFunctions: Library = {
     return parsed(isTrue || isFalse ? isTrue : undefined, text, 'bool');
   },
   'bytes(string): bytes': (text: string) => new TextEncoder().encode(text),
+  'bytes(bytes): bytes': (value: Uint8Array) => value,
+  'timestamp(int): timestamp': (seconds: bigint) => timestampAt(seconds * 1_000_000_000n),
   'timestamp(string): timestamp': (text: string) => parsed(parseInstant(text), text, 'timestamp'),
   'timestamp(timestamp): timestamp': (value: Instant) => value,
   'duration(string): duration': (text: string) => parsed(parseDuration(text), text, 'duration'),
   'duration(duration): duration': (value: Duration) => value,
 };
 
+/** The kinds whose type has another name. */
+const TYPE_NAMES: Readonly<Record<string, string>> = {
+  null: 'null_type',
+  optional: 'optional_type',
+  duration: 'google.protobuf.Duration',
+  timestamp: 'google.protobuf.Timestamp',
+};
+
 function typeNameOf(value: CelValue): string {
   const kind = kindOf(value);
-  return kind === 'null' ? 'null_type' : kind;
+  return TYPE_NAMES[kind] ?? kind;
 }

@@ -1,13 +1,13 @@
 /** The rules of a schema, parsed and judged once (k8s: schema/cel/compilation.go). */
 import {
-  checkExpression,
+  compileExpression,
   errorText,
   estimateCost,
   ExpressionError,
   mentions,
-  parseExpression,
   typeNamed,
   type Node,
+  type Origin,
   type Type,
 } from '../../../cel';
 import type { StructuralSchema, ValidationRule } from '../../../schema';
@@ -28,21 +28,28 @@ export interface CompiledRule {
   readonly usesOldSelf: boolean;
 }
 
-const known = new WeakMap<StructuralSchema, readonly CompiledRule[]>();
+const known: Record<Origin, WeakMap<StructuralSchema, readonly CompiledRule[]>> = {
+  new: new WeakMap(),
+  stored: new WeakMap(),
+};
 
 /** The rules of a schema itself; `isRoot` if it describes a custom resource. */
-export function compiledRules(schema: StructuralSchema, isRoot: boolean): readonly CompiledRule[] {
+export function compiledRules(
+  schema: StructuralSchema,
+  isRoot: boolean,
+  origin: Origin = 'stored',
+): readonly CompiledRule[] {
   const rules = schema['x-kubernetes-validations'] ?? [];
   if (rules.length === 0) return [];
-  const found = known.get(schema);
+  const found = known[origin].get(schema);
   if (found !== undefined) return found;
   const type = typeOfSchema(schema, isRoot || isEmbedded(schema));
-  const compiled = rules.map((rule) => compileRule(rule, type));
-  known.set(schema, compiled);
+  const compiled = rules.map((rule) => compileRule(rule, type, origin));
+  known[origin].set(schema, compiled);
   return compiled;
 }
 
-function compileRule(rule: ValidationRule, self: Type | undefined): CompiledRule {
+function compileRule(rule: ValidationRule, self: Type | undefined, origin: Origin): CompiledRule {
   if (self === undefined) {
     const problem = 'failed to convert to declType for CEL validation rules';
     const nothing = { expression: undefined, message: undefined, messageProblem: undefined };
@@ -53,12 +60,12 @@ function compileRule(rule: ValidationRule, self: Type | undefined): CompiledRule
     ['self', self],
     ['oldSelf', oldSelf],
   ]);
-  const own = compile(rule.rule ?? '', scope, { self, wanted: 'bool' });
+  const own = compile(rule.rule ?? '', scope, { self, origin, wanted: 'bool' });
   const { messageExpression = '' } = rule;
   const text =
     messageExpression === ''
       ? undefined
-      : compile(messageExpression, scope, { self, wanted: 'string' });
+      : compile(messageExpression, scope, { self, origin, wanted: 'string' });
   const messageProblem = text?.problem?.replace(/^cel expression/, 'messageExpression');
   return {
     rule,
@@ -81,18 +88,22 @@ interface Compilation {
 function compile(
   expression: string,
   scope: ReadonlyMap<string, Type>,
-  { self, wanted }: { readonly self: Type; readonly wanted: 'bool' | 'string' },
+  {
+    self,
+    origin,
+    wanted,
+  }: { readonly self: Type; readonly origin: Origin; readonly wanted: 'bool' | 'string' },
 ): Compilation {
-  try {
-    const checked = checkExpression(parseExpression(expression), scope);
-    const { name } = checked.type;
-    if (name === wanted || name === 'dyn') {
-      return { node: checked.node, problem: undefined, cost: estimateCost(checked, self) };
-    }
-    return { node: undefined, problem: `cel expression must evaluate to a ${wanted}`, cost: 0 };
-  } catch (error) {
-    if (!(error instanceof ExpressionError)) throw error;
-    const problem = `compilation failed: ${errorText(expression, error)}`;
+  const checked = compileExpression(expression, scope, origin);
+  if (checked instanceof ExpressionError) {
+    const problem = `compilation failed: ${errorText(expression, checked)}`;
     return { node: undefined, problem, cost: 0 };
   }
+  const { name } = checked.type;
+  // cel-go infers more types than we do, so only a field that is declared dynamic is surely wrong.
+  const isDeclared = checked.node.op === 'id' || checked.node.op === '.';
+  if (name === wanted || (name === 'dyn' && (origin === 'stored' || !isDeclared))) {
+    return { node: checked.node, problem: undefined, cost: estimateCost(checked, self) };
+  }
+  return { node: undefined, problem: `cel expression must evaluate to a ${wanted}`, cost: 0 };
 }

@@ -58,7 +58,7 @@ function ownErrors(
   total: TotalCost,
 ): readonly FieldError[] {
   const { isRoot, uncorrelated, count, isOld } = place;
-  return compiledRules(schema, isRoot).flatMap((compiled, i) => {
+  return compiledRules(schema, isRoot, 'new').flatMap((compiled, i) => {
     const { rule, problem, messageProblem, usesOldSelf, messageCost } = compiled;
     const here = `${at}.x-kubernetes-validations[${String(i)}]`;
     const shown: JsonObject = { ...rule };

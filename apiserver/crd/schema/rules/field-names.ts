@@ -1,9 +1,6 @@
 /** Names of fields as CEL has them: what is no name there is written out (k8s: cel.Escape). */
+import { RESERVED_WORDS } from '../../../cel';
 
-const reserved: ReadonlySet<string> = new Set([
-  ...['true', 'false', 'null', 'in', 'as', 'break', 'const', 'continue', 'else', 'for', 'function'],
-  ...['if', 'import', 'let', 'loop', 'package', 'namespace', 'return', 'var', 'void', 'while'],
-]);
 const escapes = [
   ['__', '__underscores__'],
   ['.', '__dot__'],
@@ -14,13 +11,13 @@ const escapes = [
 /** The name of a field in CEL; undefined if it has none. */
 export function escapedName(name: string): string | undefined {
   if (!/^[a-zA-Z_./-][a-zA-Z0-9_./-]*$/.test(name)) return undefined;
-  if (reserved.has(name)) return `__${name}__`;
+  if (RESERVED_WORDS.has(name)) return `__${name}__`;
   return escapes.reduce((text, [plain, escape]) => text.replaceAll(plain, escape), name);
 }
 
 /** The field that an escaped name stands for. */
 export function plainName(name: string): string {
   const [, word = ''] = /^__(.+)__$/.exec(name) ?? [];
-  if (reserved.has(word)) return word;
+  if (RESERVED_WORDS.has(word)) return word;
   return escapes.reduceRight((text, [plain, escape]) => text.replaceAll(escape, plain), name);
 }

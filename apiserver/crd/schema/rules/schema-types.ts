@@ -2,7 +2,7 @@
  * The types that rules see in a schema, with the most that their values can hold: by that the cost
  * of a rule is estimated (k8s: apiserver/pkg/cel/common/schemas.go).
  */
-import { typeNamed, type Type } from '../../../cel';
+import { RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
 import type { StructuralSchema } from '../../../schema';
 import { escapedName } from './field-names';
 
@@ -59,7 +59,10 @@ function fieldsOf(
   for (const [name, property] of Object.entries(properties)) {
     const [escaped, type] = [escapedName(name), typeOfSchema(property, isEmbedded(property))];
     const isKnown = isResource && fields.has(name);
-    if (escaped !== undefined && type !== undefined && !isKnown) fields.set(escaped, type);
+    if (escaped === undefined || type === undefined || isKnown) continue;
+    fields.set(escaped, type);
+    // Both `self.namespace` and `self.__namespace__` work.
+    if (RESERVED_WORDS.has(name)) fields.set(name, type);
   }
   return fields;
 }
