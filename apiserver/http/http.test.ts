@@ -108,9 +108,11 @@ t.test('warnings are escaped, not repeated, and bounded (K38)', (t) => {
   const warnings = new Warnings(60);
   warnings.add('unknown field "spec.zz"');
   warnings.add('unknown field "spec.zz"');
-  warnings.add('a'.repeat(100));
-  warnings.add('line\nbreak');
-  t.same(warnings.headers(), ['299 - "unknown field \\"spec.zz\\""', '299 - "line break"']);
+  warnings.add('größe\n\x9b名');
+  t.same(warnings.headers(), ['299 - "unknown field \\"spec.zz\\""', '299 - "größe 名"']);
+  warnings.add('a'.repeat(1000));
+  warnings.add('past the limit');
+  t.same(warnings.headers().slice(2), [`299 - "${'a'.repeat(256)}"`]);
   t.end();
 });
 

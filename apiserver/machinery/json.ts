@@ -2,6 +2,7 @@
  * JSON in and out. Bodies of clients go through the exact parser of `json-parser.ts`; what this
  * server wrote itself goes through `JSON.parse`, unless it holds a number that needs its digits.
  */
+import { goQuote } from './go-quote';
 import { JsonParser, JsonSyntaxError, type JsonParseOptions } from './json-parser';
 import { bigNumberMark, JsonNumber, type Json, type JsonObject } from './object';
 
@@ -12,6 +13,8 @@ export type JsonParseResult =
       readonly value: Json;
       /** Paths of fields that occur twice, `spec.containers[0].name`; the last value wins. */
       readonly duplicateFields: readonly string[];
+      /** For YAML, how Kubernetes reports them: `line 4: key "a" already set in map`. */
+      readonly duplicateErrors?: readonly string[];
     }
   /** `message` is the one of Go's decoder: `invalid character '}' looking for beginning of value`. */
   | { readonly kind: 'invalid'; readonly message: string; readonly offset: number };
@@ -132,4 +135,12 @@ export function sameJson(a: Json | undefined, b: Json | undefined): boolean {
 /** Whether a value is a list; `Array.isArray` does not narrow read-only arrays. */
 export function isJsonArray(value: unknown): value is readonly Json[] {
   return Array.isArray(value);
+}
+
+/** Returns the strict decoding errors for the duplicate keys of a parsed body (K50). */
+export function duplicateErrorsOf(parsed: {
+  readonly duplicateFields: readonly string[];
+  readonly duplicateErrors?: readonly string[];
+}): readonly string[] {
+  return parsed.duplicateErrors ?? parsed.duplicateFields.map((path) => `duplicate field ${goQuote(path)}`);
 }

@@ -1,4 +1,5 @@
 /** Conversions between Node's header representation and ours, and the header size limit. */
+import { isUtf8 } from 'node:buffer';
 
 /** Request headers by lower-case name, pseudo-headers included. */
 export type Http2Headers = Readonly<Record<string, string | undefined>>;
@@ -26,11 +27,18 @@ export function joinHeaders(
   const headers = Object.create(null) as Record<string, string | undefined>;
   for (let at = 0; at < raw.length; at += 2) {
     const name = raw[at] ?? '';
-    const value = raw[at + 1] ?? '';
+    const value = decodeHeaderValue(raw[at + 1] ?? '');
     const earlier = headers[name];
     headers[name] = earlier === undefined ? value : earlier + separator(name) + value;
   }
   return headers;
+}
+
+/** Decodes a request header that Node read as Latin-1. Go clients send UTF-8, Node's Latin-1. */
+export function decodeHeaderValue(value: string): string {
+  if (!/[\u0080-\u00ff]/.test(value)) return value;
+  const bytes = Buffer.from(value, 'latin1');
+  return isUtf8(bytes) ? bytes.toString('utf8') : value;
 }
 
 /** Encodes a response header so that Node, which writes Latin-1, puts UTF-8 on the wire. */

@@ -1,37 +1,40 @@
 /** `Warning` headers: what the server noticed and the client's user should read (K38). */
 
-/** Collects the warnings of one request, each text once, within a bound of bytes. */
+/** If a response's warnings exceed their limit, each is cut to this many characters. */
+const TRUNCATED_LENGTH = 256;
+
+/** Collects the warnings of one request, each text once, within a limit. */
 export class Warnings {
   readonly #bytesMax: number;
-  readonly #headers: string[] = [];
-  readonly #seen = new Set<string>();
+  readonly #texts = new Set<string>();
   #bytes = 0;
+  #truncatedBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Adds a text; one that would go over the bound is left out, as is a repetition. */
+  /** Adds a text. As in Kubernetes, the one that crosses the limit is the last. */
   add(text: string): void {
-    if (this.#seen.has(text)) return;
-    this.#seen.add(text);
-    const header = warningHeader(text);
-    if (this.#bytes + header.length > this.#bytesMax) return;
-    this.#bytes += header.length;
-    this.#headers.push(header);
+    if (text === '' || this.#texts.has(text) || this.#truncatedBytes >= this.#bytesMax) return;
+    this.#texts.add(text);
+    this.#bytes += Buffer.byteLength(text);
+    this.#truncatedBytes += Buffer.byteLength(truncated(text));
   }
 
-  /** The values of the answer's `warning` headers. */
+  /** The values of the response's `warning` headers. The transport writes them as UTF-8. */
   headers(): readonly string[] {
-    return this.#headers;
+    const isOver = this.#bytes > this.#bytesMax;
+    return Array.from(this.#texts, (text) => warningHeader(isOver ? truncated(text) : text));
   }
 }
 
-/**
- * `299 - "text"` (RFC 7234 5.5): quotes and backslashes escaped. A header cannot hold control
- * characters, and node writes it as latin1, so both become spaces or question marks.
- */
+function truncated(text: string): string {
+  const characters = Array.from(text.slice(0, 2 * TRUNCATED_LENGTH));
+  return characters.slice(0, TRUNCATED_LENGTH).join('');
+}
+
+/** `299 - "text"` (RFC 7234 5.5). Control characters become spaces: terminals show this text. */
 function warningHeader(text: string): string {
-  const printable = text.replace(/[\u0000-\u001f\u007f]+/g, ' ').replace(/[^\u0020-\u00ff]/gu, '?');
-  return `299 - "${printable.replace(/[\\"]/g, '\\$&')}"`;
+  return `299 - "${text.replace(/\p{Cc}+/gu, ' ').replace(/[\\"]/g, '\\$&')}"`;
 }

@@ -3,7 +3,7 @@
  * JSON. What may be said, and in which words it is refused, is here; who owns what is `apply/`'s.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { isJsonObject, parseJson } from '../../machinery/json';
+import { duplicateErrorsOf, isJsonObject, parseJson } from '../../machinery/json';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
@@ -72,7 +72,7 @@ function readConfiguration(
   if (parsed.kind === 'invalid') throw badRequest(`error decoding patch: ${parsed.message}`);
   record.requestObject = parsed.value;
   if (!isJsonObject(parsed.value)) throw badRequest('error decoding patch: expected an object');
-  const faults = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
+  const faults = duplicateErrorsOf(parsed);
   if (fieldValidation === 'Strict' && faults.length > 0) {
     throw badRequest(`error strict decoding patch: ${faults.join(', ')}`);
   }

@@ -1,4 +1,5 @@
 /** The head of a request as node parsed it, in the form that handlers read. */
+import { decodeHeaderValue } from '../../../base/http';
 import type { ApiRequest } from '../../machinery/api-handler';
 
 /** What both HTTP versions have of a request's head. */
@@ -23,8 +24,12 @@ export function plainHeaders({ headers, rawHeaders }: RequestHead): ApiRequest['
   const plain: Record<string, string | undefined> = {};
   for (const [name, value] of Object.entries(headers)) {
     if (name.startsWith(':')) continue;
-    if (name.startsWith('impersonate-')) plain[name] = rawValues(rawHeaders, name).join('\n');
-    else plain[name] = Array.isArray(value) ? value.join(', ') : value;
+    const joined = name.startsWith('impersonate-')
+      ? rawValues(rawHeaders, name).join('\n')
+      : Array.isArray(value)
+        ? value.join(', ')
+        : (value ?? '');
+    plain[name] = decodeHeaderValue(joined);
   }
   return withToken(plain);
 }

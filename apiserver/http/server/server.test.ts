@@ -307,9 +307,10 @@ t.test('renewed certificates are shown to new connections', async (t) => {
   await textOf(response);
 });
 
-t.test('groups to act as arrive one by one, commas and all (K69)', async (t) => {
+t.test('groups to act as arrive one by one, in UTF-8, commas and all (K69)', async (t) => {
   const target = await startServer(t, echo);
-  const headers = { 'Impersonate-Group': ['a, b', 'c'], 'User-Agent': 'x' };
+  const utf8 = Buffer.from('jörg').toString('latin1');
+  const headers = { 'Impersonate-Group': ['a, b', utf8], 'User-Agent': 'x' };
   const { port, authority: ca } = target;
   const first = await new Promise<string>((resolve, reject) => {
     const request = httpsRequest({ host: '127.0.0.1', port, ca, headers, agent: false });
@@ -317,9 +318,9 @@ t.test('groups to act as arrive one by one, commas and all (K69)', async (t) => 
     request.on('error', reject);
     request.end();
   });
-  t.equal((JSON.parse(first) as { groups: string }).groups, 'a, b\nc');
+  t.equal((JSON.parse(first) as { groups: string }).groups, 'a, b\njörg');
   const session = await session2(target);
   t.teardown(() => session.destroy());
   const second = await textOf(session.request({ ':path': '/', ...headers }));
-  t.equal((JSON.parse(second) as { groups: string }).groups, 'a, b\nc');
+  t.equal((JSON.parse(second) as { groups: string }).groups, 'a, b\njörg');
 });

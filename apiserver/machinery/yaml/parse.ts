@@ -1,5 +1,6 @@
 /** Converts YAML to the JSON value that Kubernetes would make of it, with bounded work. */
 import { decodeTextFile, TextEncodingError } from '../../../base/encoding/text-file';
+import { goQuote } from '../go-quote';
 import { parseJsonText, type JsonParseResult } from '../json';
 import { fieldPath, jsonDepthMax, numberOf, setField } from '../json-parser';
 import type { Json } from '../object';
@@ -14,9 +15,11 @@ export const yamlBytesMax = 1024 * 1024;
 const EXPANDED_BYTES_MAX = 3 * yamlBytesMax;
 /** What a node takes in JSON beside its text: quotes or brackets, and a separator. */
 const NODE_BYTES = 3;
+/** Kubernetes allows 99 % of a document's nodes to come from aliases. */
+const EXPANSION_FACTOR_MAX = 100;
 const DUPLICATES_MAX = 100;
 
-/** Parses the first document of a YAML text. Duplicate keys are reported as in JSON. */
+/** Parses the first document of a YAML text. */
 export function parseYaml(bytes: Uint8Array): JsonParseResult {
   try {
     const text = decodeTextFile(bytes);
@@ -30,7 +33,8 @@ export function parseYaml(bytes: Uint8Array): JsonParseResult {
     checkExpansion(root);
     const converter = new JsonConverter();
     const value = converter.convert(root);
-    return { kind: 'parsed', value, duplicateFields: converter.duplicateFields };
+    const { duplicateFields, duplicateErrors } = converter;
+    return { kind: 'parsed', value, duplicateFields, duplicateErrors };
   } catch (error) {
     if (!(error instanceof YamlError || error instanceof TextEncodingError)) throw error;
     return { kind: 'invalid', message: `yaml: ${error.message}`, offset: 0 };
@@ -39,20 +43,37 @@ export function parseYaml(bytes: Uint8Array): JsonParseResult {
 
 /** Walks the document as if its aliases were expanded, and stops at the first limit. */
 function checkExpansion(root: YamlNode): void {
+  const seen = new Set<YamlNode>();
   let bytes = 0;
-  const visit = (node: YamlNode, depth: number): void => {
+  let expanded = 0;
+  let written = 0;
+  const visit = (node: YamlNode, depth: number, isInAlias: boolean): void => {
     bytes += NODE_BYTES + (node.kind === 'scalar' ? node.text.length : 0);
-    if (bytes > EXPANDED_BYTES_MAX) throw new YamlError('document contains excessive aliasing');
+    expanded++;
+    if (!isInAlias) written++;
+    if (bytes > EXPANDED_BYTES_MAX || expanded > EXPANSION_FACTOR_MAX * written) {
+      throw new YamlError('document contains excessive aliasing');
+    }
     if (node.kind === 'scalar') return;
     if (depth > jsonDepthMax) throw new YamlError('exceeded max depth');
-    if (node.kind === 'list') for (const item of node.items) visit(item, depth + 1);
-    else for (const entry of node.entries) for (const part of entry) visit(part, depth + 1);
+    const isAlias = seen.has(node);
+    seen.add(node);
+    if (node.kind === 'list') {
+      for (const item of node.items) visit(item, depth + 1, isAlias);
+      return;
+    }
+    for (const [key, value] of node.entries) {
+      visit(key, depth + 1, isAlias);
+      visit(value, depth + 1, isAlias);
+    }
   };
-  visit(root, 1);
+  visit(root, 1, false);
 }
 
 class JsonConverter {
   readonly duplicateFields: string[] = [];
+  /** Kubernetes also reports a key that overrides a merged one. */
+  readonly duplicateErrors: string[] = [];
   readonly #path: (string | number)[] = [];
 
   convert(node: YamlNode): Json {
@@ -76,7 +97,7 @@ class JsonConverter {
       throw new YamlError('map merge requires map or sequence of maps as the value');
     }
     const names = new Set<string>();
-    for (const [key, value] of map.entries) {
+    for (const [key, value, line] of map.entries) {
       if (key.kind !== 'scalar') throw new YamlError('a map key is not a scalar');
       if (key.text === '<<' && (key.tag === PLAIN_TAG || key.tag.endsWith(':merge'))) {
         const sources = value.kind === 'list' ? value.items.toReversed() : [value];
@@ -86,6 +107,9 @@ class JsonConverter {
       const name = keyName(resolve(key));
       if (names.has(name) && this.duplicateFields.length < DUPLICATES_MAX) {
         this.duplicateFields.push(fieldPath([...this.#path, name]));
+      }
+      if (Object.hasOwn(object, name) && this.duplicateErrors.length < DUPLICATES_MAX) {
+        this.duplicateErrors.push(`line ${line}: key ${goQuote(name)} already set in map`);
       }
       names.add(name);
       setField(object, name, this.#child(name, value));

@@ -28,8 +28,8 @@ export class YamlScalar {
   }
 }
 
-/** A map's key and value. */
-export type YamlEntry = readonly [key: YamlNode, value: YamlNode];
+/** A map's key and value, and the line on which the value starts. */
+export type YamlEntry = readonly [key: YamlNode, value: YamlNode, line: number];
 
 /** A node of a document. An alias of a collection is the same object as its anchor. */
 export type YamlNode =
@@ -55,6 +55,10 @@ export function parseFirstDocument(text: string): YamlNode {
 class TreeBuilder {
   readonly #text: string;
   readonly #table: unknown[] = [];
+  /** The first line of each value in the table. */
+  readonly #lines: number[] = [];
+  /** For each unfinished node, the size of the table when the node began. */
+  readonly #open: number[] = [];
   /** Undefined while a collection is being converted. */
   readonly #converted = new Map<object, YamlNode | undefined>();
   /** Set when the parser moves on to a second document. */
@@ -98,7 +102,14 @@ class TreeBuilder {
 
   #listen(event: EventType, state: ParserState): void {
     if (state.documents.length > 0) this.#documents = state.documents;
-    if (event === 'open' || state.result === null) return;
+    if (event === 'open') {
+      this.#open.push(this.#table.length);
+      return;
+    }
+    const firstChild = this.#open.pop() ?? 0;
+    if (state.result === null) return;
+    // The parser is at the end of the node by now; a collection starts where its first child does.
+    this.#lines.push(this.#lines[firstChild] ?? state.line + 1);
     let value = this.#valueOf(state.result);
     if (state.kind === 'scalar' && state.position >= state.length) value = this.#atEnd(value);
     state.result = this.#table.push(value) - 1;
@@ -136,7 +147,9 @@ class TreeBuilder {
     const entries: YamlEntry[] = [];
     for (const [index, value] of Object.entries(map)) {
       if (index === 'null') throw new YamlError('a map key is missing');
-      entries.push([this.#nodeOf(Number(index)), this.#nodeOf(value)]);
+      const node = this.#nodeOf(value);
+      const line = this.#lines[Number(node.kind === 'scalar' ? index : value)] ?? 0;
+      entries.push([this.#nodeOf(Number(index)), node, line]);
     }
     return entries;
   }

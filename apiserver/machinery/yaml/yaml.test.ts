@@ -66,6 +66,9 @@ t.test('documents, aliases, merges and duplicate keys', (t) => {
     value: { a: { b: 2 } },
     duplicateFields: ['a.b'],
   });
+  t.has(parseYaml(Buffer.from('a: 1\na:\n  <<: {b: 1}\n  b: 2\n')), {
+    duplicateErrors: ['line 3: key "a" already set in map', 'line 4: key "b" already set in map'],
+  });
   t.end();
 });
 
@@ -107,6 +110,7 @@ t.test('aliases cannot expand a small document into a huge one', (t) => {
     levels((i) => `{<<: [*a${i}, *a${i}]}`),
     `v: [&a [${'{},'.repeat(50_000)}]${',*a'.repeat(100)}]`,
     `v: [&a ${'x'.repeat(100_000)}${',*a'.repeat(100)}]`,
+    `v: [&a [${'1,'.repeat(1000)}]${',*a'.repeat(300)}]`,
   ];
   for (const bomb of bombs) t.equal(yaml(bomb), 'yaml: document contains excessive aliasing');
   t.end();

@@ -5,6 +5,7 @@
  *
  * An object that is like that already comes back as it is, not as a copy.
  */
+import { goQuote } from '../../../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { fieldPath, setField } from '../../../machinery/json-parser';
 import type { Json, JsonObject } from '../../../machinery/object';
@@ -117,7 +118,7 @@ class Walk {
     const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
     if (property === undefined && additionalProperties === undefined) {
       if (isKept) return value;
-      this.unknownFields.push(`unknown field ${JSON.stringify(fieldPath(this.#path))}`);
+      this.unknownFields.push(`unknown field ${goQuote(fieldPath(this.#path))}`);
       return undefined;
     }
     const values = typeof additionalProperties === 'object' ? additionalProperties : undefined;
