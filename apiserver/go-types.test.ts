@@ -158,6 +158,8 @@ t.test('managers own what differs from the zero value (K54)', async (t) => {
       'f:spec.f:imagePullSecrets',
       secrets,
     ],
+    ['Role', { rules: [] }, 'f:rules', {}],
+    ['ControllerRevision', { data: labels }, 'f:data', {}],
     ['ServiceAccount', { secrets: [{}] }, 'f:secrets', undefined],
     ['SubjectAccessReview', { metadata: {}, spec: review }, 'f:spec.f:user', {}],
   ];
@@ -173,6 +175,44 @@ t.test('managers own what differs from the zero value (K54)', async (t) => {
   const { managedFields = [] } = (await api.apply(url, 'two', object)).json.metadata;
   const hasTime = managedFields.map((entry) => [entry['manager'], 'time' in entry] as const);
   t.strictSame(Object.fromEntries(hasTime), { one: true, two: false }, 'no change, no time');
+});
+
+t.test('a Scale omits zero replicas, and no manager owns them (K46, K54)', async (t) => {
+  const api = await started;
+  const { url } = resourceOf('ReplicaSet');
+  await api.post(url, { metadata: { name: 'x' }, spec: deploymentSpec() });
+  const scale = await api.patch(`${url}/x/scale`, 'merge', { spec: { replicas: 0 } });
+  t.strictSame(scale.json.spec, {});
+  const scaled = await api.get(`${url}/x`);
+  t.equal(at(scaled, 'spec.replicas'), 0);
+  t.notMatch(scaled.text, 'f:replicas');
+});
+
+t.test('a strategic patch merges only into a list that exists (K53)', async (t) => {
+  const api = await started;
+  const { url } = resourceOf('PodTemplate');
+  await api.post(url, { metadata: { name: 'x' }, template: { spec: podSpec() } });
+  const patch = (spec: JsonObject) => api.patch(`${url}/x`, 'strategic', { template: { spec } });
+  const ports = ['TCP', 'UDP'].map((protocol) => ({ containerPort: 53, protocol }));
+  t.strictSame(at(await patch(podSpec({ ports })), 'template.spec.containers.0.ports'), ports);
+  t.equal((await patch({ imagePullSecrets: [{}] })).status, 200, 'a new list needs no keys');
+  t.equal((await patch({ containers: [{}] })).status, 500, 'a missing key, as in Kubernetes');
+  t.equal((await patch({ $retainKeys: ['containers'], hostPID: true })).status, 400);
+});
+
+t.test('a null for a custom resource is dropped, unless it is applied (K89)', async (t) => {
+  const api = await startTestApi(t, { controllers: ['definition-names'] });
+  const openAPIV3Schema = { type: 'object', properties: { a: { type: 'string' } } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }];
+  await api.post(resourceOf('CustomResourceDefinition').url, {
+    metadata: { name: 'ws.example.com' },
+    spec: { group: 'example.com', scope: 'Cluster', names: { plural: 'ws', kind: 'W' }, versions },
+  });
+  const url = '/apis/example.com/v1/ws';
+  await api.until(async () => (await api.get(url)).status === 200);
+  const object = { kind: 'W', apiVersion: 'example.com/v1', metadata: { name: 'x' }, a: null };
+  t.equal(at(await api.apply(`${url}/x`, 'm', object), 'details.causes.0.field'), 'a');
+  t.equal((await api.post(url, object)).status, 201);
 });
 
 t.test('the data of a ControllerRevision keeps the bytes that Go sent', async (t) => {

@@ -38,8 +38,6 @@ export interface MapType {
 
 /** Types that are written as texts or numbers although they have a definition. */
 const scalarDefinitions = /\.(?:resource\.Quantity|intstr\.IntOrString|v1\.(?:Micro)?Time)$/;
-/** Types that hold anything. */
-const openDefinitions = /\.(?:runtime\.RawExtension|apiextensions\.v1\.JSON)$/;
 
 const anyScalar: MergeType = { scalar: 'any' };
 
@@ -130,7 +128,8 @@ export class MergeTypes {
 
   #reference(schema: StructuralSchema, name: string): MergeType {
     if (scalarDefinitions.test(name)) return anyScalar;
-    const definition = openDefinitions.test(name) ? undefined : this.#lookup(name);
+    if (name.endsWith('.runtime.RawExtension')) return { ...anything, ...anyWholeMap };
+    const definition = this.#lookup(name);
     if (definition === undefined) return anything;
     // What stands beside a reference goes before what the definition says.
     const own = schema['x-kubernetes-map-type'];

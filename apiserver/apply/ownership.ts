@@ -75,7 +75,10 @@ export function trackUpdate(
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
 ): readonly ManagedEntry[] {
   const { kind, owner, entries } = write;
-  const changes = new VersionedChanges(kind, old, (form) => servedAs(form, now));
+  // k8s reads the old object in the request's version, so what that version drops is no change.
+  const version = kind.version(owner.apiVersion);
+  const seen = version?.toStored(version.fromStored(old)) ?? old;
+  const changes = new VersionedChanges(kind, seen, (form) => servedAs(form, now));
   const own = changes.in(owner.apiVersion);
   const others = withoutChanges(entries, changes);
   if (own === undefined || isNothing(own.set)) return others;
@@ -133,7 +136,7 @@ export function applyConfiguration(
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
   const resultIn = (each: VersionForm): JsonObject =>
     each === form ? each.fromStored(object) : servedAs(each, object);
-  const changes = new VersionedChanges(kind, live, resultIn);
+  const changes = new VersionedChanges(kind, form.toStored(served), resultIn);
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
   const time = sameJson(served, resultIn(form)) ? previous?.time : write.now;

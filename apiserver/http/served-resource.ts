@@ -74,7 +74,7 @@ export function isServedAsStored(definition: ResourceDefinition): boolean {
 export function toServed(definition: ResourceDefinition, stored: StoredObject): ServedObject {
   if (isServedAsStored(definition)) return stored;
   const object = toServedForm(definition, stored.object);
-  return { object, json: encodeJson(definition.builtin?.served.marshal(object) ?? object) };
+  return { object, json: encodeJson(definition.builtin?.served.persist(object) ?? object) };
 }
 
 /** The parsed part of {@link toServed}. */

@@ -5,7 +5,7 @@
 import type { KubernetesObject } from '../machinery/object';
 import { isNamespaceResource, NAMESPACE_FINALIZER, namespaceFinalizers } from './finalizers';
 import { withMetadata } from './object-meta';
-import type { ResourceDefinition } from './resource';
+import { normalized, type ResourceDefinition } from './resource';
 import type { StrategyContext } from './strategy';
 import { isJsonObject } from '../machinery/json';
 
@@ -38,7 +38,7 @@ export function beforeCreate(
     deletionGracePeriodSeconds: undefined,
     resourceVersion: undefined,
   });
-  const prepared = strategy.prepareForCreate(identified, facts);
+  const prepared = strategy.prepareForCreate(normalized(definition, identified), facts);
   return isNamespaceResource(definition) ? asNewNamespace(prepared) : prepared;
 }
 

@@ -1,6 +1,7 @@
 /** Who owns which fields of a resource's objects (K54): `apply/` with what the registry knows. */
 import { withOwners, type OwnedKind, type Owner } from '../apply';
 import { apiVersionOf, type KubernetesObject } from '../machinery/object';
+import { withoutZeroReplicas } from './scale';
 import { nowText, type StoreParts, type WriteContext } from './store-parts';
 
 /** The resource as a request to one of its subresources can write it (K46). */
@@ -37,5 +38,12 @@ export function trackOwners(
 ): KubernetesObject {
   const kind = ownedKind(parts, context);
   const write = { kind, owner: ownerOf(parts, context, 'Update'), now: nowText(parts) };
-  return withOwners(write, old, object);
+  if (context.subresource !== 'scale' || old === undefined) return withOwners(write, old, object);
+  const paths = parts.definition.custom?.scale;
+  const scaled = withOwners(
+    write,
+    withoutZeroReplicas(old, paths),
+    withoutZeroReplicas(object, paths),
+  );
+  return { ...object, metadata: scaled.metadata };
 }

@@ -68,7 +68,21 @@ export function applyScale(
   };
 }
 
-function withValueAt(object: JsonObject, path: readonly string[], value: Json): JsonObject {
+/** The object as its Scale's manager sees it: a Scale omits zero replicas, so none owns them. */
+export function withoutZeroReplicas(
+  object: KubernetesObject,
+  { specReplicasPath }: ScalePaths = builtinPaths,
+): KubernetesObject {
+  const path = specReplicasPath.split('.');
+  if (valueAt(object, ...path) !== 0) return object;
+  return { ...object, ...withValueAt(object, path, undefined) };
+}
+
+function withValueAt(
+  object: JsonObject,
+  path: readonly string[],
+  value: Json | undefined,
+): JsonObject {
   const [name = '', ...rest] = path;
   const inner = rest.length === 0 ? value : withValueAt(objectAt(object, name), rest, value);
   return { ...object, [name]: inner };

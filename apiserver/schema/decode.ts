@@ -153,7 +153,7 @@ class Decoder {
       if (typeof value !== 'boolean') throw new InvalidValue('boolean or JSON schema expected');
       return value;
     }
-    if (!isJsonObject(value) && !isJsonArray(value)) return null;
+    if (!isJsonObject(value) && !(isJsonArray(value) && value.length > 0)) return null;
     // Go's decoders of these types are not strict: unknown fields below them are not reported.
     const reported = this.unknownFields.length;
     const decoded = this.#value(isJsonArray(value) ? other : schema, value);

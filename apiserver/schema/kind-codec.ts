@@ -23,7 +23,12 @@ export class KindCodec {
     return toForm(this.#type, object, 'normal') as T;
   }
 
-  /** The object as clients see it. */
+  /** The object as it is stored and served. */
+  persist<T extends JsonObject>(object: T): T {
+    return toForm(this.#type, object, 'persisted') as T;
+  }
+
+  /** The object as Go's JSON encoder writes it. */
   marshal<T extends JsonObject>(object: T): T {
     return toForm(this.#type, object, 'marshalled') as T;
   }

@@ -1,23 +1,25 @@
 /**
- * The two forms of a built-in object (K32).
+ * The forms of a built-in object (K32).
  *
- * The *marshalled* form is what Go's JSON encoder writes for the typed value. It is what clients
- * see, what is stored, and what patches and field ownership work on.
+ *   marshalled  What Go's JSON encoder writes for the typed value. Patches and field ownership
+ *               work on it.
+ *   persisted   The same after Kubernetes' storage, which turns an empty slice or map into nil.
+ *               It is what keelson stores and serves.
+ *   normal      The persisted form without the fields that are null, so that strategies,
+ *               validation and admission have one way to say "not set", and equal objects have
+ *               equal JSON.
  *
- * The *normal* form is the same without the fields that are null, so that defaults, validation and
- * admission have one way to say "not set". Equal Go values have equal normal forms.
- *
- * Decoding gives the normal form. The functions here restore either form after the server has
- * built, converted or read an object. They return their argument wherever nothing changes.
+ * Decoding gives the normal form, except that an empty list without `omitempty` stays until its
+ * manager has been recorded. {@link toForm} returns its argument wherever nothing changes.
  */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { decodeScalar, InvalidValue, withoutSpareBits } from './decode-scalars';
 import type { GoField, GoType, ScalarType, StructType } from './go-types';
-import { isOmitted, unsetValue, zeroValue } from './zero-values';
+import { isEmptyCollection, isOmitted, unsetValue, zeroValue } from './zero-values';
 
-/** One of the two forms. */
-export type ObjectForm = 'normal' | 'marshalled';
+/** One of the forms. */
+export type ObjectForm = 'marshalled' | 'persisted' | 'normal';
 
 type Draft = Record<string, Json | undefined>;
 
@@ -48,8 +50,9 @@ export function toForm(type: StructType, object: JsonObject, form: ObjectForm): 
 function fieldInForm(field: GoField, value: Json, form: ObjectForm): Json | undefined {
   const { type } = field;
   const formed = inForm(type, value, form) ?? inForm(type, unsetValue(field) ?? null, form);
-  if (!isOmitted(field, formed)) return formed;
-  return form === 'marshalled' && !field.omitsZero ? null : undefined;
+  const becomesNil = form !== 'marshalled' && isEmptyCollection(type, formed);
+  if (!becomesNil && !isOmitted(field, formed)) return formed;
+  return form !== 'normal' && !field.omitsZero ? null : undefined;
 }
 
 function itemInForm(type: GoType, item: Json, form: ObjectForm): Json {

@@ -127,7 +127,7 @@ t.test('nulls, canonical forms and int64 (K32, K44, K78, T18)', (t) => {
   const cases: readonly (readonly [KindName, string, string])[] = [
     ['Pod', '{"metadata":{"creationTimestamp":null}}', pod('{}')],
     ['Pod', pod('{"volumes":[{"emptyDir":{}}]}'), pod('{"volumes":[{"emptyDir":{},"name":""}]}')],
-    ['Pod', pod('{"containers":[],"nodeSelector":{},"tolerations":[]}'), pod('{}')],
+    ['Pod', pod('{"containers":[],"nodeSelector":{},"tolerations":[]}'), pod('{"containers":[]}')],
     ['Pod', pod('{"containers":[null]}'), pod('{"containers":[{"name":"","resources":{}}]}')],
     [
       'Pod',

@@ -14,8 +14,8 @@ import type { SchemaLookup, StructuralSchema } from './structural-schema';
 /** What applying gave. */
 export type StrategicMergeResult =
   | { readonly kind: 'patched'; readonly object: JsonObject }
-  /** `message` says what is wrong with the patch (400). */
-  | { readonly kind: 'failed'; readonly message: string };
+  /** `message` says what is wrong with the patch, `code` which status k8s gives it. */
+  | { readonly kind: 'failed'; readonly message: string; readonly code: 400 | 500 };
 
 const patchDirective = '$patch';
 const retainKeysDirective = '$retainKeys';
@@ -25,6 +25,9 @@ const orderPrefix = '$setElementOrder/';
 class PatchMistake extends Error {
   override readonly name = 'PatchMistake';
 }
+
+/** The one kind of mistake that k8s reports as the client's. */
+class MalformedDirective extends PatchMistake {}
 
 /** The object of a built-in kind with a strategic merge patch applied; neither is changed. */
 export function applyStrategicMergePatch(
@@ -40,7 +43,11 @@ export function applyStrategicMergePatch(
     return { kind: 'patched', object: merger.mergeMap(document, patch, schema) };
   } catch (error) {
     if (!(error instanceof PatchMistake)) throw error;
-    return { kind: 'failed', message: error.message };
+    return {
+      kind: 'failed',
+      message: error.message,
+      code: error instanceof MalformedDirective ? 400 : 500,
+    };
   }
 }
 
@@ -86,10 +93,12 @@ class Merger {
   #retained(original: JsonObject, patch: JsonObject): Record<string, Json> {
     const kept: Record<string, Json> = {};
     const keys = patch[retainKeysDirective];
-    if (keys !== undefined && !isJsonArray(keys)) {
-      throw new PatchMistake(`invalid ${retainKeysDirective}: it is not a list`);
+    const named = isJsonArray(keys) ? new Set(keys) : undefined;
+    const isDropped = (name: string): boolean =>
+      !name.startsWith('$') && patch[name] !== null && named?.has(name) === false;
+    if (keys !== undefined && (named === undefined || Object.keys(patch).some(isDropped))) {
+      throw new MalformedDirective('invalid patch format of retainKeys');
     }
-    const named = keys === undefined ? undefined : new Set(keys);
     for (const [name, value] of Object.entries(original)) {
       if (value !== undefined && (named === undefined || named.has(name))) {
         setField(kept, name, value);
@@ -116,6 +125,8 @@ class Merger {
       const isReplaced = strategies.includes('replace') || !isJsonObject(current);
       const base = isReplaced ? {} : current;
       setField(merged, name, this.mergeMap(base, change, this.#resolved(field)));
+    } else if (isJsonArray(change) && !isJsonArray(current)) {
+      setField(merged, name, this.#newList(change, this.#resolved(field?.items)));
     } else if (isJsonArray(change) && strategies.includes('merge') && field !== undefined) {
       const order = patch[`${orderPrefix}${name}`];
       const orderList = isJsonArray(order) ? order : undefined;
@@ -124,6 +135,13 @@ class Merger {
     } else {
       setField(merged, name, change);
     }
+  }
+
+  /** With nothing to merge into, items need no key, and those with the same key all stay. */
+  #newList(items: readonly Json[], element: StructuralSchema | undefined): readonly Json[] {
+    return items
+      .filter((item) => !isJsonObject(item) || item[patchDirective] === undefined)
+      .map((item) => (isJsonObject(item) ? this.#cleaned(item, element) : item));
   }
 
   #mergeList(

@@ -1,5 +1,5 @@
 /** Go's zero values, and which of them the normal form of an object omits. */
-import { isJsonArray } from '../machinery/json';
+import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import type { GoField, GoType, StructType } from './go-types';
 
@@ -32,9 +32,8 @@ export function zeroValue(type: GoType): Json {
 
 /** The value of a field that is not set; undefined if the normal form omits it. */
 export function unsetValue(field: GoField): Json | undefined {
-  if (field.isPointer || field.omitsZero) return undefined;
-  const zero = zeroValue(field.type);
-  return isOmitted(field, zero) ? undefined : zero;
+  if (field.isPointer || field.omitsZero || field.type.kind === 'bytes') return undefined;
+  return zeroValue(field.type) ?? undefined;
 }
 
 /** Completes a struct under construction with the fields that are always present. */
@@ -46,14 +45,16 @@ export function addZeroFields(type: StructType, object: Record<string, Json>): J
   return object;
 }
 
-/**
- * Whether the normal form omits a field with this value. An empty slice or map counts as nil:
- * Kubernetes compares them as equal, and its storage does not keep them apart.
- */
+/** Whether a decoded object omits a field with this value. */
 export function isOmitted({ type, isPointer, omitsZero }: GoField, value: Json): boolean {
   if (value === null) return true;
-  if (type.kind === 'slice') return isJsonArray(value) && value.length === 0;
-  if (type.kind === 'map') return Object.keys(value).length === 0;
-  if (type.kind === 'bytes') return value === '';
-  return omitsZero && !isPointer && (value === '' || value === 0 || value === false);
+  if (!omitsZero || isPointer) return false;
+  return value === '' || value === 0 || value === false || isEmptyCollection(type, value);
+}
+
+/** Whether a value is a slice or map that is empty but not nil. */
+export function isEmptyCollection({ kind }: GoType, value: Json): boolean {
+  if (kind === 'slice') return isJsonArray(value) && value.length === 0;
+  if (kind === 'map') return isJsonObject(value) && Object.keys(value).length === 0;
+  return false;
 }

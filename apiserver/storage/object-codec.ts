@@ -177,7 +177,7 @@ export function decodeStored(
   const isOwn = headLength(value) > 0 && value.at(-1) === CLOSING_BRACE;
   if (isOwn && format.escape === undefined) {
     const decoded = read(value, !isStale);
-    if (format.marshal(decoded.parsed) === decoded.parsed) return decoded;
+    if (format.persist(decoded.parsed) === decoded.parsed) return decoded;
   }
   // Another server's value, or one from a release that kept zero values as clients sent them.
   const current = encodeForStore(isOwn ? parseObject(value) : format.parseForeign(value), format);
@@ -199,7 +199,7 @@ export function writtenObject(
 
 /** The canonical bytes of an object; its resourceVersion is left out (K2). */
 export function encodeForStore(given: KubernetesObject, format: ValueFormat): Uint8Array {
-  const object = format.marshal(given);
+  const object = format.persist(given);
   const { kind = '', apiVersion = '', metadata } = object;
   const parts = [`{"kind":${JSON.stringify(kind)},"apiVersion":${JSON.stringify(apiVersion)}`];
   parts.push(`,"metadata":${canonicalJson(withoutResourceVersion(metadata))}`);

@@ -9,8 +9,8 @@ export class UndecodableValue extends Error {}
 /** The format of one resource's values. */
 export interface ValueFormat {
   /** The object as it is stored and served. Returns its argument if that is in this form. */
-  marshal(object: KubernetesObject): KubernetesObject;
-  /** A marshalled object as the server works with it. */
+  persist(object: KubernetesObject): KubernetesObject;
+  /** A stored object as the server works with it. */
   normalize(object: KubernetesObject): KubernetesObject;
   /** Reads a value that another server wrote. Throws {@link UndecodableValue}. */
   parseForeign(value: Uint8Array): KubernetesObject;
@@ -20,7 +20,7 @@ export interface ValueFormat {
 
 /** Objects without a Go type, which are stored as they are. */
 export const untypedFormat: ValueFormat = {
-  marshal: (object) => object,
+  persist: (object) => object,
   normalize: (object) => object,
   parseForeign: parseObject,
 };

@@ -8,6 +8,7 @@ import {
 import { applyMergePatch } from '../../machinery/merge-patch';
 import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import {
+  ApiError,
   badRequest,
   requestEntityTooLarge,
   unprocessablePatch,
@@ -85,8 +86,9 @@ function appliedValue(patch: Patch, { object, kind, types }: PatchTarget): Json 
       return applyMergePatch(object, patch.document);
     case 'strategic': {
       const result = applyStrategicMergePatch(types, kind, object, patch.document);
-      if (result.kind === 'failed') throw badRequest(result.message);
-      return result.object;
+      if (result.kind === 'patched') return result.object;
+      const { code, message } = result;
+      throw code === 400 ? badRequest(message) : new ApiError({ code, reason: '', message });
     }
   }
 }

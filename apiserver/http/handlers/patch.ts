@@ -5,9 +5,11 @@
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
 import { applyScale, scaleOf } from '../../registry';
 import { KindCodec } from '../../schema';
 import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
+import { decodeError } from '../encoding/decode-errors';
 import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../encoding/patch-document';
 import type { ResourceRequestContext } from '../request-context';
 import {
@@ -72,7 +74,8 @@ function patched(
   const codec = type.custom === undefined ? new KindCodec(parts.types, type.kind) : undefined;
   const target = { object: codec?.marshal(served) ?? served, kind: type.kind, types: parts.types };
   const value = withMetadataObject(applyPatch(patch, target));
-  checkKind(value, type);
+  // k8s applies a strategic patch to the typed object, whose kind cannot change.
+  if (patch.type !== 'strategic') checkPatchedKind(value, type);
   const object = decodeObject(
     context,
     { value, duplicateFields: patch.duplicateFields },
@@ -80,6 +83,15 @@ function patched(
   );
   checkUrlMatch(context, resource, object);
   return object;
+}
+
+function checkPatchedKind(value: JsonObject, type: BodyType): void {
+  try {
+    checkKind(value, type);
+  } catch (error) {
+    if (!isApiError(error, 'BadRequest')) throw error;
+    throw decodeError({ source: 'patch', kind: type.kind, value }, error.message);
+  }
 }
 
 function patchedScale(

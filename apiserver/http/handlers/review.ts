@@ -44,18 +44,22 @@ export async function handleReview(
     apiVersion: apiVersionOf(kind),
     subresource,
   };
-  const { managedFields } = withManager(object, { kind, owner }, parts).metadata;
-  // A review about the caller is returned as a new object, and keeps its empty lists.
-  const document = NEW_OBJECTS.has(kind.kind)
-    ? result
-    : new KindCodec(parts.types, kind).marshal({
-        ...result,
-        metadata: { ...objectAt(result, 'metadata'), managedFields },
-      });
+  const managedFields = NEW_OBJECTS.has(kind.kind)
+    ? undefined
+    : withManager(withDefaults(object, result), { kind, owner }, parts).metadata['managedFields'];
+  const metadata = { ...objectAt(result, 'metadata'), managedFields };
+  const document = new KindCodec(parts.types, kind).marshal({ ...result, metadata });
   return documentResponse(context, representation, { status: 201, document });
 }
 
+/** Kubernetes responds to these with a new object, which has no managers. */
 const NEW_OBJECTS: ReadonlySet<string> = new Set(['SelfSubjectReview', 'SelfSubjectRulesReview']);
+
+/** The only default of any review is the lifetime of a token, which its manager owns. */
+function withDefaults(object: KubernetesObject, result: KubernetesObject): KubernetesObject {
+  const { expirationSeconds } = objectAt(result, 'spec');
+  return { ...object, spec: { expirationSeconds, ...objectAt(object, 'spec') } };
+}
 
 /** Kubernetes records the field manager of every created object, even if it is not stored. */
 function withManager(

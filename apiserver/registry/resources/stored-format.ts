@@ -16,7 +16,7 @@ interface StoredResource extends GroupVersionKind {
 /** The format of a resource whose storage version has this codec. */
 export function storedFormat(stored: StoredResource, codec: KindCodec): ValueFormat {
   return {
-    marshal: (object) => codec.marshal(object),
+    persist: (object) => codec.persist(object),
     normalize: (object) => codec.normalize(object),
     parseForeign: (value) => toStorageVersion(stored, parse(codec, value)),
     ...(stored.kind === 'ControllerRevision' && { escape: escapeLikeGo }),
