@@ -241,7 +241,11 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
   const admission = new AdmissionChain(plugins, parts);
   const forStores = { admission, clock, random, limits, typeOf: mergeTypesOf(types) };
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
-  const resources = routedResources(definitions, storages, { ...forStores, computed, clusterIpRanges: assembly.clusterIpRanges });
+  const resources = routedResources(definitions, storages, {
+    ...forStores,
+    computed,
+    clusterIpRanges: assembly.clusterIpRanges,
+  });
   const discovery = new DiscoveryEndpoint(definitions);
   const openapi = new OpenapiEndpoint(types.openapi, options.readApiFile);
   const custom = customResourcesOf({
@@ -281,6 +285,7 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
     {
       ...{ clock, random, logger, limits, authenticators, authorizer },
       metrics: requestMetrics,
+      types: assembly.types,
       allowAnonymous: options.allowAnonymous ?? true,
       storeSilentMs: assembly.storeSilentMs,
       auditLog: options.auditLog,

@@ -23,6 +23,7 @@ import {
   unauthorized,
 } from '../machinery/status';
 import { newUid } from '../registry';
+import type { BuiltinTypes } from '../schema';
 import { audited, type AuditLog } from './filters/audit-stage';
 import { authorizationAttributes, demand, refusal } from './filters/authorization';
 import { acceptsGzip, compressed } from './filters/compress';
@@ -44,6 +45,7 @@ export interface PipelineParts {
   readonly logger: Logger;
   readonly metrics: ApiMetrics;
   readonly limits: ApiServerLimits;
+  readonly types: BuiltinTypes;
   readonly authenticators: readonly Authenticator[];
   readonly allowAnonymous: boolean;
   readonly authorizer: Authorizer;
@@ -111,11 +113,12 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
 }
 
 /** The audit id (a given one is kept) and what the request is about. */
-function newContext({ random, limits }: PipelineParts, request: ApiRequest): OpenContext {
+function newContext({ random, limits, types }: PipelineParts, request: ApiRequest): OpenContext {
   const given = request.headers['audit-id'] ?? '';
   return {
     request,
     info: requestInfoOf(request),
+    types,
     auditId: /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
     warnings: new Warnings(limits.warningBytesMax),
     record: newRequestRecord(),

@@ -1,6 +1,7 @@
 /** What the stages of the pipeline know about a request, and hand on to the handlers. */
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
+import type { BuiltinTypes } from '../schema';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import type { RequestRecord } from './filters/request-record';
 import type { Warnings } from './encoding/warnings';
@@ -9,6 +10,8 @@ import type { Warnings } from './encoding/warnings';
 export interface RequestContext {
   readonly request: ApiRequest;
   readonly info: RequestInfo;
+  /** For responses in protobuf. */
+  readonly types: BuiltinTypes;
   readonly auditId: string;
   readonly warnings: Warnings;
   /** What is written down about the request. */

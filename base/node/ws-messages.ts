@@ -20,12 +20,13 @@ export interface Upgrade {
 const INCOMING_BYTES_MAX = 4096;
 
 /**
- * Sends each chunk as one text message, as fast as the client takes them, and closes normally at
+ * Sends each chunk as one message, as fast as the client takes them, and closes normally at
  * the end. A handshake that is wrong is refused with 400. Resolves when nothing is left to do.
  */
 export async function sendMessages(
   { request, socket, head, isProtocol }: Upgrade,
   messages: AsyncIterable<Uint8Array>,
+  { binary } = { binary: false },
 ): Promise<void> {
   const server = new WebSocketServer({
     noServer: true,
@@ -40,13 +41,13 @@ export async function sendMessages(
   });
   webSocket?.on('error', () => undefined); // It shows itself by 'close' too.
   for await (const message of messages) {
-    if (webSocket === undefined || !(await isSent(webSocket, message))) return;
+    if (webSocket === undefined || !(await isSent(webSocket, message, binary))) return;
   }
   webSocket?.close(1000);
 }
 
-function isSent(webSocket: WebSocket, message: Uint8Array): Promise<boolean> {
+function isSent(webSocket: WebSocket, message: Uint8Array, binary: boolean): Promise<boolean> {
   return new Promise((resolve) => {
-    webSocket.send(message, { binary: false }, (error) => resolve(!error));
+    webSocket.send(message, { binary }, (error) => resolve(!error));
   });
 }

@@ -1,8 +1,9 @@
 /**
  * Which representation an answer takes (K29): clauses of `Accept` by `q`, wildcards last,
- * otherwise in the client's order; the first one the server can serve wins. Protobuf is skipped
- * and not an error, because every client that asks for it also offers JSON or a wildcard.
+ * otherwise in the client's order; the first one the server can serve wins. Protobuf is served only
+ * if nothing else is acceptable: objects are cached as JSON, which goes out without being encoded.
  */
+import { PROTOBUF_TYPE } from '../../schema';
 
 /** What an answer may be turned into, besides the object itself. */
 export type Form =
@@ -12,7 +13,7 @@ export type Form =
 
 /** How an answer is written. */
 export interface Representation {
-  readonly mediaType: 'application/json' | 'application/yaml';
+  readonly mediaType: 'application/json' | 'application/yaml' | typeof PROTOBUF_TYPE;
   readonly form: Form;
 }
 
@@ -20,8 +21,10 @@ export interface Representation {
 export interface Servable {
   readonly table: boolean;
   readonly partial: 'PartialObjectMetadata' | 'PartialObjectMetadataList' | undefined;
-  /** Watch streams are JSON only. */
+  /** Watch streams have no YAML. */
   readonly yaml: boolean;
+  /** The forms that have a protobuf encoding; none by default. */
+  readonly protobuf?: readonly Form['kind'][];
 }
 
 /** Plain objects: Status answers and everything that is never transformed. */
@@ -45,10 +48,17 @@ export function negotiate(
   servable: Servable,
 ): Representation | undefined {
   if (accept === undefined || accept.trim() === '') return JSON_OBJECT;
-  for (const clause of sortedClauses(accept)) {
+  const clauses = sortedClauses(accept);
+  for (const clause of clauses) {
     const mediaType = mediaTypeOf(clause.type, servable);
     const form = mediaType === undefined ? undefined : formOf(clause, servable);
     if (mediaType !== undefined && form !== undefined) return { mediaType, form };
+  }
+  for (const clause of clauses) {
+    const form = clause.type === PROTOBUF_TYPE ? formOf(clause, servable) : undefined;
+    if (form !== undefined && servable.protobuf?.includes(form.kind) === true) {
+      return { mediaType: PROTOBUF_TYPE, form };
+    }
   }
   return undefined;
 }

@@ -7,11 +7,13 @@ import { encodeJson, parseTrustedJson, stringifyJson } from '../../machinery/jso
 import type { JsonObject } from '../../machinery/object';
 import { notAcceptable, type ApiError, type Status } from '../../machinery/status';
 import { stringifyYaml } from '../../machinery/yaml';
+import { encodeProtobuf, PROTOBUF_TYPE, type BuiltinTypes } from '../../schema';
 import {
   isPretty,
   JSON_OBJECT,
   negotiate,
   PLAIN,
+  type Form,
   type Representation,
   type Servable,
 } from './negotiate';
@@ -21,9 +23,41 @@ const encoder = new TextEncoder();
 
 /** The representation of this answer; 406 if the client accepts none of ours. */
 export function representationFor(context: RequestContext, servable: Servable): Representation {
-  const representation = negotiate(context.request.headers['accept'], servable);
+  const { accept } = context.request.headers;
+  const representation =
+    negotiate(accept, servable) ??
+    negotiate(accept, { ...servable, protobuf: protobufForms(context) });
   if (representation === undefined) throw notAcceptable();
   return representation;
+}
+
+/** A custom resource has no protobuf encoding, but its metadata and its Scale do (K31). */
+function protobufForms({ info, types }: RequestContext): readonly Form['kind'][] {
+  if (info.kind !== 'resource') return [];
+  const isBuiltin = types.resources.some(
+    ({ group, version, resource }) =>
+      group === info.group && version === info.version && resource === info.resource,
+  );
+  return isBuiltin || info.subresource === 'scale' ? ['object', 'partial'] : ['partial'];
+}
+
+/** Whether a client accepts a plain built-in object as protobuf and as nothing else. */
+export function needsProtobuf({ request }: Pick<RequestContext, 'request'>): boolean {
+  const representation = negotiate(request.headers['accept'], { ...PLAIN, protobuf: ['object'] });
+  return representation?.mediaType === PROTOBUF_TYPE;
+}
+
+/** A document of a built-in kind, given as JSON bytes, in protobuf. */
+export function protobufResponse(
+  types: BuiltinTypes,
+  status: number,
+  json: Uint8Array,
+): ApiResponse {
+  return respond(
+    status,
+    PROTOBUF_TYPE,
+    encodeProtobuf(types, parseTrustedJson(json) as JsonObject),
+  );
 }
 
 /** A short text in plain words. */
@@ -45,6 +79,8 @@ export function bytesResponse(
   representation: Representation,
   { status, json }: { readonly status: number; readonly json: Uint8Array },
 ): ApiResponse {
+  if (representation.mediaType === PROTOBUF_TYPE)
+    return protobufResponse(context.types, status, json);
   const { query, headers } = context.request;
   const pretty = isPretty(query, headers['user-agent']);
   if (representation.mediaType === 'application/yaml') {
@@ -68,12 +104,14 @@ export function documentResponse(
   return bytesResponse(context, representation, { status, json: encodeJson(document) });
 }
 
+/** A request can fail before the pipeline has given it a context. */
+type StatusContext = Pick<RequestContext, 'request'> & Partial<Pick<RequestContext, 'types'>>;
+
 /** A Status, in the negotiated media type or JSON if none fits (K39). */
-export function statusResponse(
-  context: Pick<RequestContext, 'request'>,
-  code: number,
-  status: Status,
-): ApiResponse {
+export function statusResponse(context: StatusContext, code: number, status: Status): ApiResponse {
+  if (context.types !== undefined && needsProtobuf(context)) {
+    return protobufResponse(context.types, code, encodeJson(status));
+  }
   const representation = negotiate(context.request.headers['accept'], PLAIN) ?? JSON_OBJECT;
   const isYaml = representation.mediaType === 'application/yaml';
   const body = isYaml ? encoder.encode(stringifyYaml(status)) : encodeJson(status);
@@ -81,10 +119,7 @@ export function statusResponse(
 }
 
 /** The answer to a request that failed. */
-export function errorResponse(
-  context: Pick<RequestContext, 'request'>,
-  error: ApiError,
-): ApiResponse {
+export function errorResponse(context: StatusContext, error: ApiError): ApiResponse {
   const response = statusResponse(context, error.code, error.status);
   const seconds = error.retryAfterSeconds;
   if (seconds === undefined) return response;

@@ -4,12 +4,15 @@
  * ends between two lines.
  *
  *   {"type":"ADDED","object":{…}}\n
+ *
+ * For a client that accepts only protobuf, each line is transcoded.
  */
-import { stringifyJson } from '../../machinery/json';
+import { parseTrustedJson, stringifyJson } from '../../machinery/json';
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import { internalError, isApiError } from '../../machinery/status';
 import { partialObjectMetadata, tableOf, type TableObjectPolicy } from '../../machinery/table';
 import type { ResourceDefinition } from '../../registry';
+import { encodeProtobuf, protobufWatchEvent, withLengthPrefix } from '../../schema';
 import type { StorageWatchEvent, StoredObject } from '../../storage';
 import type { Form } from './negotiate';
 import { toServed, toServedForm, type HandlerParts, type ServedResource } from '../served-resource';
@@ -19,6 +22,8 @@ export interface FrameOptions {
   readonly resource: ServedResource;
   readonly form: Form;
   readonly includeObject: TableObjectPolicy;
+  /** A WebSocket delimits messages itself, so there protobuf events have no length prefix. */
+  readonly encoding: 'json' | 'protobufStream' | 'protobufMessages';
 }
 
 const encoder = new TextEncoder();
@@ -55,10 +60,11 @@ const SHARED_BYTES_MAX = 1024 * 1024;
 const sharedFrames = new WeakMap<ResourceDefinition, Map<string, RecentFrames>>();
 
 /** Where the watches of one form find what others of it have written. */
-function framesOf({ resource, form, includeObject }: FrameOptions): RecentFrames {
+function framesOf({ resource, form, includeObject, encoding }: FrameOptions): RecentFrames {
   const ofResource = sharedFrames.get(resource.definition) ?? new Map<string, RecentFrames>();
   sharedFrames.set(resource.definition, ofResource);
-  const look = form.kind === 'object' ? form.kind : [form.kind, form.version, includeObject].join();
+  const shape = form.kind === 'object' ? [] : [form.kind, form.version, includeObject];
+  const look = [encoding, ...shape].join();
   const known = ofResource.get(look) ?? new RecentFrames();
   ofResource.set(look, known);
   return known;
@@ -127,7 +133,9 @@ function framer(
     // As a Table, the first event of each watch has the columns (K36).
     const isShared = !isFirst || options.form.kind !== 'table';
     const known = isShared ? shared.get(event) : undefined;
-    const frame = known ?? frameOf(event, options, { isFirst, nowMs: parts.clock.wallMs() });
+    const frame =
+      known ??
+      transcode(frameOf(event, options, { isFirst, nowMs: parts.clock.wallMs() }), options, parts);
     if (isShared && known === undefined) shared.add(event, frame);
     counts.increment();
     sizes.observe(frame.length);
@@ -143,7 +151,18 @@ function failureFrame(error: unknown, options: FrameOptions, parts: HandlerParts
     const { resource } = options.resource.definition;
     parts.logger.error('a watch failed', { resource, cause });
   }
-  return line({ type: 'ERROR', object: failure.status });
+  return transcode(line({ type: 'ERROR', object: failure.status }), options, parts);
+}
+
+function transcode(
+  json: Uint8Array,
+  { encoding }: FrameOptions,
+  { types }: HandlerParts,
+): Uint8Array {
+  if (encoding === 'json') return json;
+  const { type, object } = parseTrustedJson(json) as { type: string; object: JsonObject };
+  const event = protobufWatchEvent(type, encodeProtobuf(types, object));
+  return encoding === 'protobufStream' ? withLengthPrefix(event) : event;
 }
 
 function frameOf(
@@ -185,7 +204,7 @@ function objectFrame(
   }
 }
 
-/** K15: nothing but kind, apiVersion and metadata; as a Table it is one without rows. */
+/** K15: an empty object with a resourceVersion; as a Table it is one without rows. */
 function bookmarkFrame(
   event: StorageWatchEvent & { readonly kind: 'bookmark' },
   options: FrameOptions,
@@ -201,7 +220,10 @@ function bookmarkFrame(
   switch (form.kind) {
     case 'object': {
       const object = { kind: definition.kind, apiVersion: apiVersionOf(definition), metadata };
-      return line({ type: 'BOOKMARK', object });
+      return line({
+        type: 'BOOKMARK',
+        object: definition.builtin?.served.persist(object) ?? object,
+      });
     }
     case 'partial': {
       const object = partialObjectMetadata({ metadata }, form.version);

@@ -8,7 +8,14 @@ import { answerHealth, type HealthCheck } from './health';
 import { PLAIN } from '../encoding/negotiate';
 import type { OpenapiEndpoint } from './openapi-endpoint';
 import type { RequestContext } from '../request-context';
-import { documentResponse, representationFor, textResponse } from '../encoding/respond';
+import {
+  documentResponse,
+  needsProtobuf,
+  protobufResponse,
+  representationFor,
+  textResponse,
+  withHeaders,
+} from '../encoding/respond';
 import type { NonResourceEndpoint } from '../router';
 import { versionDocument } from './version';
 
@@ -22,7 +29,11 @@ export function discoveryEndpoint(discovery: DiscoveryEndpoint): NonResourceEndp
       ifNoneMatch: request.headers['if-none-match'],
       serverAddress: request.headers['host'] ?? '',
     });
-    return Promise.resolve(response === undefined ? undefined : onlyGet(request, response));
+    if (response === undefined) return Promise.resolve(undefined);
+    const { status, headers, body } = onlyGet(request, response);
+    const isLegacy = headers['content-type'] === 'application/json' && body instanceof Uint8Array;
+    if (!isLegacy || !needsProtobuf(context)) return Promise.resolve(response);
+    return Promise.resolve(withHeaders(protobufResponse(context.types, status, body), headers));
   };
 }
 

@@ -13,6 +13,7 @@ import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
 import { isApiError, type Status } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
+import { isProtobuf, parseProtobuf, type BuiltinTypes } from '../../schema';
 import { authorizationAttributes } from './authorization';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
@@ -64,6 +65,8 @@ async function written(
   }
 }
 
+const STATUS_KIND = { group: '', version: 'v1', kind: 'Status' };
+
 /** Bytes that are kept as long as they are not too many. */
 class KeptBody {
   readonly #bytesMax: number;
@@ -85,10 +88,11 @@ class KeptBody {
   }
 
   /** The object in it, if it is one. */
-  parsed(mediaType: string | undefined): Json | undefined {
+  parsed(mediaType: string | undefined, types: BuiltinTypes): Json | undefined {
     if (this.#chunks.length === 0) return undefined;
     const bytes = Buffer.concat(this.#chunks);
-    const parsed = /yaml/.test(mediaType ?? '') ? parseYaml(bytes) : parseJson(bytes);
+    const parseText = /yaml/.test(mediaType ?? '') ? parseYaml : parseJson;
+    const parsed = isProtobuf(bytes) ? parseProtobuf(types, STATUS_KIND, bytes) : parseText(bytes);
     return parsed.kind === 'parsed' ? parsed.value : undefined;
   }
 }
@@ -150,7 +154,7 @@ class RequestAudit {
       receivedMs: this.#receivedMs,
       stageMs: clock.wallMs(),
       requestObject: this.#decision.level === 'Metadata' ? undefined : record.requestObject,
-      responseObject: this.#response.parsed(responseType),
+      responseObject: this.#response.parsed(responseType, this.#context.types),
       annotations: this.#response.isTruncated
         ? { ...record.annotations, 'audit.k8s.io/truncated': 'true' }
         : record.annotations,

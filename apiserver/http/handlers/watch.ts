@@ -2,16 +2,17 @@
 import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectWatch } from '../../machinery/list-options';
+import { PROTOBUF_TYPE } from '../../schema';
 import { targetLabels } from '../filters/measure';
 import type { Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
-import { watchFrames } from '../encoding/watch-stream';
+import { watchFrames, type FrameOptions } from '../encoding/watch-stream';
 import { selectionOf } from './selection';
 import { includeObjectOf } from './show';
 
-/** What watch events can be turned into; the frames are always JSON. */
+/** What watch events can be turned into. */
 const SERVABLE_WATCH: Servable = { table: true, partial: 'PartialObjectMetadata', yaml: false };
 
 /** Answers with the stream; failures from here on are ERROR events (K10). */
@@ -20,7 +21,8 @@ export async function handleWatch(
   resource: ServedResource,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const { form } = representationFor(context, SERVABLE_WATCH);
+  const { form, mediaType } = representationFor(context, SERVABLE_WATCH);
+  const encoding = mediaType === PROTOBUF_TYPE ? protobufEncoding(context) : 'json';
   const options = parseListOptions(context.request.query);
   const selected = selectWatch(options);
   const selection = selectionOf(context, resource, options);
@@ -52,14 +54,19 @@ export async function handleWatch(
     });
     return {
       status: 200,
-      headers: { 'content-type': 'application/json' },
-      body: watchFrames(events, { resource, form, includeObject }, parts, abort),
+      headers: { 'content-type': encoding === 'json' ? mediaType : `${mediaType};stream=watch` },
+      body: watchFrames(events, { resource, form, includeObject, encoding }, parts, abort),
       hasMessages: true,
     };
   } catch (error) {
     abort();
     throw error;
   }
+}
+
+function protobufEncoding({ request }: ResourceRequestContext): FrameOptions['encoding'] {
+  const isWebSocket = request.headers['upgrade']?.toLowerCase() === 'websocket';
+  return isWebSocket ? 'protobufMessages' : 'protobufStream';
 }
 
 /** K34: what the client asks for, else a random time: clients must not all come back at once. */

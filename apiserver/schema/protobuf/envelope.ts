@@ -99,12 +99,16 @@ export function encodeProtobuf(types: BuiltinTypes, object: JsonObject): Uint8Ar
   return Buffer.concat([PREFIX, out.finish()]);
 }
 
-/** A frame of a watch stream, around the result of {@link encodeProtobuf}. */
-export function protobufWatchFrame(eventType: string, object: Uint8Array): Uint8Array {
+/** A watch event around the result of {@link encodeProtobuf}. */
+export function protobufWatchEvent(eventType: string, object: Uint8Array): Uint8Array {
   const out = new FieldWriter();
   out.string(1, eventType);
   out.message(2, () => out.bytes(1, object));
-  const event = out.finish();
+  return out.finish();
+}
+
+/** A watch event as a frame of a stream. */
+export function withLengthPrefix(event: Uint8Array): Uint8Array {
   const length = Buffer.alloc(4);
   length.writeUInt32BE(event.length);
   return Buffer.concat([length, event]);
