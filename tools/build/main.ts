@@ -25,7 +25,8 @@ const sources = listSources();
 compileSources(sources);
 
 const apiGenerator = 'dist/tools/generate-api/main.js';
-runIfChanged('api', importedFiles(apiGenerator), () => runNode(apiGenerator));
+const apiInputs = [...importedFiles(apiGenerator), 'tools/generate-api/kubernetes-types.txt'];
+runIfChanged('api', apiInputs, () => runNode(apiGenerator));
 
 const productSources = sources.filter((path) => !path.endsWith('.test.ts'));
 runIfChanged('bundle', productSources, bundleCommand);
