@@ -106,8 +106,8 @@ t.test('a patch is of the kind it is sent to, and force is for apply', async (t)
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   t.match((await api.patch(`${CM}/a`, 'merge', { kind: 'Pod' })).json, {
-    code: 400,
-    message: /^Pod in version "v1" cannot be handled as a ConfigMap/,
+    code: 422,
+    message: /patch: Invalid value.*Pod in version "v1" cannot be handled as a ConfigMap/,
   });
   t.match((await api.patch(`${CM}/a?force=true`, 'merge', {})).json, {
     code: 422,

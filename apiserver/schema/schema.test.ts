@@ -306,7 +306,7 @@ t.test('strategic merge: lists of scalars merge or are deleted from; mistakes ar
   const noKey = applyStrategicMergePatch(
     types,
     kinds.Pod,
-    {},
+    { spec: { containers: [{ name: 'a' }] } },
     {
       spec: { containers: [{ image: 'x' }] },
     },

@@ -37,6 +37,7 @@ export interface ApiHttpServerOptions {
   readonly sendMessages: (
     upgrade: UpgradeRequest,
     messages: AsyncIterable<Uint8Array>,
+    options?: { readonly binary: boolean },
   ) => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -207,7 +208,8 @@ export class ApiHttpServer {
       ) {
         upgrade.socket.once('close', abort);
         response.detachSocket(upgrade.socket);
-        await this.#options.sendMessages(upgrade, answer.body);
+        const binary = String(answer.headers['content-type']).includes('protobuf');
+        await this.#options.sendMessages(upgrade, answer.body, { binary });
       } else await this.#write(answer, request, response, controller.signal);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
