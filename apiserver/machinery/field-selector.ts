@@ -65,6 +65,14 @@ export function parseFieldSelector(
   text: string,
   selectable: readonly SelectableField[],
 ): readonly FieldRequirement[] {
+  const terms = parseFieldTerms(text);
+  const unknown = terms.find(({ field }) => !selectable.some(({ name }) => name === field));
+  if (unknown !== undefined) throw badRequest(`field label not supported: ${unknown.field}`);
+  return terms;
+}
+
+/** Parses a selector that may name any field. */
+export function parseFieldTerms(text: string): readonly FieldRequirement[] {
   return splitTerms(text)
     .sort()
     .map((term) => {
@@ -74,9 +82,6 @@ export function parseFieldSelector(
       }
       const [, field = '', operator, right = ''] = match;
       const value = unescape(right);
-      if (!selectable.some(({ name }) => name === field)) {
-        throw badRequest(`field label not supported: ${field}`);
-      }
       return { field, operator: operator === '!=' ? 'notEqual' : 'equal', value };
     });
 }

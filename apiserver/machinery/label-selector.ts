@@ -131,11 +131,6 @@ class Parser {
       case 'in':
       case 'notin': {
         const values = this.#set();
-        if (values.length === 0) {
-          throw new SelectorError(
-            "values: Invalid value: []: for 'in', 'notin' operators, values set can't be empty",
-          );
-        }
         checkValues(key, values);
         return { key, operator: token === 'in' ? 'in' : 'notIn', values };
       }
@@ -175,10 +170,6 @@ class Parser {
     const open = this.#take();
     if (open.token !== '(') throw new SelectorError(`found '${open.literal}' expected: '('`);
     const values = new Set<string>();
-    if (this.#peek().token === ')') {
-      this.#at += 1;
-      return [];
-    }
     for (;;) {
       const item = this.#take();
       if (item.token === ',' || item.token === ')') values.add('');

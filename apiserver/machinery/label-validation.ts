@@ -51,7 +51,8 @@ export function labelSelectorErrors(selector: Json | undefined, at: string): rea
   return errors;
 }
 
-function expressionErrors(expression: JsonObject, at: string): readonly FieldError[] {
+/** The errors of one of a selector's `matchExpressions`. */
+export function expressionErrors(expression: JsonObject, at: string): readonly FieldError[] {
   const errors: FieldError[] = [];
   const operator = expression['operator'];
   const values = textsOf(expression['values']);

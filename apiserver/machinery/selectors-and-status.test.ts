@@ -82,9 +82,7 @@ t.test('K24: bad label selectors are 400 with the words of Kubernetes', (t) => {
     'a=b,': "found '', expected: identifier after ','",
     'a in x': "unable to parse requirement: found 'x' expected: '('",
     'a in (x': "unable to parse requirement: found '', expected: ',' or ')'",
-    'a in ()':
-      "unable to parse requirement: values: Invalid value: []: for 'in', 'notin' operators, " +
-      "values set can't be empty",
+
     'a>x':
       "unable to parse requirement: values[0]: Invalid value: \"x\": for 'Gt', 'Lt' operators, " +
       'the value must be an integer',

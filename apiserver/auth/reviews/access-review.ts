@@ -8,9 +8,10 @@ import { isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { invalid } from '../../machinery/status';
 import type { AuthorizationAttributes, Authorizer } from '../authorizer';
-import { objectAt, textAt, textsAt } from '../../machinery/fields';
+import { objectAt, textAt, textsAt, withoutFields } from '../../machinery/fields';
 import type { UserInfo } from '../user';
 import type { Review } from './review';
+import { ignoredSelectors, selectorErrors } from './review-selectors';
 
 const GROUP = 'authorization.k8s.io';
 
@@ -18,7 +19,7 @@ const GROUP = 'authorization.k8s.io';
 export function subjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object }) => {
     const spec = objectAt(object, 'spec');
-    refuse('SubjectAccessReview', [...targetProblems(spec), ...subjectProblems(spec)]);
+    refuse('SubjectAccessReview', [...commonProblems(object), ...subjectProblems(spec)]);
     return answer(authorizer, object, subjectOf(spec));
   };
 }
@@ -28,7 +29,7 @@ export function localSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, namespace }) => {
     const spec = objectAt(object, 'spec');
     refuse('LocalSubjectAccessReview', [
-      ...targetProblems(spec),
+      ...commonProblems(object, 'namespace'),
       ...subjectProblems(spec),
       ...placeProblems(spec, namespace),
     ]);
@@ -40,7 +41,7 @@ export function localSubjectAccessReview(authorizer: Authorizer): Review {
 /** SelfSubjectAccessReview. */
 export function selfSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, user }) => {
-    refuse('SelfSubjectAccessReview', targetProblems(objectAt(object, 'spec')));
+    refuse('SelfSubjectAccessReview', commonProblems(object));
     return answer(authorizer, object, user);
   };
 }
@@ -52,7 +53,12 @@ async function answer(
 ): Promise<KubernetesObject> {
   const attributes = attributesOf(objectAt(object, 'spec'), user);
   const { isAllowed, reason } = await authorizer.authorize(attributes);
-  const status = { allowed: isAllowed, ...(reason === '' ? {} : { reason }) };
+  const evaluationError = ignoredSelectors(objectAt(object, 'spec', 'resourceAttributes'));
+  const status = {
+    allowed: isAllowed,
+    ...(reason === '' ? {} : { reason }),
+    ...(evaluationError === '' ? {} : { evaluationError }),
+  };
   return { ...object, status };
 }
 
@@ -95,6 +101,16 @@ function refuse(kind: string, errors: readonly FieldError[]): void {
   }
 }
 
+/** `allowedField` is the one field of metadata that may be set. */
+function commonProblems(review: KubernetesObject, allowedField = ''): readonly FieldError[] {
+  const spec = objectAt(review, 'spec');
+  const errors = [...targetProblems(spec), ...selectorErrors(objectAt(spec, 'resourceAttributes'))];
+  const metadata = withoutFields(review.metadata, 'managedFields', allowedField);
+  if (Object.values(metadata).every((value) => value === undefined)) return errors;
+  const detail = allowedField === '' ? 'must be empty' : `must be empty except for ${allowedField}`;
+  return [...errors, invalidField('metadata', metadata, detail)];
+}
+
 /** A review is about a resource or about a path. */
 function targetProblems(spec: JsonObject): readonly FieldError[] {
   const hasResource = isJsonObject(spec['resourceAttributes']);
@@ -118,7 +134,7 @@ function placeProblems(spec: JsonObject, namespace: string): readonly FieldError
     return [invalidField('spec.nonResourceAttributes', path, 'disallowed on this kind of request')];
   }
   const asked = textAt(spec, 'resourceAttributes', 'namespace');
-  if (asked === namespace) return [];
+  if (asked === namespace || spec['resourceAttributes'] === undefined) return [];
   return [
     invalidField('spec.resourceAttributes.namespace', asked, 'must match metadata.namespace'),
   ];

@@ -32,6 +32,8 @@ const nodes: TablePrinter = {
   ],
   cells: (node, nowMs) => {
     const info = objectAt(node, 'status', 'nodeInfo');
+    const kernel = textAt(info, 'kernelVersion') || unknown;
+    const architecture = textAt(info, 'architecture');
     return [
       node.metadata.name ?? '',
       nodeStatus(node),
@@ -41,7 +43,7 @@ const nodes: TablePrinter = {
       nodeAddress(node, 'InternalIP'),
       nodeAddress(node, 'ExternalIP'),
       textAt(info, 'osImage') || unknown,
-      textAt(info, 'kernelVersion') || unknown,
+      architecture === '' ? kernel : `${kernel} (${architecture})`,
       textAt(info, 'containerRuntimeVersion') || unknown,
     ];
   },
@@ -79,7 +81,7 @@ const events: TablePrinter = {
     wide('Source'),
     column('Message'),
     wide('First Seen'),
-    column('Count', 'integer', { wide: true }),
+    wide('Count'),
     column('Name', 'string', { wide: true, format: 'name' }),
   ],
   cells: (object, nowMs) => eventCells(eventToCore(object), nowMs),
@@ -114,11 +116,11 @@ function eventSource(event: KubernetesObject): string {
   return host === '' ? component : `${component}, ${host}`;
 }
 
-const configMaps = printer([column('Data', 'integer')], (object) => [
+const configMaps = printer([column('Data')], (object) => [
   sizeOf(object, 'data') + sizeOf(object, 'binaryData'),
 ]);
 
-const secrets = printer([column('Type'), column('Data', 'integer')], (object) => [
+const secrets = printer([column('Type'), column('Data')], (object) => [
   textAt(object, 'type'),
   sizeOf(object, 'data'),
 ]);
@@ -126,10 +128,6 @@ const secrets = printer([column('Type'), column('Data', 'integer')], (object) =>
 function sizeOf(object: KubernetesObject, field: string): number {
   return Object.keys(objectAt(object, field)).length;
 }
-
-const serviceAccounts = printer([column('Secrets', 'integer')], (object) => [
-  listAt(object, 'secrets').length,
-]);
 
 const resourceQuotas = printer([column('Request'), column('Limit')], (object) => {
   const used = objectAt(object, 'status', 'used');
@@ -224,5 +222,5 @@ export const clusterPrinters: Readonly<Record<string, TablePrinter>> = {
   resourceslices: resourceSlices,
   runtimeclasses: runtimeClasses,
   secrets,
-  serviceaccounts: serviceAccounts,
+  serviceaccounts: printer([], () => []),
 };

@@ -7,6 +7,7 @@ import {
   countAt,
   joined,
   labelsText,
+  nameColumn,
   none,
   printer,
   scalarText,
@@ -44,7 +45,8 @@ function externalAddress(service: KubernetesObject): string {
 
 function loadBalancerAddresses(object: KubernetesObject): readonly string[] {
   const ingress = listAt(object, 'status', 'loadBalancer', 'ingress');
-  return ingress.map((each) => textAt(each, 'ip') || textAt(each, 'hostname')).filter(Boolean);
+  const addresses = ingress.map((each) => textAt(each, 'ip') || textAt(each, 'hostname'));
+  return [...new Set(addresses)].filter(Boolean).sort();
 }
 
 function portText(port: Json): string {
@@ -65,10 +67,9 @@ const ingresses = printer(
   [column('Class'), column('Hosts'), column('Address'), column('Ports')],
   (ingress) => {
     const rules = listAt(ingress, 'spec', 'rules');
-    const hosts = rules.map((rule) => textAt(rule, 'host') || '*');
-    const old = ingress.metadata.annotations?.['kubernetes.io/ingress.class'];
+    const hosts = rules.map((rule) => textAt(rule, 'host')).filter(Boolean);
     return [
-      textAt(ingress, 'spec', 'ingressClassName') || (old ?? none),
+      textAt(ingress, 'spec', 'ingressClassName') || none,
       atMostThree(hosts, '*'),
       loadBalancerAddresses(ingress).join(','),
       listAt(ingress, 'spec', 'tls').length > 0 ? '80, 443' : '80',
@@ -76,7 +77,7 @@ const ingresses = printer(
   },
 );
 
-const ingressClasses = printer([column('Controller'), column('Parameters')], (object) => {
+const plainIngressClasses = printer([column('Controller'), column('Parameters')], (object) => {
   const parameters = objectAt(object, 'spec', 'parameters');
   const group = textAt(parameters, 'apiGroup');
   const kind = textAt(parameters, 'kind');
@@ -87,6 +88,18 @@ const ingressClasses = printer([column('Controller'), column('Parameters')], (ob
     isSet ? `${owner}/${textAt(parameters, 'name')}` : none,
   ];
 });
+
+const ingressClasses: TablePrinter = {
+  columns: plainIngressClasses.columns,
+  cells: (object, nowMs) => {
+    const { name = '', annotations } = object.metadata;
+    const isDefault = annotations?.['ingressclass.kubernetes.io/is-default-class'] === 'true';
+    return [
+      isDefault ? `${name} (default)` : name,
+      ...plainIngressClasses.cells(object, nowMs).slice(1),
+    ];
+  },
+};
 
 const endpoints = printer([column('Endpoints')], (object) => {
   const texts = listAt(object, 'subsets').flatMap((subset) => {
@@ -109,7 +122,7 @@ const endpointSlices = printer(
   (object) => {
     const ports = listAt(object, 'ports').map((port) => {
       const number = numberAt(port, 'port');
-      return number === undefined ? '*' : String(number);
+      return number === undefined ? textAt(port, 'name') : String(number);
     });
     const addresses = listAt(object, 'endpoints').flatMap((each) =>
       listAt(each, 'addresses').map(scalarText),
@@ -126,13 +139,17 @@ const networkPolicies = printer([column('Pod-Selector')], (object) => [
   selectorText(valueAt(object, 'spec', 'podSelector')),
 ]);
 
-const ipAddresses = printer([column('ParentRef')], (object) => {
-  const parent = objectAt(object, 'spec', 'parentRef');
-  const group = textAt(parent, 'group');
-  const path = [textAt(parent, 'resource'), textAt(parent, 'namespace'), textAt(parent, 'name')];
-  const text = path.filter(Boolean).join('/');
-  return [group === '' ? text : `${group}/${text}`];
-});
+const ipAddresses: TablePrinter = {
+  columns: [nameColumn, column('ParentRef')],
+  cells: (object) => {
+    const parent = objectAt(object, 'spec', 'parentRef');
+    const resource = [textAt(parent, 'resource'), textAt(parent, 'group')]
+      .filter(Boolean)
+      .join('.');
+    const path = [resource.toLowerCase(), textAt(parent, 'namespace'), textAt(parent, 'name')];
+    return [object.metadata.name ?? '', path.filter(Boolean).join('/')];
+  },
+};
 
 const serviceCidrs = printer([column('CIDRs')], (object) => [
   listAt(object, 'spec', 'cidrs').map(scalarText).join(','),

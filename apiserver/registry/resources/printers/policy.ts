@@ -1,6 +1,7 @@
 /** The columns of roles, bindings, admission, API extension. k8s: pkg/printers/internalversion. */
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../machinery/table';
+import { humanDuration } from '../../../machinery/time';
 import { listAt, numberAt, objectAt, textAt } from '../fields';
 import {
   ageColumn,
@@ -49,18 +50,16 @@ const signingRequests: TablePrinter = {
       ageOf(object, nowMs),
       textAt(object, 'spec', 'signerName') || none,
       textAt(object, 'spec', 'username'),
-      seconds === undefined ? none : `${String(seconds)}s`,
+      seconds === undefined ? none : humanDuration(seconds * 1000),
       signingCondition(object),
     ];
   },
 };
 
 function signingCondition(object: KubernetesObject): string {
-  const states: string[] = [];
-  for (const type of ['Approved', 'Denied', 'Failed']) {
-    if (conditionOf(object, type) !== undefined) states.push(type);
-  }
-  if (states.length === 0) states.push('Pending');
+  const has = (type: string): boolean => conditionOf(object, type) !== undefined;
+  const states = [['Denied', 'Approved'].find(has) ?? 'Pending'];
+  if (has('Failed')) states.push('Failed');
   if (textAt(object, 'status', 'certificate') !== '') states.push('Issued');
   return states.join(',');
 }
@@ -107,7 +106,7 @@ const flowSchemas: TablePrinter = {
   columns: [
     nameColumn,
     column('PriorityLevel'),
-    column('MatchingPrecedence', 'integer'),
+    column('MatchingPrecedence'),
     column('DistinguisherMethod'),
     ageColumn,
     column('MissingPL'),
@@ -130,16 +129,12 @@ const priorityLevels = printer(
 );
 
 function priorityLevelCells(object: KubernetesObject): TableCells {
-  const type = textAt(object, 'spec', 'type');
-  const part = objectAt(object, 'spec', type === 'Exempt' ? 'exempt' : 'limited');
-  const queuing = objectAt(part, 'limitResponse', 'queuing');
-  const text = (value: number | undefined): string => (value === undefined ? none : String(value));
+  const limited = objectAt(object, 'spec', 'limited');
+  const queuing = objectAt(limited, 'limitResponse', 'queuing');
   return [
-    type,
-    text(numberAt(part, 'nominalConcurrencyShares')),
-    text(numberAt(queuing, 'queues')),
-    text(numberAt(queuing, 'handSize')),
-    text(numberAt(queuing, 'queueLengthLimit')),
+    textAt(object, 'spec', 'type'),
+    numberAt(limited, 'nominalConcurrencyShares') ?? none,
+    ...['queues', 'handSize', 'queueLengthLimit'].map((name) => numberAt(queuing, name) ?? none),
   ];
 }
 

@@ -77,7 +77,7 @@ const persistentVolumeClaims = printer(
     return [
       phaseOf(object),
       volume,
-      isBound ? scalarText(valueAt(object, 'status', 'capacity', 'storage')) : '',
+      isBound ? scalarText(valueAt(object, 'status', 'capacity', 'storage')) || '0' : '',
       isBound ? accessModes(listAt(object, 'status', 'accessModes')) : '',
       storageClassOf(object),
       textAt(object, 'spec', 'volumeAttributesClassName') || unset,
@@ -121,7 +121,12 @@ const volumeAttributesClasses = printer([column('DriverName')], (object) => [
 ]);
 
 const volumeAttachments = printer(
-  [column('Attacher'), column('PV'), column('Node'), column('Attached', 'boolean')],
+  [
+    column('Attacher', 'string', { format: 'name' }),
+    column('PV'),
+    column('Node'),
+    column('Attached', 'boolean'),
+  ],
   (object) => [
     textAt(object, 'spec', 'attacher'),
     textAt(object, 'spec', 'source', 'persistentVolumeName'),
@@ -159,16 +164,10 @@ const csiDrivers = printer(
   },
 );
 
-const csiStorageCapacities = printer([column('StorageClass'), column('Capacity')], (object) => [
-  textAt(object, 'storageClassName'),
-  scalarText(valueAt(object, 'capacity')) || unset,
-]);
-
 /** Printers by resource. */
 export const storagePrinters: Readonly<Record<string, TablePrinter>> = {
   csidrivers: csiDrivers,
   csinodes: csiNodes,
-  csistoragecapacities: csiStorageCapacities,
   persistentvolumeclaims: persistentVolumeClaims,
   persistentvolumes: persistentVolumes,
   storageclasses: storageClasses,
