@@ -53,7 +53,7 @@ function warningsOf({ warnings }: Outcome): ReadonlyMap<string, string> {
 }
 
 /** The messages by `field reason`. */
-function causesOf({ body }: Outcome): ReadonlyMap<string, string> {
+export function causesOf({ body }: Pick<Outcome, 'body'>): ReadonlyMap<string, string> {
   const causes = new Map<string, Set<string>>();
   for (const cause of objectsAt(body, 'details', 'causes')) {
     const key = `${textAt(cause, 'field')} ${textAt(cause, 'reason').replace('FieldValue', '')}`;

@@ -15,7 +15,7 @@ import { referenceVersion } from './servers/reference';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
-  --cases N        number of cases (10000); every sample's lifecycle always runs
+  --cases N        number of cases (10000); lifecycles and verdicts always run
   --seed S         selects the mutations and their verbs (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches

@@ -80,6 +80,13 @@ export async function loadSamples(server: Server): Promise<readonly Sample[]> {
   return samples;
 }
 
+/** The steps that create the sample and write this status, if there is one. */
+export function storeSample(sample: Sample, status: Json | undefined): readonly Step[] {
+  const create = { method: 'POST', path: sample.collectionPath, body: sample.object };
+  const writeStatus = { method: 'PATCH', path: `${sample.objectPath}/status`, body: { status } };
+  return [...sample.prerequisites, create, ...(status === undefined ? [] : [writeStatus])];
+}
+
 function objectOf(manifest: JsonObject): JsonObject {
   const metadata = { name: 'x-$NS', ...objectAt(manifest, 'metadata') };
   return { ...withoutFields(manifest, 'status', 'x-dry-run', 'x-crd', 'x-selectors'), metadata };

@@ -4,7 +4,8 @@ import { SeededRandom } from '../../../base/ports/random';
 import { PATCH_HEADERS, type Step, type Suite } from './case';
 import { lifecycleOf } from './lifecycle';
 import { asJsonPatch, asMergePatch, mutate, mutationsOf, type Mutation } from './mutations';
-import type { Sample } from './samples';
+import { storeSample, type Sample } from './samples';
+import { verdictSuites } from './verdicts';
 
 const TARGETS = ['create', 'update', 'status'] as const;
 const UPDATE_VERBS = ['put', 'put', 'put', 'merge', 'strategic', 'json', 'apply'] as const;
@@ -21,22 +22,24 @@ interface Candidate {
   readonly rank: number;
 }
 
-/** Each sample's lifecycle, and mutations up to `count` cases in all. */
+/** Each sample's lifecycle and verdicts, and mutations up to `count` cases in all. */
 export function sweep(samples: readonly Sample[], seed: string, count: number): readonly Suite[] {
+  const fixed = [...samples.map(lifecycleOf), ...verdictSuites(samples)];
+  const fixedCount = fixed.flatMap(({ cases }) => cases).length;
   const selected = samples
     .flatMap((sample) => TARGETS.flatMap((target) => candidates(sample, target, seed)))
     .sort((a, b) => a.rank - b.rank)
-    .slice(0, Math.max(0, count - samples.length));
-  return samples.flatMap((sample) => [
-    lifecycleOf(sample),
-    ...TARGETS.map((target) => ({
+    .slice(0, Math.max(0, count - fixedCount));
+  const mutated = samples.flatMap((sample) =>
+    TARGETS.map((target) => ({
       name: `${sample.name}: ${target}`,
       setup: setupOf(sample, target),
       cases: selected
         .filter((each) => each.sample === sample && each.target === target)
         .map((each) => ({ name: each.name, steps: [stepOf(each)] })),
     })),
-  ]);
+  );
+  return [...fixed, ...mutated];
 }
 
 function candidates(sample: Sample, target: Target, seed: string): readonly Candidate[] {
@@ -60,11 +63,7 @@ function candidates(sample: Sample, target: Target, seed: string): readonly Cand
 
 function setupOf(sample: Sample, target: Target): readonly Step[] {
   if (target === 'create') return sample.prerequisites;
-  const create = { method: 'POST', path: sample.collectionPath, body: sample.object };
-  if (target === 'update') return [...sample.prerequisites, create];
-  const body = { status: sample.status };
-  const writeStatus = { method: 'PATCH', path: `${sample.objectPath}/status`, body };
-  return [...sample.prerequisites, create, writeStatus];
+  return storeSample(sample, target === 'status' ? sample.status : undefined);
 }
 
 function stepOf({ sample, target, verb, mutation }: Candidate): Step {

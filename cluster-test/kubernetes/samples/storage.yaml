@@ -20,7 +20,6 @@ pv:
 pv-local:
   apiVersion: v1
   kind: PersistentVolume
-  metadata: { annotations: { volume.beta.kubernetes.io/mount-options: ro } }
   spec:
     capacity: { storage: 1Gi }
     accessModes: [ReadWriteOncePod]
@@ -40,6 +39,7 @@ pv-host:
 pv-rbd:
   apiVersion: v1
   kind: PersistentVolume
+  metadata: { annotations: { volume.beta.kubernetes.io/mount-options: ro } }
   spec:
     capacity: { storage: 1Gi }
     accessModes: [ReadOnlyMany]

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createSigningKey, publicKeyOf } from '../../../base/node';
+import { createSigningKey, publicKeyOf, systemCode } from '../../../base/node';
 import { GUARD, startEtcd } from '../../etcd/etcd-process';
 import { freePorts, waitFor } from '../../harness/processes';
 import { headersOf, ISSUER, readText, USERS } from './server';
@@ -49,7 +49,7 @@ export async function startReference(featureGates: readonly string[]): Promise<S
   guard.stderr.on('data', (chunk) => (log = (log + String(chunk)).slice(-LOG_TAIL_LENGTH)));
   const agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
   const server: Server = {
-    send: (request) => send(agent, port, request),
+    send: (request) => send(agent, port, request).catch(asPanic),
     async close() {
       agent.destroy();
       guard.stdin.end();
@@ -85,6 +85,12 @@ function writeCredentials(directory: string): readonly string[] {
     `--service-account-signing-key-file=${keyFile}`,
     `--service-account-issuer=${ISSUER}`,
   ];
+}
+
+/** A panic in a handler closes the connection, and the server goes on. */
+function asPanic(error: unknown): Response {
+  if (systemCode(error) !== 'ECONNRESET') throw error;
+  return { code: 500, warnings: [], text: 'kube-apiserver closed the connection' };
 }
 
 async function send(agent: Agent, port: number, request: Request): Promise<Response> {
