@@ -3,7 +3,7 @@
  * are stored as core/v1, autoscalers as autoscaling/v2.
  */
 import type { VersionConversion } from '../resource';
-import { eventFromCore, eventToCore } from './event-conversion';
+import { eventFromCore, eventToCore } from './core/event-conversion';
 import { autoscalerFromV2, autoscalerToV2 } from './workloads/autoscaling/conversion';
 
 interface Served {

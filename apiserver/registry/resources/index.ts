@@ -10,8 +10,12 @@ import { printerOf } from './printers';
 import { storedFormat } from './stored-format';
 import { builtinStrategy } from './strategies';
 
-export { ServiceClaims } from './service-claims';
-export { parseClusterIpRanges, type AddressRange, type ClusterIpRanges } from './service-ranges';
+export { ServiceClaims } from './networking/service/claims';
+export {
+  parseClusterIpRanges,
+  type AddressRange,
+  type ClusterIpRanges,
+} from './networking/service/ranges';
 
 /** All built-in resources in discovery order: by group preference, version, name. */
 export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {

@@ -15,7 +15,7 @@ import { isJsonObject } from '../../machinery/json';
 import type { KubernetesObject } from '../../machinery/object';
 import type { Strategy, StrategyContext } from '../strategy';
 import { inFieldOrder } from './defaults';
-import { updatedService } from './service-update';
+import { updatedService } from './networking/service/update';
 
 type PrepareNew = Strategy['prepareForCreate'];
 type PrepareUpdate = Strategy['prepareForUpdate'];

@@ -11,7 +11,7 @@ import type { BuiltinResource } from '../../schema';
 import { NAMESPACE_NAME_LABEL } from '../before-create';
 import { withMetadata } from '../object-meta';
 import { strategyOf, type Strategy } from '../strategy';
-import { approval, signing } from './certificate-requests';
+import { approval, signing } from './access/certificate-status';
 import { defaultsOf } from './defaults';
 import { newStatusOf } from './new-status';
 import { mergeStringData, preparedNew, preparedUpdates } from './prepare';

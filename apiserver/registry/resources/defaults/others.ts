@@ -3,7 +3,7 @@ import { isJsonArray } from '../../../machinery/json';
 import { listAt, objectAt, textAt, valueAt } from '../fields';
 import { absent, all, each, emptyText, ensured, inside, when, type Fill } from './fill';
 import { volumeSource } from '../workloads/pod/defaults';
-import { services } from './services';
+import { services } from '../networking/service/defaults';
 
 const endpoints = each('subsets', each('ports', emptyText({ protocol: 'TCP' })));
 

@@ -1,7 +1,7 @@
 /** The columns of namespaces, nodes, events, configuration. k8s: pkg/printers/internalversion. */
 import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../machinery/table';
-import { eventToCore } from '../event-conversion';
+import { eventToCore } from '../core/event-conversion';
 import { isTrueAt, listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
 import {
   ageColumn,

@@ -5,15 +5,15 @@
  */
 import { definitionErrors } from '../../../crd/schema';
 import type { KubernetesObject } from '../../../machinery/object';
-import { accessValidations } from './access';
+import { accessValidations } from '../access/rbac';
 import type { Validation } from './change';
 import type { FieldErrors } from './check';
 import { clusterValidations } from './cluster';
-import { contentValidations } from './content';
+import { contentValidations } from '../core/config-data';
 import { extensionValidations } from './extensions';
 import { limitValidations } from './limits';
 import { networkValidations } from './network';
-import { serviceValidations } from './services';
+import { serviceValidations } from '../networking/service/validation';
 import { statusValidations } from './status';
 import { storageValidations } from './storage';
 

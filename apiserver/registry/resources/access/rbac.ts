@@ -3,7 +3,7 @@ import { invalidField, requiredField } from '../../../machinery/field-error';
 import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
 import { listAt, textAt } from '../fields';
-import type { Validation } from './change';
+import type { Validation } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -16,8 +16,8 @@ import {
   text,
   type Check,
   type FieldErrors,
-} from './check';
-import { dnsSubdomain, pathSegment } from './formats';
+} from '../validation/check';
+import { dnsSubdomain, pathSegment } from '../validation/formats';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 

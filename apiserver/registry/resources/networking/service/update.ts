@@ -4,9 +4,9 @@
  * both must go on working. k8s: patchAllocatedValues in pkg/registry/core/service/storage,
  * dropTypeDependentFields in pkg/registry/core/service/strategy.go.
  */
-import { sameJson } from '../../machinery/json';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { listAt, numberAt, objectAt, textAt, withoutFields } from './fields';
+import { sameJson } from '../../../../machinery/json';
+import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { listAt, numberAt, objectAt, textAt, withoutFields } from '../../fields';
 
 type Condition = (spec: JsonObject) => boolean;
 

@@ -9,11 +9,11 @@ import {
   invalidField,
   requiredField,
   unsupportedField,
-} from '../../machinery/field-error';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import type { ObjectPart, Strategy } from '../strategy';
-import { listAt, objectAt, objectsAt, textAt } from './fields';
-import type { FieldErrors } from './validation';
+} from '../../../machinery/field-error';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import type { ObjectPart, Strategy } from '../../strategy';
+import { listAt, objectAt, objectsAt, textAt } from '../fields';
+import type { FieldErrors } from '../validation';
 
 const decisions = ['Approved', 'Denied'];
 const lasting = [...decisions, 'Failed'];

@@ -4,12 +4,12 @@ import {
   forbiddenField,
   invalidField,
   requiredField,
-} from '../../../machinery/field-error';
-import { labelErrors } from '../../../machinery/label-validation';
-import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
-import { listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
-import { cidr, familyOf, ipAddress, reachableAddress } from './addresses';
-import type { Validation } from './change';
+} from '../../../../machinery/field-error';
+import { labelErrors } from '../../../../machinery/label-validation';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { listAt, numberAt, objectAt, textAt, valueAt } from '../../fields';
+import { cidr, familyOf, ipAddress, reachableAddress } from '../../validation/addresses';
+import type { Validation } from '../../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -23,9 +23,15 @@ import {
   required,
   text,
   type FieldErrors,
-} from './check';
-import { protocol } from '../workloads/pod/spec/containers';
-import { dnsLabel, dnsSubdomain, portNumber, portNumberOrName, qualifiedName } from './formats';
+} from '../../validation/check';
+import { protocol } from '../../workloads/pod/spec/containers';
+import {
+  dnsLabel,
+  dnsSubdomain,
+  portNumber,
+  portNumberOrName,
+  qualifiedName,
+} from '../../validation/formats';
 
 /** Whether clients find the pods' own addresses under the service's name. */
 function isHeadless(spec: JsonObject): boolean {

@@ -1,7 +1,16 @@
 /** Defaults of services (K88). k8s: SetDefaults_Service in pkg/apis/core/v1/defaults.go. */
-import type { JsonObject } from '../../../machinery/object';
-import { listAt, textAt, withoutFields } from '../fields';
-import { absent, all, each, emptyText, ensured, inside, when, type Fill } from './fill';
+import type { JsonObject } from '../../../../machinery/object';
+import { listAt, textAt, withoutFields } from '../../fields';
+import {
+  absent,
+  all,
+  each,
+  emptyText,
+  ensured,
+  inside,
+  when,
+  type Fill,
+} from '../../defaults/fill';
 
 const port = all(emptyText({ protocol: 'TCP' }), (port) => {
   const target = port['targetPort'];

@@ -2,11 +2,11 @@
  * Decides the IP families of a Service from its spec and the cluster's ranges.
  * k8s: initIPFamilyFields in pkg/registry/core/service/storage/alloc.go.
  */
-import { invalidField, type FieldError } from '../../machinery/field-error';
-import { objectAt, textAt, textsAt } from '../../machinery/fields';
-import { sameJson } from '../../machinery/json';
-import type { JsonObject } from '../../machinery/object';
-import { familyOf } from './validation';
+import { invalidField, type FieldError } from '../../../../machinery/field-error';
+import { objectAt, textAt, textsAt } from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
+import type { JsonObject } from '../../../../machinery/object';
+import { familyOf } from '../../validation';
 
 /** The fields of a Service's spec that are decided here. */
 export interface Families {

@@ -2,7 +2,7 @@
  * Events of events.k8s.io/v1 and of core/v1 are the same objects under other field names; core's
  * form is stored (K77, K78). k8s: pkg/apis/events/v1/conversion.go.
  */
-import type { KubernetesObject } from '../../machinery/object';
+import type { KubernetesObject } from '../../../machinery/object';
 
 /** Names in events.k8s.io/v1, then in core/v1. */
 const pairs: readonly (readonly [string, string])[] = [

@@ -8,9 +8,9 @@ import {
 import { parseJsonText, sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import { isTrueAt, objectAt, textAt, valueAt } from '../fields';
-import { allChanges, immutable, type Validation } from './change';
-import { eachEntry, object, type FieldErrors } from './check';
-import { configKeyProblems } from './formats';
+import { allChanges, immutable, type Validation } from '../validation/change';
+import { eachEntry, object, type FieldErrors } from '../validation/check';
+import { configKeyProblems } from '../validation/formats';
 
 const contentBytesMax = 1024 * 1024;
 

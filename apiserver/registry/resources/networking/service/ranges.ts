@@ -3,7 +3,7 @@
  * allocated last, so that users can pick fixed values there (k8s: KEP-3070).
  */
 import { fromByteArray, IPv4, IPv6, parse, parseCIDR } from 'ipaddr.js';
-import type { Random } from '../../../base/ports/random';
+import type { Random } from '../../../../../base/ports/random';
 
 /** Allocatable values, by number. */
 export interface ServiceRange {

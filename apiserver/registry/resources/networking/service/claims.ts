@@ -4,20 +4,20 @@
  * behind is taken over when somebody asks for just that address or port, by the same service at
  * once.
  */
-import type { Clock } from '../../../base/ports/clock';
-import type { Random } from '../../../base/ports/random';
-import { invalidField } from '../../machinery/field-error';
-import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
-import { internalError, invalid, isApiError } from '../../machinery/status';
-import { formatTime, parseTime } from '../../machinery/time';
-import type { Storage, StoredObject } from '../../storage';
-import type { Claims, ClaimingWrite } from '../claims';
-import { newUid } from '../generate-name';
-import { inFieldOrder } from './defaults';
-import { listAt, numberAt, objectAt, textAt } from './fields';
-import { resolveFamilies, type Families } from './service-families';
-import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './service-ranges';
-import { canonicalIp, familyOf } from './validation/addresses';
+import type { Clock } from '../../../../../base/ports/clock';
+import type { Random } from '../../../../../base/ports/random';
+import { invalidField } from '../../../../machinery/field-error';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { internalError, invalid, isApiError } from '../../../../machinery/status';
+import { formatTime, parseTime } from '../../../../machinery/time';
+import type { Storage, StoredObject } from '../../../../storage';
+import type { Claims, ClaimingWrite } from '../../../claims';
+import { newUid } from '../../../generate-name';
+import { inFieldOrder } from '../../defaults';
+import { listAt, numberAt, objectAt, textAt } from '../../fields';
+import { resolveFamilies, type Families } from './families';
+import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
+import { canonicalIp, familyOf } from '../../validation/addresses';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
