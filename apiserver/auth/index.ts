@@ -36,3 +36,4 @@ export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './servic
 export { WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';
+export { keyPairProblem } from './tls-key-pair';

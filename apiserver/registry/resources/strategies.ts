@@ -1,21 +1,13 @@
 /**
- * What is special about each built-in resource, as tables (K43 to K48, K80, K93); defaults are in
- * `defaults/`. Facts of k8s pkg/registry/…/strategy.go.
+ * The strategy of each built-in resource: flags from the tables here, hooks from the kind's rules.
+ * Facts of k8s pkg/registry/…/strategy.go.
  */
-import { definitionWarnings } from '../../crd/schema';
-import { withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { NameRule } from '../../machinery/name-validation';
-import type { KubernetesObject } from '../../machinery/object';
 import type { BuiltinResource } from '../../schema';
-import { NAMESPACE_NAME_LABEL } from '../before-create';
-import { withMetadata } from '../object-meta';
 import { strategyOf, type Strategy } from '../strategy';
-import { approval, signing } from './access/certificate-status';
-import { defaultsOf } from './defaults';
-import { newStatusOf } from './new-status';
-import { mergeStringData, preparedNew, preparedUpdates } from './prepare';
-import { validationOf } from './validation';
+import { hooksOf } from './kind-rules';
+import { rulesOf } from './kinds';
 import { withWorkloadRules } from './workloads/strategies';
 
 const createdOnUpdate: ReadonlySet<string> = new Set([
@@ -125,12 +117,6 @@ const plainFinalizerGroups: ReadonlySet<string> = new Set([
   'policy',
 ]);
 
-/** What only one resource has. */
-const particulars: Readonly<Record<string, Partial<Strategy>>> = {
-  certificatesigningrequests: { ...signing, parts: { approval } },
-  customresourcedefinitions: { warnings: definitionWarnings },
-};
-
 /** k8s: --event-ttl */
 const eventTtlSeconds = 3600;
 
@@ -149,67 +135,21 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
     nameRule: nameRules[resource] ?? 'dnsSubdomain',
     requiresQualifiedFinalizers: !plainFinalizerGroups.has(found.group),
     ttlSeconds: resource === 'events' ? eventTtlSeconds : undefined,
-    applyDefaults: completed(found),
     changesGeneration: changesOf(resource, fields ?? []),
-    ...validationOf(resource),
-    ...preparationOf(resource, hasStatus),
-    ...particulars[resource],
+    ...hooksOf(rulesOf(found), hasStatus),
   });
   return withWorkloadRules(resource, strategy);
-}
-
-/** Defaults, and what else must be in its final form before anybody owns it (K54). */
-function completed(found: BuiltinResource): Strategy['applyDefaults'] {
-  const applyDefaults = defaultsOf(found);
-  if (found.resource === 'secrets') return (secret) => mergeStringData(applyDefaults(secret));
-  if (found.resource === 'namespaces')
-    return (namespace) => withNameLabel(applyDefaults(namespace));
-  return applyDefaults;
-}
-
-function withNameLabel(namespace: KubernetesObject): KubernetesObject {
-  const { name = '', labels } = namespace.metadata;
-  if (name === '') return namespace;
-  return withMetadata(namespace, { labels: { ...labels, [NAMESPACE_NAME_LABEL]: name } });
 }
 
 function changesOf(resource: string, fields: readonly string[]): Strategy['changesGeneration'] {
   return (object, old) => {
     if (fields.some((field) => !sameJson(object[field], old[field]))) return true;
+    if (resource === 'endpointslices')
+      return !sameJson(object.metadata.labels, old.metadata.labels);
     // k8s: a deployment's annotations are copied to its replica sets, so they count (K45).
     return (
       resource === 'deployments' &&
       !sameJson(object.metadata.annotations ?? {}, old.metadata.annotations ?? {})
     );
   };
-}
-
-type Preparation = Pick<
-  Strategy,
-  'prepareForCreate' | 'prepareForUpdate' | 'prepareForStatusUpdate'
->;
-
-/** The status is written through its subresource alone, everything else never through it (K46). */
-function preparationOf(resource: string, hasStatus: boolean): Preparation {
-  const newStatus = newStatusOf(resource);
-  const prepareNew = preparedNew[resource] ?? ((object) => object);
-  const prepareUpdate = preparedUpdates[resource] ?? ((object) => object);
-  return {
-    prepareForCreate: (object, context) =>
-      prepareNew(hasStatus ? { ...object, status: newStatus(object) } : object, context),
-    prepareForUpdate: (object, old, context) =>
-      prepareUpdate(hasStatus ? replaceStatus(object, old['status']) : object, old, context),
-    prepareForStatusUpdate: (object, old) => ({
-      ...replaceStatus(old, object['status']),
-      metadata: object.metadata,
-    }),
-  };
-}
-
-function replaceStatus(
-  object: KubernetesObject,
-  status: KubernetesObject['status'],
-): KubernetesObject {
-  if (status !== undefined) return { ...object, status };
-  return { ...withoutFields(object, 'status'), metadata: object.metadata };
 }

@@ -10,10 +10,10 @@ import {
   requiredField,
   unsupportedField,
 } from '../../../machinery/field-error';
+import { listAt, objectAt, objectsAt, textAt } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { ObjectPart, Strategy } from '../../strategy';
-import { listAt, objectAt, objectsAt, textAt } from '../fields';
-import type { FieldErrors } from '../validation';
+import type { FieldErrors } from '../validation/check';
 
 const decisions = ['Approved', 'Denied'];
 const lasting = [...decisions, 'Failed'];
@@ -98,7 +98,7 @@ function conditionErrors(request: KubernetesObject): FieldErrors {
       ...(status === '' || allowed.includes(status)
         ? []
         : [unsupportedField(`${at}.status`, status, allowed)]),
-      ...(isContradiction ? [invalidField(`${at}.type`, type, detail)] : []),
+      ...(isContradiction ? [invalidField('status.conditions', type, detail)] : []),
       ...(isRepeated ? [duplicateField(`${at}.type`, type)] : []),
     ];
   });
@@ -126,7 +126,7 @@ function certificateErrors(certificate: string, old: KubernetesObject): FieldErr
   const blocks = [...pem.matchAll(/-----BEGIN ([^-]+)-----/g)].map(([, type = '']) => type);
   const other = blocks.find((type) => type !== 'CERTIFICATE');
   const refuse = (why: string): FieldErrors => [invalidField(at, '<certificate data>', why)];
-  if (blocks.length === 0) return refuse('must contain one or more CERTIFICATE PEM blocks');
+  if (blocks.length === 0) return refuse('must contain at least one CERTIFICATE PEM block');
   if (other === undefined) return [];
   return refuse(`only CERTIFICATE PEM blocks are allowed, found ${JSON.stringify(other)}`);
 }

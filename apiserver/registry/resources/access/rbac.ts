@@ -1,19 +1,18 @@
-/** Roles, their bindings, and requests for certificates (k8s: rbac, certificates). */
+/** Roles and their bindings (k8s: rbac/validation). */
 import { invalidField, requiredField } from '../../../machinery/field-error';
+import { listAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
+import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { KubernetesObject } from '../../../machinery/object';
-import { listAt, textAt } from '../fields';
-import type { Validation } from '../validation/change';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
 import {
-  all,
   alwaysOneOf,
   each,
   fields,
-  number,
   object,
-  oneOf,
+  present,
   required,
-  text,
   type Check,
   type FieldErrors,
 } from '../validation/check';
@@ -64,14 +63,24 @@ function subject(isNamespaced: boolean): Check {
     }
     return [
       ...name,
-      ...dnsSubdomain(found['name'], `${at}.name`),
+      ...present(dnsSubdomain)(found['name'], `${at}.name`),
       ...alwaysOneOf('')(found['apiGroup'], `${at}.apiGroup`),
       ...(isNamespaced ? [] : required()(found['namespace'], `${at}.namespace`)),
     ];
   });
 }
 
-function binding(isNamespaced: boolean, ...kinds: readonly string[]): Validation {
+const groupDefault = fill.emptyText({ apiGroup: rbacGroup });
+
+const bindingDefaults = fill.all(
+  fill.ensured('roleRef', groupDefault),
+  fill.each(
+    'subjects',
+    fill.when(({ kind }) => kind === 'User' || kind === 'Group', groupDefault),
+  ),
+);
+
+function binding(isNamespaced: boolean, ...kinds: readonly string[]): KindRules {
   const roleRef = fields({
     apiGroup: alwaysOneOf(rbacGroup),
     kind: alwaysOneOf(...kinds),
@@ -81,7 +90,7 @@ function binding(isNamespaced: boolean, ...kinds: readonly string[]): Validation
     ...roleRef(found['roleRef'] ?? {}, 'roleRef'),
     ...each(subject(isNamespaced))(found['subjects'], 'subjects'),
   ]);
-  return { check, change: roleChange };
+  return { defaults: bindingDefaults, check, change: roleChange };
 }
 
 /** A binding that changed its role would turn one grant into another unseen. */
@@ -96,44 +105,28 @@ function roleChange({ roleRef }: KubernetesObject, old: KubernetesObject): Field
   return [invalidField('roleRef', shown, 'cannot change roleRef')];
 }
 
-const usages: readonly string[] = [
-  ...['any', 'cert sign', 'client auth', 'code signing', 'content commitment', 'crl sign'],
-  ...['data encipherment', 'decipher only', 'digital signature', 'email protection'],
-  ...['encipher only', 'ipsec end system', 'ipsec tunnel', 'ipsec user', 'key agreement'],
-  ...['key encipherment', 'microsoft sgc', 'netscape sgc', 'ocsp signing', 's/mime'],
-  ...['server auth', 'signing', 'timestamping'],
-];
+const roleSelector: Check = (selector, at) => {
+  const errors = labelSelectorErrors(selector, at);
+  return errors.length === 0 ? [] : [...errors, invalidField(at, null, 'invalid label selector.')];
+};
 
-const signerName = text((name) =>
-  /^[^/][^/.]*\.[^/]+\/.+$/.test(name)
-    ? []
-    : ['must be a fully qualified domain and path of the form "example.com/signer-name"'],
-);
-
-const signingRequest = fields({
-  spec: all(
-    fields({
-      request: (value, at) => {
-        const pem = Buffer.from(textAt(value), 'base64').toString('latin1');
-        const isRequest = pem.includes('-----BEGIN CERTIFICATE REQUEST-----');
-        const detail = 'PEM block type must be CERTIFICATE REQUEST';
-        return isRequest ? [] : [invalidField(at, value ?? null, detail)];
-      },
-      usages: required(each(oneOf(...usages)), 'usages must be provided'),
-      signerName: required(signerName),
-      expirationSeconds: number(
-        (seconds) => seconds >= 600,
-        'may not specify a duration less than 600 seconds (10 minutes)',
-      ),
-    }),
+const aggregationRule = fields({
+  clusterRoleSelectors: required(
+    each(roleSelector),
+    'at least one clusterRoleSelector required if aggregationRule is non-nil',
   ),
 });
 
-/** By resource. */
-export const accessValidations: Readonly<Record<string, Validation>> = {
-  certificatesigningrequests: { check: signingRequest },
-  clusterrolebindings: binding(false, 'ClusterRole'),
-  clusterroles: { check: fields({ rules: each(policyRule(false)) }) },
-  rolebindings: binding(true, 'Role', 'ClusterRole'),
-  roles: { check: fields({ rules: each(policyRule(true)) }) },
+/** Role. */
+export const roleRules: KindRules = { check: fields({ rules: each(policyRule(true)) }) };
+
+/** ClusterRole. */
+export const clusterRoleRules: KindRules = {
+  check: fields({ rules: each(policyRule(false)), aggregationRule }),
 };
+
+/** RoleBinding. */
+export const roleBindingRules = binding(true, 'Role', 'ClusterRole');
+
+/** ClusterRoleBinding. */
+export const clusterRoleBindingRules = binding(false, 'ClusterRole');

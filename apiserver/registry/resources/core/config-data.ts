@@ -1,15 +1,19 @@
 /** ConfigMaps, Secrets (k8s: core/validation). */
+import { keyPairProblem } from '../../../auth';
 import {
   forbiddenField,
   invalidField,
   requiredField,
   tooLongField,
 } from '../../../machinery/field-error';
-import { parseJsonText, sameJson } from '../../../machinery/json';
+import { isTrueAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
+import { isJsonObject, parseJsonText, sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
-import { isTrueAt, objectAt, textAt, valueAt } from '../fields';
-import { allChanges, immutable, type Validation } from '../validation/change';
-import { eachEntry, object, type FieldErrors } from '../validation/check';
+import type { Fill } from '../defaults/fill';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
+import { allChanges, immutable } from '../validation/change';
+import { eachEntry, object, required, type FieldErrors } from '../validation/check';
 import { configKeyProblems } from '../validation/formats';
 
 const contentBytesMax = 1024 * 1024;
@@ -37,8 +41,8 @@ const configMap = object((map) => {
       invalidField(`data[${key}]`, key, 'duplicate of key present in binaryData'),
     ),
     ...keys(binaries, 'binaryData'),
-    // The whole object is too long, which k8s writes as no field.
-    ...(bytes > contentBytesMax ? [tooLongField('', contentBytesMax)] : []),
+    // The whole object is too long, which k8s writes as an empty index.
+    ...(bytes > contentBytesMax ? [tooLongField('[]', contentBytesMax)] : []),
   ];
 });
 
@@ -60,7 +64,7 @@ function typeErrors(secret: JsonObject): FieldErrors {
     case 'kubernetes.io/dockerconfigjson':
       return [...needs('.dockerconfigjson'), ...jsonErrors(data, '.dockerconfigjson')];
     case 'kubernetes.io/ssh-auth':
-      return needs('ssh-privatekey');
+      return required()(data['ssh-privatekey'], 'data[ssh-privatekey]');
     case 'kubernetes.io/tls':
       return needs('tls.crt', 'tls.key');
     case 'kubernetes.io/basic-auth': {
@@ -75,8 +79,9 @@ function typeErrors(secret: JsonObject): FieldErrors {
 function jsonErrors(data: JsonObject, key: string): FieldErrors {
   if (data[key] === undefined) return [];
   const parsed = parseJsonText(Buffer.from(textAt(data, key), 'base64').toString('utf8'));
-  if (parsed.kind === 'parsed') return [];
-  return [invalidField(`data[${key}]`, '<secret contents redacted>', parsed.message)];
+  if (parsed.kind === 'parsed' && isJsonObject(parsed.value ?? {})) return [];
+  const detail = parsed.kind === 'parsed' ? 'must be a JSON object' : parsed.message;
+  return [invalidField(`data[${key}]`, '<secret contents redacted>', detail)];
 }
 
 const secret = object((found) => {
@@ -100,8 +105,29 @@ function frozen(now: KubernetesObject, old: KubernetesObject): FieldErrors {
   ];
 }
 
-/** By resource. */
-export const contentValidations: Readonly<Record<string, Validation>> = {
-  configmaps: { check: configMap, change: frozen },
-  secrets: { check: secret, change: allChanges(immutable('type'), frozen) },
+/** `stringData` is a way to write `data`: it is stored encoded and never returned. */
+const mergeStringData: Fill = ({ stringData, ...rest }) => {
+  if (!isJsonObject(stringData)) return rest;
+  const encoded = Object.entries(stringData).map(
+    ([key, value]) => [key, Buffer.from(textAt(value)).toString('base64')] as const,
+  );
+  return { ...rest, data: { ...objectAt(rest, 'data'), ...Object.fromEntries(encoded) } };
+};
+
+function tlsWarnings({ type, data }: KubernetesObject): readonly string[] {
+  if (type !== 'kubernetes.io/tls') return [];
+  const pem = (key: string): string => Buffer.from(textAt(data, key), 'base64').toString();
+  const problem = keyPairProblem(pem('tls.crt'), pem('tls.key'));
+  return problem === undefined ? [] : [problem];
+}
+
+/** ConfigMap. */
+export const configMapRules: KindRules = { check: configMap, change: frozen };
+
+/** Secret. */
+export const secretRules: KindRules = {
+  defaults: fill.all(fill.emptyText({ type: 'Opaque' }), mergeStringData),
+  check: secret,
+  change: allChanges(immutable('type'), frozen),
+  warnings: tlsWarnings,
 };

@@ -1,4 +1,4 @@
-/** How defaults are filled in: only where a field is absent, at the place and order of the rest. */
+/** How defaults are filled in: only where a field is absent. */
 import { textAt, withoutFields } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
@@ -99,43 +99,9 @@ export function when(condition: (object: JsonObject) => boolean, ...fills: reado
   return (object) => (condition(object) ? fill(object) : object);
 }
 
-/**
- * The fill of a whole object. Fields come out in the order that decoding gives them, so that the
- * same object has the same bytes whether a default was filled in now or came with the request
- * (K44).
- */
+/** The fill of a whole object, which leaves its metadata alone. */
 export function ofObject(fill: Fill): (object: KubernetesObject) => KubernetesObject {
-  return (object) => inFieldOrder({ ...fill(object), metadata: object.metadata });
-}
-
-/** Kind, apiVersion and metadata first, everything else by name, at every depth. */
-export function inFieldOrder(object: KubernetesObject): KubernetesObject {
-  const { kind, apiVersion, metadata, ...rest } = object;
-  return {
-    ...(kind === undefined ? {} : { kind }),
-    ...(apiVersion === undefined ? {} : { apiVersion }),
-    metadata,
-    ...(sorted(rest) as JsonObject),
-  };
-}
-
-/** The same value where everything is in order already. */
-function sorted(value: Json): Json {
-  if (isJsonArray(value)) {
-    const items = value.map(sorted);
-    return items.every((item, index) => item === value[index]) ? value : items;
-  }
-  if (!isJsonObject(value)) return value;
-  const names = Object.keys(value);
-  let isSame = names.every((name, index) => index === 0 || (names[index - 1] ?? '') < name);
-  const entries = names.map((name) => {
-    const field = value[name] ?? null;
-    const inner = sorted(field);
-    if (inner !== field) isSame = false;
-    return [name, inner] as const;
-  });
-  if (isSame) return value;
-  return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
+  return (object) => ({ ...fill(object), metadata: object.metadata });
 }
 
 function withField(object: JsonObject, name: string, value: Json): JsonObject {

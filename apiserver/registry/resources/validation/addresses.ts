@@ -1,6 +1,6 @@
-/** IP addresses and ranges, with the words of k8s apimachinery/util/validation/ip.go. */
+/** IP addresses, with the words of k8s apimachinery/util/validation/ip.go. */
 import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
-import { text } from './check';
+import { all, text } from './check';
 
 const ipExample = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 
@@ -28,33 +28,6 @@ export function ipWarnings(value: string, at: string): readonly string[] {
   return isIPv6(value) && isIPv6(canonical)
     ? [`${at}: IPv6 address "${value}" should be in RFC 5952 canonical format ("${canonical}")`]
     : [`${at}: non-standard IP address "${value}" is invalid: use "${canonical}"`];
-}
-
-/** A range of either family: `10.0.0.0/8`. */
-export const cidr = text((value) =>
-  isCidr(value) ? [] : ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)'],
-);
-
-function isCidr(value: string): boolean {
-  const [address = '', length = '', ...rest] = value.split('/');
-  const family = isIP(address);
-  return (
-    family !== 0 &&
-    rest.length === 0 &&
-    /^\d{1,3}$/.test(length) &&
-    Number(length) <= (family === 4 ? 32 : 128)
-  );
-}
-
-/** Whether a range lies inside another one and is smaller. */
-export function isStrictSubset(inner: string, outer: string): boolean {
-  if (!isCidr(inner) || !isCidr(outer)) return true;
-  const [innerAddress = '', innerLength = ''] = inner.split('/');
-  const [outerAddress = '', outerLength = ''] = outer.split('/');
-  return (
-    Number(innerLength) > Number(outerLength) &&
-    rangeOf(outerAddress, Number(outerLength)).check(innerAddress, familyName(innerAddress))
-  );
 }
 
 /** `IPv4` or `IPv6`, as services name them. */
@@ -88,11 +61,14 @@ const specialRanges: readonly (readonly [detail: string, ranges: readonly BlockL
   ],
 ];
 
-/** An address that others than its own node can reach. */
-export const reachableAddress = text((value) => {
-  if (isIP(value) === 0) return [ipExample];
+const notSpecial = text((written) => {
+  const value = canonicalIp(written);
+  if (value === undefined) return [];
   if (value === '0.0.0.0' || value === '::') return [`may not be unspecified (${value})`];
   return specialRanges
     .filter(([, ranges]) => ranges.some((range) => range.check(value, familyName(value))))
     .map(([detail]) => detail);
 });
+
+/** An address that can be reached from other nodes. */
+export const reachableAddress = all(ipAddress, notSpecial);

@@ -1,31 +1,33 @@
-/** What may not change, and how a resource's rules are given. */
-import { invalidField } from '../../../machinery/field-error';
+/** Checks of what an update changes. */
+import { forbiddenField, invalidField } from '../../../machinery/field-error';
+import { valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
-import { valueAt } from '../fields';
 import type { Check, FieldErrors } from './check';
 
 /** Judges a change. */
 export type ChangeCheck = (object: KubernetesObject, old: KubernetesObject) => FieldErrors;
 
-/** The rules of one resource beyond metadata. */
-export interface Validation {
-  /** Of every version of an object. */
-  readonly check?: Check;
-  /** Of new objects alone: what was let through once may stay. */
-  readonly checkNew?: Check;
-  /** Of a change, after `check`. */
-  readonly change?: ChangeCheck;
+/** Runs `check` on the new value at a dotted path if it differs, and reports at `shownAs`. */
+export function onChange(path: string, check: Check, shownAs = path): ChangeCheck {
+  const names = path.split('.');
+  return (object, old) => {
+    const value = valueAt(object, ...names);
+    return sameJson(value, valueAt(old, ...names)) ? [] : check(value, shownAs);
+  };
+}
+
+/** Rejects a changed value as invalid. */
+export const immutableValue: Check = (value, at) => [invalidField(at, value, 'field is immutable')];
+
+/** Rejects a changed value as forbidden. */
+export function forbiddenValue(detail: string): Check {
+  return (_, at) => [forbiddenField(at, detail)];
 }
 
 /** Fields that never change: `spec.selector`. */
 export function immutable(...paths: readonly string[]): ChangeCheck {
-  return (object, old) =>
-    paths.flatMap((path) => {
-      const value = valueAt(object, ...path.split('.'));
-      const isSame = sameJson(value, valueAt(old, ...path.split('.')));
-      return isSame ? [] : [invalidField(path, value, 'field is immutable')];
-    });
+  return allChanges(...paths.map((path) => onChange(path, immutableValue)));
 }
 
 /** One change check after the other. */

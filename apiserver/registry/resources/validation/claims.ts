@@ -70,6 +70,19 @@ const dataSource = all(
   fields({ apiGroup: present(dnsSubdomain), namespace: present(dnsLabel) }),
 );
 
+const dataSourcesAgree = object(({ dataSource: source, dataSourceRef: reference }, at) => {
+  if (source === undefined || reference === undefined) return [];
+  if (textAt(reference, 'namespace') !== '') {
+    return [
+      invalidField(at, source, 'may not be specified when dataSourceRef.namespace is specified'),
+    ];
+  }
+  const isSame = ['apiGroup', 'kind', 'name'].every(
+    (name) => valueAt(source, name) === valueAt(reference, name),
+  );
+  return isSame ? [] : [invalidField(at, source, 'must match dataSourceRef')];
+});
+
 /** `spec` of a PersistentVolumeClaim. */
 export const claimSpec = all(
   fields({ accessModes: required(accessModes, 'at least 1 access mode is required') }),
@@ -84,6 +97,7 @@ export const claimSpec = all(
     dataSourceRef: dataSource,
     volumeAttributesClassName: present(dnsSubdomain),
   }),
+  dataSourcesAgree,
 );
 
 /** Warnings about the spec of a PersistentVolumeClaim. */

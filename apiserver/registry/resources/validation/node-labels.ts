@@ -32,3 +32,9 @@ export function nodeTermWarnings(term: Json | undefined, at: string): readonly s
     nodeLabelWarnings(textAt(expression, 'key'), `${at}.matchExpressions[${i}].key`),
   );
 }
+
+/** As `nodeLabelWarnings`, in the shorter form that does not repeat the label. */
+export function labelNotice(key: string, at: string): readonly string[] {
+  const notice = deprecatedNodeLabels.get(key);
+  return notice === undefined ? [] : [`${at}: ${notice}`];
+}

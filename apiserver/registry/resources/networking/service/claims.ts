@@ -13,7 +13,6 @@ import { formatTime, parseTime } from '../../../../machinery/time';
 import type { Storage, StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { newUid } from '../../../generate-name';
-import { inFieldOrder } from '../../defaults';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
@@ -63,7 +62,7 @@ export class ServiceClaims implements Claims {
       clusterIPs,
       ...(await this.#ports(service, kept)),
     };
-    return inFieldOrder({ ...service, spec: completed });
+    return { ...service, spec: completed };
   }
 
   async settle(stored: KubernetesObject | undefined, old?: KubernetesObject): Promise<void> {

@@ -1,16 +1,7 @@
 /** Defaults of services (K88). k8s: SetDefaults_Service in pkg/apis/core/v1/defaults.go. */
 import type { JsonObject } from '../../../../machinery/object';
 import { listAt, textAt, withoutFields } from '../../fields';
-import {
-  absent,
-  all,
-  each,
-  emptyText,
-  ensured,
-  inside,
-  when,
-  type Fill,
-} from '../../defaults/fill';
+import { absent, all, each, emptyText, ensured, inside, when } from '../../defaults/fill';
 
 const port = all(emptyText({ protocol: 'TCP' }), (port) => {
   const target = port['targetPort'];
@@ -41,16 +32,10 @@ const affinity = all(
   ),
 );
 
-/** `clusterIP` and the first of `clusterIPs` say the same. */
-const addresses: Fill = (spec) => {
-  const address = textAt(spec, 'clusterIP');
-  return address === '' ? spec : absent({ clusterIPs: [address] })(spec);
-};
-
 const balancerAddress = when((ingress) => textAt(ingress, 'ip') !== '', absent({ ipMode: 'VIP' }));
 
 /** The defaults of a service. */
-export const services = all(
+export const serviceDefaults = all(
   ensured(
     'spec',
     affinity,
@@ -62,7 +47,6 @@ export const services = all(
       absent({ internalTrafficPolicy: 'Cluster' }),
     ),
     when(isOfType('LoadBalancer'), absent({ allocateLoadBalancerNodePorts: true })),
-    addresses,
   ),
   inside('status', inside('loadBalancer', each('ingress', balancerAddress))),
 );

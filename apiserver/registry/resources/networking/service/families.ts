@@ -6,7 +6,7 @@ import { invalidField, type FieldError } from '../../../../machinery/field-error
 import { objectAt, textAt, textsAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
-import { familyOf } from '../../validation';
+import { familyOf } from '../../validation/addresses';
 
 /** The fields of a Service's spec that are decided here. */
 export interface Families {

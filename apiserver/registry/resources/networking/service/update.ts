@@ -51,14 +51,14 @@ function withGiven(spec: JsonObject, before: JsonObject): JsonObject {
 function withAddress(spec: JsonObject, before: JsonObject): JsonObject {
   const kept = textAt(spec, 'clusterIP') === '' ? withField(spec, before, 'clusterIP') : spec;
   const isSame = kept['clusterIP'] === before['clusterIP'];
-  const withAll =
-    isSame && listAt(kept, 'clusterIPs').length === 0
-      ? withField(kept, before, 'clusterIPs')
-      : kept;
-  return ['ipFamilies', 'ipFamilyPolicy'].reduce(
-    (all, field) => (all[field] === undefined ? withField(all, before, field) : all),
-    withAll,
-  );
+  const list = listAt(kept, 'clusterIPs');
+  const isListUntouched = list.length === 0 || sameJson(list, before['clusterIPs']);
+  // A client that changes `clusterIP` alone does not know of the list.
+  const implied = isSame ? before['clusterIPs'] : [textAt(kept, 'clusterIP')];
+  const withAll: JsonObject = isListUntouched ? { ...kept, clusterIPs: implied } : kept;
+  return withAll['ipFamilyPolicy'] === undefined
+    ? withField(withAll, before, 'ipFamilyPolicy')
+    : withAll;
 }
 
 /** Ports without a number get that of the old port of the same name, if no other has it now. */

@@ -4,34 +4,34 @@ import {
   forbiddenField,
   invalidField,
   requiredField,
+  type FieldError,
 } from '../../../../machinery/field-error';
+import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { labelErrors } from '../../../../machinery/label-validation';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
-import { listAt, numberAt, objectAt, textAt, valueAt } from '../../fields';
-import { cidr, familyOf, ipAddress, reachableAddress } from '../../validation/addresses';
-import type { Validation } from '../../validation/change';
+import { familyOf, ipAddress, reachableAddress } from '../../validation/addresses';
 import {
   all,
   alwaysOneOf,
   distinct,
   each,
+  eachUnindexed,
   fields,
+  invalidIfSet,
+  isUnset,
+  misplaced,
   number,
   object,
   oneOf,
-  orZero,
   required,
-  text,
+  when,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
-import { protocol } from '../../workloads/pod/spec/containers';
-import {
-  dnsLabel,
-  dnsSubdomain,
-  portNumber,
-  portNumberOrName,
-  qualifiedName,
-} from '../../validation/formats';
+import { cidr } from '../../validation/cidrs';
+import { dnsSubdomain, portNumberOrName, qualifiedName } from '../../validation/formats';
+import { namedPorts } from '../endpoints';
+import { TOPOLOGY_HINTS, TOPOLOGY_MODE } from './warnings';
 
 /** Whether clients find the pods' own addresses under the service's name. */
 function isHeadless(spec: JsonObject): boolean {
@@ -62,16 +62,8 @@ function typeErrors(spec: JsonObject, at: string): FieldErrors {
   return errors;
 }
 
-const ports = object((spec, at) => {
-  const list = listAt(spec, 'ports');
-  const port = fields({
-    name: list.length > 1 ? required(dnsLabel) : dnsLabel,
-    port: orZero(portNumber),
-    protocol,
-    targetPort: portNumberOrName,
-    appProtocol: qualifiedName,
-  });
-  return all(each(port), distinct('name'))(list, `${at}.ports`);
+const ports = fields({
+  ports: all(namedPorts({ targetPort: portNumberOrName }), distinct('name')),
 });
 
 const affinityTimeout = number(
@@ -79,21 +71,30 @@ const affinityTimeout = number(
   'must be greater than 0 and less than 86400',
 );
 
-const affinity = fields({
-  sessionAffinity: required(oneOf('ClientIP', 'None')),
-  sessionAffinityConfig: fields({ clientIP: fields({ timeoutSeconds: affinityTimeout }) }),
-});
+const affinity = all(
+  fields({ sessionAffinity: required(oneOf('ClientIP', 'None')) }),
+  when(
+    ({ sessionAffinity }) => sessionAffinity === 'ClientIP',
+    fields({
+      sessionAffinityConfig: fields({ clientIP: fields({ timeoutSeconds: affinityTimeout }) }),
+    }),
+  ),
+);
 
-/** `clusterIP` is the first of `clusterIPs`; there are two at most, one of each family. */
+function primaryAddressErrors(spec: JsonObject, at: string): FieldErrors {
+  const list = listAt(spec, 'clusterIPs');
+  if (list[0] === spec['clusterIP']) return [];
+  const detail = isUnset(spec['clusterIP'])
+    ? 'must be empty when `clusterIP` is not specified'
+    : 'first value must match `clusterIP`';
+  return [invalidField(`${at}.clusterIPs`, list, detail)];
+}
+
+/** There are two cluster IPs at most, one of each family. */
 function addressErrors(spec: JsonObject, at: string): FieldErrors {
-  if (spec['type'] === 'ExternalName') return [];
   const place = `${at}.clusterIPs`;
-  const [first, list] = [textAt(spec, 'clusterIP'), listAt(spec, 'clusterIPs')];
+  const list = listAt(spec, 'clusterIPs');
   const refuse = (detail: string): FieldErrors => [invalidField(place, list, detail)];
-  if (first === '' && list.length > 0) {
-    return refuse('must be empty when `clusterIP` is not specified');
-  }
-  if (first !== '' && list[0] !== first) return refuse('first value must match `clusterIP`');
   if (list.length > 1 && list[0] === 'None') {
     return refuse("'None' must be the first and only value");
   }
@@ -107,7 +108,8 @@ function addressErrors(spec: JsonObject, at: string): FieldErrors {
   }
   return listAt(spec, 'ipFamilies').flatMap((family, i) => {
     const found = families[i];
-    if (found === undefined || found === family) return [];
+    if (found === undefined || found === family || (family !== 'IPv4' && family !== 'IPv6'))
+      return [];
     const detail = `expected an ${textAt(family)} value as indicated by \`ipFamilies[${String(i)}]\``;
     return [invalidField(`${place}[${String(i)}]`, list[i], detail)];
   });
@@ -184,47 +186,103 @@ function trafficErrors(spec: JsonObject, at: string): FieldErrors {
   return [invalidField(place, policy, 'may only be set for externally-accessible services')];
 }
 
-const service = fields({
-  spec: all(
-    object(typeErrors),
-    ports,
-    fields({ selector: labelErrors }),
-    affinity,
-    families,
-    object(addressErrors),
-    fields({
-      externalIPs: each(reachableAddress),
-      type: required(oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')),
-    }),
-    object(nodePortErrors),
-    object(repeatedPortErrors),
-    fields({ loadBalancerSourceRanges: each(text((range) => rangeProblems(range.trim()))) }),
-    object(balancerErrors),
-    fields({ loadBalancerClass: qualifiedName }),
-    object(trafficErrors),
-    fields({
-      internalTrafficPolicy: oneOf('Cluster', 'Local'),
-      trafficDistribution: oneOf('PreferClose', 'PreferSameNode', 'PreferSameZone'),
-    }),
-  ),
+const SOURCE_RANGES = 'service.beta.kubernetes.io/load-balancer-source-ranges';
+
+const paddedCidr: Check = (range, at) => cidr(textAt(range).trim(), at);
+
+const topologyAnnotations = object((service) => {
+  const { [TOPOLOGY_MODE]: mode, [TOPOLOGY_HINTS]: hints } = objectAt(
+    service,
+    'metadata',
+    'annotations',
+  );
+  if (mode === undefined || hints === undefined || mode === hints) return [];
+  const detail = `must match annotations[${TOPOLOGY_HINTS}] when both are specified`;
+  return [invalidField(`metadata.annotations[${TOPOLOGY_MODE}]`, mode, detail)];
 });
 
-function rangeProblems(range: string): readonly string[] {
-  return cidr(range, '').map(({ message }) => message.slice(message.indexOf('": ') + 3));
+/** The annotation counts only if the field is unset. */
+const sourceRangesAnnotation = object(({ metadata, spec }) => {
+  const ranges = valueAt(metadata, 'annotations', SOURCE_RANGES);
+  if (typeof ranges !== 'string' || listAt(spec, 'loadBalancerSourceRanges').length > 0) return [];
+  const at = `metadata.annotations[${SOURCE_RANGES}]`;
+  const errors = ranges.trim() === '' ? [] : eachUnindexed(paddedCidr)(ranges.split(','), at);
+  if (textAt(spec, 'type') === 'LoadBalancer') return errors;
+  return [forbiddenField(at, "may only be used when `type` is 'LoadBalancer'"), ...errors];
+});
+
+const isLoadBalancer = (spec: JsonObject): boolean => spec['type'] === 'LoadBalancer';
+const hasClusterIp = (spec: JsonObject): boolean => spec['type'] !== 'ExternalName';
+const hasHealthCheck = (spec: JsonObject): boolean =>
+  isLoadBalancer(spec) && spec['externalTrafficPolicy'] === 'Local';
+
+const ipFields = fields({
+  spec: when(hasClusterIp, object(primaryAddressErrors), families, object(addressErrors)),
+});
+
+const otherFields = all(
+  topologyAnnotations,
+  fields({
+    spec: all(
+      object(typeErrors),
+      ports,
+      fields({ selector: labelErrors }),
+      affinity,
+      fields({
+        externalIPs: each(reachableAddress),
+        type: required(oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')),
+      }),
+      object(nodePortErrors),
+      object(repeatedPortErrors),
+      misplaced('loadBalancerSourceRanges', each(paddedCidr), 'LoadBalancerSourceRanges'),
+      object(balancerErrors),
+      when(isLoadBalancer, fields({ loadBalancerClass: qualifiedName })),
+      object(trafficErrors),
+      when(
+        (spec) => !hasHealthCheck(spec),
+        fields({
+          healthCheckNodePort: invalidIfSet(
+            "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'",
+          ),
+        }),
+      ),
+      fields({
+        internalTrafficPolicy: oneOf('Cluster', 'Local'),
+        trafficDistribution: oneOf('PreferClose', 'PreferSameZone', 'PreferSameNode'),
+      }),
+    ),
+  }),
+  sourceRangesAnnotation,
+);
+
+/** A field is fixed for as long as the Service has a use for it. */
+function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
+  const stays = (condition: (version: JsonObject) => boolean): boolean =>
+    condition(spec) && condition(before);
+  const detail = 'may not change once set';
+  const errors: FieldError[] = [];
+  if (stays(hasClusterIp)) {
+    const list = listAt(spec, 'clusterIPs');
+    for (const [i, address] of listAt(before, 'clusterIPs').entries()) {
+      if ((list[i] ?? address) !== address)
+        errors.push(invalidField(`spec.clusterIPs[${i}]`, list, detail));
+    }
+  }
+  if (stays(isLoadBalancer) && spec['loadBalancerClass'] !== before['loadBalancerClass']) {
+    errors.push(invalidField('spec.loadBalancerClass', spec['loadBalancerClass'], detail));
+  }
+  if (stays(hasHealthCheck) && spec['healthCheckNodePort'] !== before['healthCheckNodePort']) {
+    errors.push(forbiddenField('spec.healthCheckNodePort', 'field is immutable'));
+  }
+  return errors;
 }
 
-/** An address once given stays, unless the service becomes or was a mere name. */
-function serviceChange(now: KubernetesObject, old: KubernetesObject): FieldErrors {
-  const [spec, before] = [objectAt(now, 'spec'), objectAt(old, 'spec')];
-  if ([spec, before].some((each) => each['type'] === 'ExternalName')) return [];
-  const [list, known] = [listAt(spec, 'clusterIPs'), listAt(before, 'clusterIPs')];
-  const at = 'spec.clusterIPs[0]';
-  if (known.length === 0) return [];
-  if (list.length === 0) return [invalidField(at, null, 'primary clusterIP can not be unset')];
-  return list[0] === known[0] ? [] : [invalidField(at, list, 'may not change once set')];
+/** k8s checks the IP fields before it allocates, and reports their errors alone. */
+export function serviceErrors(service: KubernetesObject, old?: KubernetesObject): FieldErrors {
+  const errors = ipFields(service, '');
+  if (errors.length > 0) return errors;
+  return [
+    ...changeErrors(objectAt(service, 'spec'), objectAt(old, 'spec')),
+    ...otherFields(service, ''),
+  ];
 }
-
-/** By resource. */
-export const serviceValidations: Readonly<Record<string, Validation>> = {
-  services: { check: service, change: serviceChange },
-};

@@ -1,0 +1,121 @@
+/** CertificateSigningRequests (k8s: certificates/validation, registry/certificates). */
+import { invalidField } from '../../../machinery/field-error';
+import { objectAt, textAt, withoutFields } from '../../../machinery/fields';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
+import type { JsonObject } from '../../../machinery/object';
+import type { StrategyContext } from '../../strategy';
+import type { KindRules } from '../kind-rules';
+import {
+  all,
+  each,
+  fields,
+  maxBytes,
+  number,
+  oneOf,
+  orEmpty,
+  required,
+  text,
+  textThat,
+  type Check,
+} from '../validation/check';
+import { uniqueItems } from '../validation/lists';
+import { approval, signing } from './certificate-status';
+
+const USAGES = [
+  'any',
+  'cert sign',
+  'client auth',
+  'code signing',
+  'content commitment',
+  'crl sign',
+  'data encipherment',
+  'decipher only',
+  'digital signature',
+  'email protection',
+  'encipher only',
+  'ipsec end system',
+  'ipsec tunnel',
+  'ipsec user',
+  'key agreement',
+  'key encipherment',
+  'microsoft sgc',
+  'netscape sgc',
+  'ocsp signing',
+  's/mime',
+  'server auth',
+  'signing',
+  'timestamping',
+];
+
+const pemRequest = textThat(
+  (request) => Buffer.from(request, 'base64').includes('-----BEGIN CERTIFICATE REQUEST-----'),
+  'PEM block type must be CERTIFICATE REQUEST',
+);
+
+const signerName: Check = (value, at) => {
+  const [domain = '', path, ...surplus] = textAt(value).split('/');
+  if (path === undefined || surplus.length > 0) {
+    const form = "a fully qualified domain and path of the form 'example.com/signer-name'";
+    return [invalidField(at, value, `must be ${form}`)];
+  }
+  return [
+    ...signerDomain(domain, at),
+    ...labels(dnsSubdomainProblems)(path, at),
+    ...maxBytes(571)(value, at),
+  ];
+};
+
+/** Reports the first invalid label of a dotted name. */
+function labels(problemsOf: (label: string) => readonly string[]): Check {
+  return text((name) => {
+    const label = name.split('.').find((part) => problemsOf(part).length > 0);
+    return label === undefined
+      ? []
+      : problemsOf(label).map((problem) => `validating label "${label}": ${problem}`);
+  });
+}
+
+const signerDomain = all(
+  maxBytes(253),
+  labels(dnsLabelProblems),
+  textThat(
+    (domain) => domain.includes('.'),
+    'should be a domain with at least two segments separated by dots',
+  ),
+);
+
+const notLegacy = textThat(
+  (name) => name !== 'kubernetes.io/legacy-unknown',
+  'the legacy signerName is not allowed via this API version',
+);
+
+/** The requester is the authenticated user, whatever the client says. */
+function withRequester(spec: JsonObject, { user }: StrategyContext): JsonObject {
+  return {
+    ...withoutFields(spec, 'uid', 'groups', 'extra'),
+    username: user.name,
+    ...(user.uid === '' ? {} : { uid: user.uid }),
+    ...(user.groups.length === 0 ? {} : { groups: user.groups }),
+    ...(Object.keys(user.extra).length === 0 ? {} : { extra: user.extra }),
+  };
+}
+
+/** An update cannot change the spec. */
+export const certificateRequestRules: KindRules = {
+  prepare: (request, old, context) => ({
+    ...request,
+    spec: old?.['spec'] ?? withRequester(objectAt(request, 'spec'), context),
+  }),
+  checkNew: fields({
+    spec: fields({
+      request: orEmpty(pemRequest),
+      usages: required(all(each(oneOf(...USAGES)), uniqueItems)),
+      signerName: required(all(notLegacy, signerName)),
+      expirationSeconds: number(
+        (seconds) => seconds >= 600,
+        'may not specify a duration less than 600 seconds (10 minutes)',
+      ),
+    }),
+  }),
+  overrides: { ...signing, parts: { approval } },
+};

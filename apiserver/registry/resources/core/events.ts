@@ -1,0 +1,108 @@
+/** Events. Both groups validate core's form; events.k8s.io adds rules (k8s: core/validation). */
+import { invalidField } from '../../../machinery/field-error';
+import { numberAt, textAt } from '../../../machinery/fields';
+import { sameJson } from '../../../machinery/json';
+import type { Json, JsonObject } from '../../../machinery/object';
+import type { KindRules } from '../kind-rules';
+import { allChanges, immutable, immutableValue, onChange } from '../validation/change';
+import {
+  all,
+  fields,
+  isUnset,
+  misplaced,
+  object,
+  orEmpty,
+  required,
+  when,
+  type Check,
+} from '../validation/check';
+import { qualifiedName } from '../validation/formats';
+
+/** k8s shows no value in these messages. */
+function unless(isValid: (value: Json | undefined) => boolean, detail: string): Check {
+  return (value, at) => (isValid(value) ? [] : [invalidField(at, '', detail)]);
+}
+
+function maxLength(most: number): Check {
+  return unless(
+    (value) => Buffer.byteLength(textAt(value)) <= most,
+    `can have at most ${most} characters`,
+  );
+}
+
+const hasEventTime = (event: JsonObject): boolean => event['eventTime'] !== undefined;
+
+/** An event is in its object's namespace; for a cluster-scoped object, in `default`. */
+const namespaceMatch = object((event) => {
+  const namespace = textAt(event, 'metadata', 'namespace');
+  const involved = textAt(event, 'involvedObject', 'namespace');
+  const fallbacks = hasEventTime(event) ? ['default', 'kube-system'] : ['default'];
+  const isMatch =
+    involved === '' ? fallbacks.includes(namespace) : hasEventTime(event) || involved === namespace;
+  return isMatch
+    ? []
+    : [invalidField('involvedObject.namespace', involved, 'does not match event.namespace')];
+});
+
+function commonCheck(reporterField: string): Check {
+  const shortText = required(maxLength(128));
+  return all(
+    namespaceMatch,
+    when(
+      hasEventTime,
+      misplaced('reportingComponent', all(required(), orEmpty(qualifiedName)), reporterField),
+      fields({
+        reportingInstance: shortText,
+        action: shortText,
+        reason: shortText,
+        message: maxLength(1024),
+      }),
+    ),
+  );
+}
+
+/** Events of core/v1, which take any name and finalizer. */
+export const coreEventRules: KindRules = {
+  check: commonCheck('reportingComponent'),
+  overrides: { nameRule: 'pathSegment', requiresQualifiedFinalizers: false },
+};
+
+const series = fields({
+  count: unless((count) => (numberAt(count) ?? 0) >= 2, 'should be at least 2'),
+  lastObservedTime: required(),
+});
+
+const deprecated = unless((value) => isUnset(value) || sameJson(value, {}), 'needs to be unset');
+
+/** Events of events.k8s.io/v1, of which only the series may change. */
+export const eventRules: KindRules = {
+  check: all(commonCheck('reportingController'), fields({ series })),
+  checkNew: fields({
+    eventTime: required(),
+    type: (value, at) =>
+      value === 'Normal' || value === 'Warning'
+        ? []
+        : [invalidField(at, '', `has invalid value: ${textAt(value)}`)],
+    firstTimestamp: deprecated,
+    lastTimestamp: deprecated,
+    count: deprecated,
+    source: deprecated,
+  }),
+  change: allChanges(
+    immutable(
+      'involvedObject',
+      'reason',
+      'message',
+      'source',
+      'firstTimestamp',
+      'lastTimestamp',
+      'count',
+      'type',
+      'eventTime',
+      'action',
+      'related',
+    ),
+    onChange('reportingComponent', immutableValue, 'reportingController'),
+    immutable('reportingInstance'),
+  ),
+};

@@ -1,0 +1,131 @@
+/** Nodes (k8s: core/validation, registry/core/node). */
+import { duplicateField, invalidField } from '../../../machinery/field-error';
+import { objectAt, textAt, textsAt, valueAt, withoutFields } from '../../../machinery/fields';
+import type { JsonObject } from '../../../machinery/object';
+import type { Fill } from '../defaults/fill';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
+import { allChanges, forbiddenValue, onChange, type ChangeCheck } from '../validation/change';
+import { all, each, fields, isUnset, object, text, type Check } from '../validation/check';
+import { cidr, cidrWarnings, parseCidr } from '../validation/cidrs';
+import { uniqueItems, warningsAt } from '../validation/lists';
+import { amountErrors } from '../validation/quantities';
+import { greaterThanZero, taints } from '../validation/scheduling';
+
+/** `podCIDR` is the first of `podCIDRs`, and wins where they disagree. */
+const syncPodCidrs: Fill = (spec) => {
+  const single = textAt(spec, 'podCIDR');
+  const [first = ''] = textsAt(spec, 'podCIDRs');
+  if (single === first) return spec;
+  return single === '' ? { ...spec, podCIDR: first } : { ...spec, podCIDRs: [single] };
+};
+
+const dualStack: Check = (value, at) => {
+  const cidrs = textsAt(value);
+  if (cidrs.length < 2) return [];
+  const error = invalidField(at, value, 'may specify no more than one CIDR for each IP family');
+  const malformed = cidrs.find((range) => parseCidr(range) === undefined);
+  if (malformed === undefined) {
+    return new Set(cidrs.map((range) => parseCidr(range)?.family)).size === cidrs.length
+      ? []
+      : [error];
+  }
+  const message =
+    'Internal error: invalid PodCIDRs. failed to check with dual stack with error:' +
+    `invalid CIDR[${cidrs.indexOf(malformed)}]: <nil> (invalid CIDR address: ${malformed})`;
+  return [{ reason: 'InternalError', field: at, message }, error];
+};
+
+const amounts = object((list, at) =>
+  Object.entries(list).flatMap(([name, amount = '0']) =>
+    amountErrors(name, amount, `${at}.${name}`),
+  ),
+);
+
+const featureName = text((name) => {
+  const subject = `invalid feature name "${name}"`;
+  if (name.length > 253) return [`${subject}: must be no more than 253 characters`];
+  if (/^[A-Z][a-zA-Z\d]*(\/[a-zA-Z][a-zA-Z\d]*)*$/.test(name)) return [];
+  return [
+    `${subject}: must start with an UpperCamelCase segment, with subsequent segments separated ` +
+      "by '/' (e.g., MyFeature or MyFeature/mySubFeature), and contain only alphanumeric " +
+      'characters and slashes',
+  ];
+});
+
+const ascending: Check = (value, at) =>
+  textsAt(value).flatMap((name, i, names) => {
+    const previous = names[i - 1];
+    if (previous === undefined || previous < name) return [];
+    if (previous === name) return [duplicateField(`${at}[${i}]`, name)];
+    return [invalidField(`${at}[${i}]`, name, 'list must be sorted alphabetically')];
+  });
+
+const nodeStatus = fields({
+  status: fields({
+    capacity: amounts,
+    allocatable: amounts,
+    declaredFeatures: all(each(featureName), ascending),
+  }),
+});
+
+const swap = object((node) =>
+  greaterThanZero(
+    valueAt(node, 'status', 'nodeInfo', 'swap', 'capacity'),
+    'metadata.nodeSwapStatus.capacity',
+  ),
+);
+
+function setOnce(field: string, shown: string): ChangeCheck {
+  const detail = `node updates may not change ${shown} except from "" to valid`;
+  const change = onChange(`spec.${field}`, forbiddenValue(detail));
+  return (node, old) => (isUnset(valueAt(old, 'spec', field)) ? [] : change(node, old));
+}
+
+/** Dynamic kubelet configuration no longer exists, so its fields are dropped. */
+const statusOf = (node: JsonObject): JsonObject =>
+  withoutFields(objectAt(node, 'status'), 'config');
+
+/** A kubelet registers its Node with a status, so that is kept on create. */
+export const nodeRules: KindRules = {
+  defaults: fill.all(
+    fill.inside('spec', syncPodCidrs),
+    fill.inside(
+      'status',
+      fill.inside('capacity', fill.roundedAmounts),
+      fill.inside('allocatable', fill.roundedAmounts),
+      (status) =>
+        status['capacity'] === undefined
+          ? status
+          : fill.absent({ allocatable: status['capacity'] })(status),
+    ),
+  ),
+  prepare: fill.inside('spec', fill.without('configSource')),
+  initialStatus: statusOf,
+  check: all(
+    // k8s reports taints under metadata.
+    object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
+    nodeStatus,
+    swap,
+    fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
+  ),
+  change: allChanges(
+    setOnce('podCIDRs', 'podCIDR'),
+    setOnce('providerID', 'providerID'),
+    onChange('spec.externalID', forbiddenValue('may not be updated')),
+  ),
+  checkStatus: all(nodeStatus, fields({ status: fields({ addresses: uniqueItems }) })),
+  warnings: (node) => [
+    ...warningsAt(node, 'spec.externalID', (_, at) => [
+      `${at}: this field is deprecated, and is unused by Kubernetes`,
+    ]),
+    ...warningsAt(node, 'spec.podCIDRs', cidrWarnings),
+  ],
+  overrides: {
+    prepareForStatusUpdate: (node, old) => ({
+      ...old,
+      metadata: node.metadata,
+      status: statusOf(node),
+    }),
+  },
+};

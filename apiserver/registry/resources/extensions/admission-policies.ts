@@ -1,0 +1,241 @@
+/** Validating and mutating admission policies (k8s: admissionregistration/validation). */
+import { dyn, type Type } from '../../../cel';
+import { requiredField } from '../../../machinery/field-error';
+import { listAt, objectAt, textAt } from '../../../machinery/fields';
+import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
+import type { Json } from '../../../machinery/object';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
+import {
+  all,
+  each,
+  eachUnindexed,
+  fields,
+  invalidIfSet,
+  isUnset,
+  object,
+  oneOf,
+  required,
+  text,
+  textThat,
+  untilError,
+  when,
+  type Check,
+} from '../validation/check';
+import { conditions } from '../validation/conditions';
+import { qualifiedName } from '../validation/formats';
+import { listThat, uniqueBy } from '../validation/lists';
+import { celExpression, nonBlank, type ExpressionEnvironment } from './admission-expressions';
+import {
+  matchConditions,
+  matchDefaults,
+  matchResources,
+  staticNameWarnings,
+} from './admission-matching';
+
+const CEL_KEYWORDS = [
+  'as',
+  'break',
+  'const',
+  'continue',
+  'else',
+  'false',
+  'for',
+  'function',
+  'if',
+  'import',
+  'in',
+  'let',
+  'loop',
+  'namespace',
+  'null',
+  'package',
+  'return',
+  'true',
+  'var',
+  'void',
+  'while',
+];
+const AUDIT_EXPRESSION_BYTES_MAX = 5 * 1024;
+
+const apiVersion = text((value) => {
+  const [version = '', group = '', ...surplus] = value.split('/').reverse();
+  if (surplus.length > 0) return [`unexpected GroupVersion string: ${value}`];
+  return [
+    ...(group === '' ? [] : dnsSubdomainProblems(group)),
+    ...(version === '' ? ['version must be specified'] : dns1035LabelProblems(version)),
+  ];
+});
+
+const kind = text((value) =>
+  dns1035LabelProblems(value.toLowerCase()).map(
+    (problem) => `may have mixed case, but should otherwise match: ${problem}`,
+  ),
+);
+
+const identifier = textThat(
+  (name) => /^[a-z_]\w*$/i.test(name) && !CEL_KEYWORDS.includes(name),
+  'must be a valid CEL identifier',
+);
+
+/** Each variable sees those before it. */
+function variables(environment: ExpressionEnvironment): Check {
+  return (value, at) => {
+    const earlier = new Map<string, Type>();
+    const variable = fields({
+      name: nonBlank(identifier, 'name is not specified'),
+      expression: nonBlank(
+        celExpression({ ...environment, variables: earlier }),
+        'expression is not specified',
+      ),
+    });
+    return listAt(value).flatMap((item, i) => {
+      const errors = variable(item, `${at}[${i}]`);
+      if (isDeclared(item)) earlier.set(textAt(item, 'name'), dyn);
+      return errors;
+    });
+  };
+}
+
+function isDeclared(variable: Json): boolean {
+  return textAt(variable, 'expression').trim() !== '';
+}
+
+function commonSpec(environment: ExpressionEnvironment): Check {
+  return fields({
+    failurePolicy: oneOf('Fail', 'Ignore'),
+    paramKind: fields({ apiVersion: required(apiVersion), kind: required(kind) }),
+    matchConstraints: required(all(matchResources, fields({ resourceRules: required() }))),
+    matchConditions: matchConditions(environment),
+    variables: variables(environment),
+  });
+}
+
+const notWhiteSpace = textThat((value) => value.trim() !== '', 'must be non-empty if specified');
+
+function validation(environment: ExpressionEnvironment): Check {
+  return fields({
+    expression: nonBlank(celExpression(environment, 'bool'), 'expression is not specified'),
+    messageExpression: untilError(notWhiteSpace, celExpression(environment, 'string')),
+    message: all(
+      notWhiteSpace,
+      textThat((message) => !/[\n\r]/.test(message.trim()), 'must not contain line breaks'),
+    ),
+    reason: oneOf('Forbidden', 'Invalid', 'RequestEntityTooLarge'),
+  });
+}
+
+const shortExpression: Check = (value, at) =>
+  Buffer.byteLength(textAt(value).trim()) > AUDIT_EXPRESSION_BYTES_MAX
+    ? [requiredField(at, `must not exceed ${AUDIT_EXPRESSION_BYTES_MAX} bytes in length`)]
+    : [];
+
+function auditAnnotations(policyName: string, environment: ExpressionEnvironment): Check {
+  const annotation = fields({
+    key: (key, at) => qualifiedName(`${policyName}/${textAt(key)}`, at),
+    valueExpression: nonBlank(
+      untilError(shortExpression, celExpression(environment, 'string', 'null_type')),
+      'valueExpression is not specified',
+    ),
+  });
+  return all(
+    listThat((items) => items.length <= 20, 'must not have more than 20 auditAnnotations'),
+    each(annotation),
+    uniqueBy('key'),
+  );
+}
+
+const eitherList = required(
+  undefined,
+  'validations or auditAnnotations must contain at least one item',
+);
+
+const validatingPolicy = object((policy) => {
+  const spec = objectAt(policy, 'spec');
+  const base = { hasParams: spec['paramKind'] !== undefined, isEvaluated: true };
+  const declared = listAt(spec, 'variables').filter(isDeclared);
+  const environment = {
+    ...base,
+    variables: new Map(declared.map((item) => [textAt(item, 'name'), dyn])),
+  };
+  const lists =
+    isUnset(spec['validations']) && isUnset(spec['auditAnnotations'])
+      ? { validations: eitherList, auditAnnotations: eitherList }
+      : {
+          validations: each(validation(environment)),
+          auditAnnotations: auditAnnotations(textAt(policy, 'metadata', 'name'), environment),
+        };
+  return all(commonSpec(base), fields(lists))(spec, 'spec');
+});
+
+const defaults = fill.inside(
+  'spec',
+  fill.absent({ failurePolicy: 'Fail' }),
+  fill.inside('matchConstraints', matchDefaults),
+);
+
+const fieldRef = textThat(
+  (path) => /^[\w\s.@$"'-]*$/.test(path.replace(/\[[^[\]]*\]|\.[^[\s]*/g, '')),
+  'invalid JSONPath',
+);
+
+/** ValidatingAdmissionPolicy. */
+export const validatingPolicyRules: KindRules = {
+  defaults,
+  check: validatingPolicy,
+  checkStatus: fields({
+    status: fields({
+      typeChecking: fields({
+        expressionWarnings: each(fields({ warning: required(), fieldRef: nonBlank(fieldRef) })),
+      }),
+      conditions,
+    }),
+  }),
+  statusKeepsMetadata: true,
+  warnings: staticNameWarnings,
+};
+
+/** The expression is not compiled: keelson's CEL has no object constructors. */
+function patchOfType(type: string, field: string, other: string): Check {
+  return when(
+    ({ patchType }) => patchType === type,
+    fields({
+      [field]: required(
+        fields({ expression: nonBlank() }),
+        `must be specified when patchType is ${type}`,
+      ),
+      [other]: invalidIfSet(`must not be specified when patchType is ${type}`),
+    }),
+  );
+}
+
+const mutation = all(
+  fields({ patchType: required(oneOf('ApplyConfiguration', 'JSONPatch')) }),
+  patchOfType('ApplyConfiguration', 'applyConfiguration', 'jsonPatch'),
+  patchOfType('JSONPatch', 'jsonPatch', 'applyConfiguration'),
+);
+
+/** A deletion has no object to mutate. */
+export const mutableOperations = fields({
+  resourceRules: eachUnindexed(
+    fields({ operations: eachUnindexed(oneOf('*', 'CONNECT', 'CREATE', 'UPDATE')) }),
+  ),
+});
+
+/** MutatingAdmissionPolicy. */
+export const mutatingPolicyRules: KindRules = {
+  defaults,
+  check: fields({
+    spec: all(
+      object((spec, at) =>
+        commonSpec({ hasParams: spec['paramKind'] !== undefined, isEvaluated: false })(spec, at),
+      ),
+      fields({
+        matchConstraints: mutableOperations,
+        mutations: required(each(mutation), 'mutations must contain at least one item'),
+        reinvocationPolicy: required(oneOf('IfNeeded', 'Never')),
+      }),
+    ),
+  }),
+  warnings: staticNameWarnings,
+};

@@ -1,0 +1,138 @@
+/** Endpoints and EndpointSlices (k8s: core/validation, discovery/validation). */
+import { requiredField } from '../../../machinery/field-error';
+import { listAt, textAt } from '../../../machinery/fields';
+import { sameJson } from '../../../machinery/json';
+import {
+  dnsLabelProblems,
+  dnsSubdomainProblems,
+  labelValueProblems,
+} from '../../../machinery/name-validation';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
+import { familyOf, ipAddress, ipWarnings, reachableAddress } from '../validation/addresses';
+import { immutable } from '../validation/change';
+import {
+  all,
+  each,
+  eachUnindexed,
+  fields,
+  isUnset,
+  maxItems,
+  object,
+  oneOf,
+  orEmpty,
+  orZero,
+  present,
+  required,
+  text,
+  textThat,
+  untilError,
+  type Check,
+} from '../validation/check';
+import { canonicalAddress } from '../validation/cidrs';
+import { dnsLabel, dnsSubdomain, portNumber, qualifiedName } from '../validation/formats';
+import { uniqueBy, warningsAt } from '../validation/lists';
+import { protocol } from '../workloads/pod/spec/containers';
+
+const addresses = each(
+  fields({ ip: orEmpty(reachableAddress), hostname: dnsLabel, nodeName: dnsSubdomain }),
+);
+
+/** The ports of a Service or subset; where there are several, each needs a name. */
+export function namedPorts(extra: Readonly<Record<string, Check>> = {}): Check {
+  const rest = { port: orZero(portNumber), protocol, ...extra, appProtocol: qualifiedName };
+  const single = each(fields({ name: dnsLabel, ...rest }));
+  const several = each(fields({ name: required(dnsLabel), ...rest }));
+  return (value, at) => (listAt(value).length > 1 ? several : single)(value, at);
+}
+
+const subset = all(
+  object((found, at) =>
+    isUnset(found['addresses']) && isUnset(found['notReadyAddresses'])
+      ? [requiredField(at, 'must specify `addresses` or `notReadyAddresses`')]
+      : [],
+  ),
+  fields({ addresses, notReadyAddresses: addresses, ports: namedPorts() }),
+);
+
+/** Endpoints. */
+export const endpointsRules: KindRules = {
+  defaults: fill.each('subsets', fill.each('ports', fill.emptyText({ protocol: 'TCP' }))),
+  check: fields({ subsets: each(subset) }),
+  warnings: (found) => [
+    ...warningsAt(found, 'subsets.addresses.ip', ipWarnings),
+    ...warningsAt(found, 'subsets.notReadyAddresses.ip', ipWarnings),
+  ],
+};
+
+/** k8s reports an address of the other family at the list. */
+function addressesOf(family: string, form: Check): Check {
+  const ofFamily = textThat(
+    (address) => form(address, '').length > 0 || familyOf(address) === family,
+    `must be an ${family} address`,
+  );
+  return all(each(untilError(form, reachableAddress)), eachUnindexed(ofFamily));
+}
+
+const domainName = text((written) => {
+  const name = written.replace(/\.$/, '');
+  const problems = dnsSubdomainProblems(name);
+  if (problems.length > 0) return [problems.join(',')];
+  if (!name.includes('.'))
+    return ['should be a domain with at least two segments separated by dots'];
+  return name.split('.').flatMap(dnsLabelProblems);
+});
+
+const ADDRESS_CHECKS: ReadonlyMap<string, Check> = new Map([
+  ['FQDN', each(required(domainName))],
+  ['IPv4', addressesOf('IPv4', ipAddress)],
+  ['IPv6', addressesOf('IPv6', canonicalAddress)],
+]);
+
+function hintList(name: Check): Check {
+  return untilError(maxItems(8), all(uniqueBy('name'), each(fields({ name: orEmpty(name) }))));
+}
+
+const hints = fields({
+  forZones: hintList(text(labelValueProblems)),
+  forNodes: hintList(dnsSubdomain),
+});
+
+const sliceEndpoints = object((slice) => {
+  const ofType = ADDRESS_CHECKS.get(textAt(slice, 'addressType'));
+  const endpoint = fields({
+    addresses: all(maxItems(100), required(ofType, 'must contain at least 1 address')),
+    nodeName: dnsSubdomain,
+    hostname: dnsLabel,
+    hints,
+  });
+  return untilError(maxItems(1000), each(endpoint))(slice['endpoints'], 'endpoints');
+});
+
+const slicePort = fields({
+  name: present(dnsLabel),
+  protocol: oneOf('SCTP', 'TCP', 'UDP'),
+  appProtocol: qualifiedName,
+});
+const dropTopology = fill.each('endpoints', fill.without('deprecatedTopology'));
+
+/** EndpointSlice. Its labels tie it to a Service, so they count towards its generation. */
+export const endpointSliceRules: KindRules = {
+  defaults: fill.each('ports', fill.absent({ name: '', protocol: 'TCP' })),
+  prepare: (slice, old) =>
+    sameJson(slice['endpoints'], old?.['endpoints']) ? slice : dropTopology(slice),
+  check: all(
+    fields({
+      addressType: required(oneOf(...ADDRESS_CHECKS.keys())),
+      ports: untilError(maxItems(20_000), all(each(slicePort), uniqueBy('name'))),
+    }),
+    sliceEndpoints,
+  ),
+  change: immutable('addressType'),
+  warnings: (slice, old) => [
+    ...(old === undefined && slice['addressType'] === 'FQDN'
+      ? ['spec.addressType: FQDN endpoints are deprecated']
+      : []),
+    ...warningsAt(slice, 'endpoints.addresses', ipWarnings),
+  ],
+};

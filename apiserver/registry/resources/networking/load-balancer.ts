@@ -1,0 +1,27 @@
+/** `status.loadBalancer`, which Services and Ingresses share. */
+import { listAt, textAt } from '../../../machinery/fields';
+import type { JsonObject } from '../../../machinery/object';
+import { canonicalIp, ipAddress, ipWarnings } from '../validation/addresses';
+import { all, fields, textThat, type Check } from '../validation/check';
+import { dnsSubdomain } from '../validation/formats';
+
+/** A host name that is not an address. */
+export const notAnAddress = textThat(
+  (host) => canonicalIp(host) === undefined,
+  'must be a DNS name, not an IP address',
+);
+
+/** One entry of `ingress`. */
+export const ingressPoint = fields({ ip: ipAddress, hostname: all(dnsSubdomain, notAnAddress) });
+
+/** Applies a check to `status.loadBalancer.ingress`. */
+export function ingressPoints(ingress: Check): Check {
+  return fields({ status: fields({ loadBalancer: fields({ ingress }) }) });
+}
+
+/** Warns of addresses that are not canonical. */
+export function loadBalancerWarnings(found: JsonObject): readonly string[] {
+  return listAt(found, 'status', 'loadBalancer', 'ingress').flatMap((point, i) =>
+    ipWarnings(textAt(point, 'ip'), `status.loadBalancer.ingress[${i}]`),
+  );
+}

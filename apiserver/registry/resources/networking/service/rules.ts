@@ -1,0 +1,62 @@
+/** Services: their defaults, preparation, validation and warnings put together. */
+import { textAt } from '../../../../machinery/fields';
+import type { JsonObject } from '../../../../machinery/object';
+import type { Fill } from '../../defaults/fill';
+import * as fill from '../../defaults/fill';
+import type { KindRules } from '../../kind-rules';
+import {
+  all,
+  each,
+  fields,
+  forbidden,
+  forbiddenIfSet,
+  isUnset,
+  oneOf,
+  when,
+} from '../../validation/check';
+import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balancer';
+import { serviceDefaults } from './defaults';
+import { updatedService } from './update';
+import { serviceErrors } from './validation';
+import { serviceWarnings } from './warnings';
+
+const hasIp = ({ ip }: JsonObject): boolean => !isUnset(ip);
+const isLoadBalancer = (service: JsonObject): boolean =>
+  textAt(service, 'spec', 'type') === 'LoadBalancer';
+
+const ipMode = all(
+  when(hasIp, fields({ ipMode: oneOf('Proxy', 'VIP') })),
+  when(
+    (point) => !hasIp(point),
+    fields({ ipMode: forbiddenIfSet('may not be specified when `ip` is not set') }),
+  ),
+);
+
+/** Old clients send `clusterIP` alone. */
+const listClusterIp: Fill = (spec) =>
+  isUnset(spec['clusterIP'])
+    ? spec
+    : fill.absent({ clusterIPs: [textAt(spec, 'clusterIP')] })(spec);
+
+const completeSpec = fill.inside(
+  'spec',
+  listClusterIp,
+  fill.when(({ type }) => type === 'ExternalName', fill.without('internalTrafficPolicy')),
+);
+
+/** Cluster IPs and node ports are allocated afterwards, by `ServiceClaims`. */
+export const serviceRules: KindRules = {
+  defaults: serviceDefaults,
+  prepare: (service, old) =>
+    completeSpec(old === undefined ? service : updatedService(service, old)),
+  initialStatus: () => ({ loadBalancer: {} }),
+  checkStatus: all(
+    when(isLoadBalancer, ingressPoints(each(ingressPoint, ipMode))),
+    when(
+      (service) => !isLoadBalancer(service),
+      ingressPoints(forbidden("may only be used when `spec.type` is 'LoadBalancer'")),
+    ),
+  ),
+  warnings: serviceWarnings,
+  overrides: { validate: serviceErrors, statusWarnings: loadBalancerWarnings },
+};

@@ -1,0 +1,91 @@
+/** StorageClasses and VolumeAttributesClasses (k8s: storage/validation). */
+import { duplicateField, invalidField, tooLongField } from '../../../machinery/field-error';
+import { listAt, textAt, textsAt } from '../../../machinery/fields';
+import { canonicalJson } from '../../../machinery/json';
+import * as fill from '../defaults/fill';
+import type { KindRules } from '../kind-rules';
+import { allChanges, forbiddenValue, immutable, onChange } from '../validation/change';
+import {
+  all,
+  each,
+  fields,
+  isRepeat,
+  object,
+  oneOf,
+  orEmpty,
+  present,
+  required,
+  type Check,
+} from '../validation/check';
+import { qualifiedName } from '../validation/formats';
+import { uniqueBy, uniqueItems, warningsAt } from '../validation/lists';
+import { labelNotice } from '../validation/node-labels';
+
+const PARAMETERS_MAX = 512;
+const MAP_BYTES_MAX = 256 * 1024;
+
+const provisioner = required((name, at) => qualifiedName(textAt(name).toLowerCase(), at));
+
+/** A map of strings that is passed to a driver. */
+export const boundedMap = object((map, at) => {
+  const bytes = Object.keys(map).reduce(
+    (sum, key) => sum + Buffer.byteLength(key + textAt(map, key)),
+    0,
+  );
+  return bytes > MAP_BYTES_MAX ? [tooLongField(at, MAP_BYTES_MAX)] : [];
+});
+
+const parameters = object((map, at) => {
+  if (Object.keys(map).length > PARAMETERS_MAX) return [tooLongField(at, PARAMETERS_MAX)];
+  return [
+    ...('' in map ? [invalidField(at, '', 'field can not be empty.')] : []),
+    ...boundedMap(map, at),
+  ];
+});
+
+const topologyTerm = fields({
+  matchLabelExpressions: all(
+    each(fields({ values: required(uniqueItems), key: orEmpty(qualifiedName) })),
+    uniqueBy('key'),
+  ),
+});
+
+/** Terms are compared as sets. k8s counts an empty term as a duplicate too. */
+const distinctTerms: Check = (value, at) => {
+  const seen = new Set(['{}']);
+  return listAt(value).flatMap((term, i) => {
+    const entries = listAt(term, 'matchLabelExpressions').map(
+      (expression) =>
+        [textAt(expression, 'key'), [...new Set(textsAt(expression, 'values'))].sort()] as const,
+    );
+    const isDuplicate = isRepeat(seen, canonicalJson(Object.fromEntries(entries)));
+    return isDuplicate ? [duplicateField(`${at}[${i}].matchLabelExpressions`, '')] : [];
+  });
+};
+
+/** StorageClass. */
+export const storageClassRules: KindRules = {
+  defaults: fill.absent({ reclaimPolicy: 'Delete', volumeBindingMode: 'Immediate' }),
+  check: fields({
+    provisioner,
+    parameters,
+    reclaimPolicy: present(oneOf('Delete', 'Retain')),
+    volumeBindingMode: oneOf('Immediate', 'WaitForFirstConsumer'),
+    allowedTopologies: all(each(topologyTerm), distinctTerms),
+  }),
+  change: immutable('parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'),
+  warnings: (found) =>
+    warningsAt(found, 'allowedTopologies.matchLabelExpressions.key', labelNotice),
+};
+
+/** VolumeAttributesClass. */
+export const attributesClassRules: KindRules = {
+  check: fields({
+    driverName: provisioner,
+    parameters: required(parameters, 'must contain at least one key/value pair'),
+  }),
+  change: allChanges(
+    onChange('driverName', forbiddenValue('updates to driverName are forbidden.')),
+    onChange('parameters', forbiddenValue('updates to parameters are forbidden.')),
+  ),
+};
