@@ -166,7 +166,7 @@ t.test('nobody grants what they do not have, unless they may (K72)', async (t) =
     as(api, 'chief', ['POST', url], { body });
   const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
   t.equal((await chief(bindings, { metadata: { name: 'v' }, roleRef })).status, 201);
-  const gathering = { metadata: { name: 'g' }, aggregationRule: { clusterRoleSelectors: [] } };
+  const gathering = { metadata: { name: 'g' }, aggregationRule: { clusterRoleSelectors: [{}] } };
   t.equal((await chief(`${RBAC}/clusterroles`, gathering)).status, 201);
 });
 
@@ -194,7 +194,7 @@ t.test('an aggregated role can be written by whoever may do everything alone (K7
   await grant(api, 'jane', {
     rules: [{ verbs: ['create'], apiGroups, resources: ['clusterroles'] }],
   });
-  const body = { metadata: { name: 'all' }, aggregationRule: { clusterRoleSelectors: [] } };
+  const body = { metadata: { name: 'all' }, aggregationRule: { clusterRoleSelectors: [{}] } };
   t.match((await as(api, 'jane', ['POST', `${RBAC}/clusterroles`], { body })).json, {
     code: 403,
     message: /must have cluster-admin privileges to use the aggregationRule/,

@@ -228,5 +228,10 @@ async function removeEmptied(
   }
   // K48: the answer shows the object as the client left it, at the revision it had.
   const shown = withMetadata(object, { resourceVersion });
-  return { path, resourceVersion, object: shown, json: encodeJson(shown) };
+  return {
+    path,
+    resourceVersion,
+    object: shown,
+    json: encodeJson(parts.definition.codecs?.stored.marshal(shown) ?? shown),
+  };
 }

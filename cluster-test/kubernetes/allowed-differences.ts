@@ -38,7 +38,118 @@ const GATES_ENABLED_BY_1_36: readonly string[] = [
   'StrictIPCIDRValidation',
 ];
 
-const ALLOWED: readonly AllowedDifference[] = [];
+const ABSENT = /^\(absent\)$/;
+
+const ALLOWED: readonly AllowedDifference[] = [
+  // Deliberate, against every version.
+  {
+    reason: 'keelson warns that it stores these kinds without acting on them',
+    caseName: /webhook|^apiservice|^flowschema|^prioritylevel/,
+    aspects: ['warnings'],
+    at: /are stored but have no effect in keelson/,
+  },
+  {
+    reason: 'kube-apiserver panics on selectableFields with an empty schema; keelson sends 422',
+    caseName: /^crd: .*schema(\.openAPIV3Schema)? /,
+    aspects: ['code'],
+    at: /^422 for 500/,
+    reference: /closed the connection/,
+  },
+  {
+    reason: 'an update that repeats a node port is a bare 500 there; keelson sends 422',
+    caseName: /^service/,
+    aspects: ['code'],
+    at: /^422 for 500/,
+    reference: /^duplicate nodePort/,
+  },
+
+  // Changed between 1.34 and 1.36.
+  {
+    reason: 'new Service warnings (pkg/api/service/warnings.go)',
+    changedIn: 36,
+    caseName: /^service/,
+    aspects: ['warnings'],
+    at: /^"spec\.(externalIPs|trafficDistribution: .*) is deprecated/,
+    reference: ABSENT,
+  },
+  {
+    reason: 'reworded (staging/src/k8s.io/apimachinery/pkg/util/validation/ip.go)',
+    changedIn: 36,
+    caseName: /loadBalancerIP leading zero/,
+    aspects: ['warnings'],
+    at: /non-standard IP address/,
+  },
+  {
+    reason: 'new ResourceQuota warning (pkg/registry/core/resourcequota/strategy.go)',
+    changedIn: 36,
+    caseName: /^resourcequota/,
+    aspects: ['warnings'],
+    at: /should be less than limits/,
+    reference: ABSENT,
+  },
+  {
+    reason: 'new CSIDriver warning (pkg/registry/storage/csidriver/strategy.go)',
+    changedIn: 36,
+    caseName: /^csidriver/,
+    aspects: ['warnings'],
+    at: /serviceAccountTokenInSecrets is unset/,
+    reference: ABSENT,
+  },
+  {
+    reason: 'ServiceAccounts have no Secrets column (pkg/printers/internalversion/printers.go)',
+    changedIn: 36,
+    caseName: /^serviceaccount/,
+    aspects: ['body'],
+    at: /(columnDefinitions|cells)\[[12]\]/,
+  },
+  {
+    reason: 'ServiceCIDRStatusFieldWiping (pkg/registry/networking/servicecidr/strategy.go)',
+    changedIn: 36,
+    caseName: /^servicecidr: (lifecycle|apply, status)/,
+    aspects: ['body'],
+    at: /^\.(status\.conditions$|metadata\.managedFields)/,
+  },
+  {
+    reason: 'immutable StorageClass fields are Invalid (pkg/apis/storage/validation)',
+    changedIn: 36,
+    caseName: /^storageclass: (?!post)/,
+    aspects: ['causes'],
+    at: /^(parameters|provisioner|reclaimPolicy) /,
+    keelson: /field is immutable|absent/,
+    reference: /updates to \w+ are forbidden|absent/,
+  },
+  {
+    reason: 'an update checks the names in a VolumeAttachment too (pkg/apis/storage/validation)',
+    changedIn: 36,
+    caseName: /^volumeattachment[\w-]*: (?!post)/,
+    aspects: ['causes'],
+    at: /^spec\.(attacher|source\.persistentVolumeName) (Invalid|TooLong)/,
+    reference: ABSENT,
+  },
+  {
+    reason: 'an empty CSI driver name is only Required (pkg/apis/core/validation)',
+    changedIn: 36,
+    caseName: /^(pv|pod|csinode|volumeattachment)/,
+    aspects: ['causes'],
+    at: /(csi\.driver|attacher|drivers\[\d+\]\.name) Invalid/,
+    keelson: ABSENT,
+    reference: /^Invalid value: ""/,
+  },
+  {
+    reason: 'an empty RuntimeClass handler is Required (pkg/apis/node/validation)',
+    changedIn: 36,
+    caseName: /^runtimeclass: \w+, handler (empty|null|dropped)/,
+    aspects: ['causes'],
+    at: /^handler (Required|Invalid)/,
+  },
+  {
+    reason: 'the path no longer repeats "tolerations" (pkg/apis/node/validation)',
+    changedIn: 36,
+    caseName: /^runtimeclass/,
+    aspects: ['causes'],
+    at: /^scheduling(\.tolerations)+\[\d+\]\./,
+  },
+];
 
 /** The feature gates to enable on a kube-apiserver of this version. */
 export function featureGatesFor(version: string): readonly string[] {

@@ -19,7 +19,7 @@ const GROUP = 'authorization.k8s.io';
 export function subjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object }) => {
     const spec = objectAt(object, 'spec');
-    refuse('SubjectAccessReview', [...commonProblems(object), ...subjectProblems(spec)]);
+    reject([...commonProblems(object), ...subjectProblems(spec)]);
     return answer(authorizer, object, subjectOf(spec));
   };
 }
@@ -28,7 +28,7 @@ export function subjectAccessReview(authorizer: Authorizer): Review {
 export function localSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, namespace }) => {
     const spec = objectAt(object, 'spec');
-    refuse('LocalSubjectAccessReview', [
+    reject([
       ...commonProblems(object, 'namespace'),
       ...subjectProblems(spec),
       ...placeProblems(spec, namespace),
@@ -41,7 +41,7 @@ export function localSubjectAccessReview(authorizer: Authorizer): Review {
 /** SelfSubjectAccessReview. */
 export function selfSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, user }) => {
-    refuse('SelfSubjectAccessReview', commonProblems(object));
+    reject(commonProblems(object));
     return answer(authorizer, object, user);
   };
 }
@@ -91,10 +91,11 @@ function subjectOf(spec: JsonObject): UserInfo {
   };
 }
 
-function refuse(kind: string, errors: readonly FieldError[]): void {
+/** k8s names no kind in these errors. */
+function reject(errors: readonly FieldError[]): void {
   if (errors.length > 0) {
     throw invalid(
-      { group: GROUP, kind },
+      { group: GROUP, kind: '' },
       '',
       errors.map((error) => ({ ...error })),
     );

@@ -27,7 +27,9 @@ export function definitionErrors(definition: KubernetesObject, old?: KubernetesO
   const { metadata } = definition;
   const nameText = 'must be spec.names.plural+"."+spec.group';
   return [
-    ...(metadata.name === name ? [] : [invalidField('metadata.name', metadata.name, nameText)]),
+    ...((metadata.name ?? name) === name
+      ? []
+      : [invalidField('metadata.name', metadata.name, nameText)]),
     ...groupErrors(spec),
     ...versionErrors(spec, old),
     ...missingNames(spec['names'], 'spec.names'),
@@ -67,6 +69,10 @@ function versionErrors(spec: JsonObject, old: KubernetesObject | undefined): Err
     }
     const problems = dns1035LabelProblems(name);
     if (problems.length > 0) errors.push(invalidField(`${at}.name`, name, problems.join(',')));
+    // k8s checks the first version again, under the name of a field that v1beta1 had.
+    if (i === 0 && name !== '' && problems.length > 0) {
+      errors.push(invalidField('spec.version', name, problems.join(',')));
+    }
     errors.push(...deprecationErrors(version, at));
   }
   const shown = versions.map(({ name, served, storage }): Json => ({ name, served, storage }));
@@ -138,8 +144,11 @@ function partErrors(versions: readonly JsonObject[], old: readonly JsonObject[])
     ...partsOf(versions, 'additionalPrinterColumns', 'additionalPrinterColumns').flatMap(
       ({ value, at }) => columnErrors(value, at),
     ),
-    ...partsOf(versions, 'selectableFields', 'selectableFields').flatMap(({ version, value, at }) =>
-      selectableFieldErrors(value, objectAt(version, 'schema', 'openAPIV3Schema'), at),
+    ...partsOf(versions, 'selectableFields', 'selectableFields').flatMap(
+      ({ version, value, at }) =>
+        value !== undefined && version['schema'] === undefined
+          ? [invalidField(at, '', 'may only be set when validations.schema is included')]
+          : selectableFieldErrors(value, objectAt(version, 'schema', 'openAPIV3Schema'), at),
     ),
   ];
 }
@@ -198,7 +207,11 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
 /** A version in which objects may still be stored has to stay. */
 function storedVersionErrors(definition: KubernetesObject): Errors {
   const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
-  return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {
+  const storedVersions = textsAt(definition, 'status', 'storedVersions');
+  if (storedVersions.length === 0) {
+    return [invalidField('status.storedVersions', null, 'must have at least one stored version')];
+  }
+  return storedVersions.flatMap((stored, i) => {
     if (names.includes(stored)) return [];
     const text =
       `missing from spec.versions; ${stored} was previously a storage version, and must remain ` +

@@ -8,11 +8,12 @@ import type { Json } from '../../../machinery/object';
 export function nameErrors(names: Json | undefined, at: string): readonly FieldError[] {
   const errors: FieldError[] = [];
   const check = (name: string, place: string): void => {
-    const problems = name === '' ? [] : dns1035LabelProblems(name);
+    const problems = dns1035LabelProblems(name);
     if (problems.length > 0) errors.push(invalidField(place, name, problems.join(',')));
   };
-  check(textAt(names, 'plural'), `${at}.plural`);
-  check(textAt(names, 'singular'), `${at}.singular`);
+  for (const field of ['plural', 'singular']) {
+    if (textAt(names, field) !== '') check(textAt(names, field), `${at}.${field}`);
+  }
   for (const field of ['kind', 'listKind']) {
     const kind = textAt(names, field);
     const problems = kind === '' ? [] : dns1035LabelProblems(kind.toLowerCase());

@@ -50,7 +50,7 @@ export function schemaErrors(
 
 function rootErrors(schema: JsonObject, at: string): readonly FieldError[] {
   const type = textAt(schema, 'type');
-  if (type !== 'object') {
+  if (type !== 'object' && type !== '') {
     const text =
       'only "object" is allowed as the type at the root of the schema if the status subresource ' +
       'is enabled';

@@ -101,8 +101,8 @@ const noOvercommit = object((limit, at) =>
         textAt(limit, 'defaultRequest', name),
       ];
       if (request === '' || amountOf(request) === amountOf(most)) return [];
-      const detail = `default value ${most} must equal to defaultRequest value ${request} in ${name}`;
-      return [invalidField(`${at}.defaultRequest[${name}]`, request, detail)];
+      const detail = `default value ${most} must equal to defaultRequest value ${request}`;
+      return [invalidField(`${at}.defaultRequest[${name}]`, request, `${detail} in ${name}`)];
     }),
 );
 

@@ -174,8 +174,9 @@ const defaults = fill.inside(
   fill.inside('matchConstraints', matchDefaults),
 );
 
+/** A JSONPath: names, with subscripts whose brackets are closed. */
 const fieldRef = textThat(
-  (path) => /^[\w\s.@$"'-]*$/.test(path.replace(/\[[^[\]]*\]|\.[^[\s]*/g, '')),
+  (path) => /^[\w\s.@$"'[+-]/.test(path) && path.lastIndexOf('[') <= path.lastIndexOf(']'),
   'invalid JSONPath',
 );
 

@@ -124,9 +124,8 @@ export const ingressRules: KindRules = {
   warnings(ingress, old) {
     if (old !== undefined || valueAt(ingress, 'spec', 'ingressClassName') !== undefined) return [];
     if (ingress.metadata.annotations?.[oldClassAnnotation] === undefined) return [];
-    return [
-      `annotation "${oldClassAnnotation}" is deprecated, please use 'spec.ingressClassName' instead`,
-    ];
+    const advice = "please use 'spec.ingressClassName' instead";
+    return [`annotation "${oldClassAnnotation}" is deprecated, ${advice}`];
   },
   overrides: { statusWarnings: loadBalancerWarnings },
 };

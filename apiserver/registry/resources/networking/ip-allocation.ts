@@ -39,14 +39,15 @@ const cidrsChange: ChangeCheck = (found, old) => {
   const [ranges, before] = [listAt(found, 'spec', 'cidrs'), listAt(old, 'spec', 'cidrs')];
   const isUpgrade = before.length === 1 && ranges.length === 2;
   if (ranges.length !== before.length && !isUpgrade) return immutableValue(ranges, 'spec.cidrs');
-  return before.flatMap((range, i) =>
+  const errors = before.flatMap((range, i) =>
     range === ranges[i] ? [] : immutableValue(ranges[i], `spec.cidrs[${i}]`),
   );
+  return isUpgrade ? [...errors, ...cidrs(ranges, 'spec.cidrs')] : errors;
 };
 
 /** ServiceCIDR. */
 export const serviceCidrRules: KindRules = {
-  check: fields({ spec: fields({ cidrs }) }),
+  checkNew: fields({ spec: fields({ cidrs }) }),
   change: cidrsChange,
   statusKeepsMetadata: true,
 };

@@ -192,13 +192,13 @@ const resourceClaims = printer([column('State')], (object) => {
   const states: string[] = [];
   if (object.metadata.deletionTimestamp !== undefined) states.push('deleted');
   const isAllocated = valueAt(object, 'status', 'allocation') !== undefined;
-  states.push(isAllocated ? 'allocated' : 'pending');
+  if (isAllocated) states.push('allocated');
   if (listAt(object, 'status', 'reservedFor').length > 0) states.push('reserved');
-  return [states.join(',')];
+  return [states.join(',') || 'pending'];
 });
 
 const resourceSlices = printer([column('Node'), column('Driver'), column('Pool')], (object) => [
-  textAt(object, 'spec', 'nodeName') || '<unset>',
+  textAt(object, 'spec', 'nodeName'),
   textAt(object, 'spec', 'driver'),
   textAt(object, 'spec', 'pool', 'name'),
 ]);

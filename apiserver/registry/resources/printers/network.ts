@@ -3,6 +3,7 @@ import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
 import {
+  ageOf,
   column,
   countAt,
   joined,
@@ -141,13 +142,14 @@ const networkPolicies = printer([column('Pod-Selector')], (object) => [
 
 const ipAddresses: TablePrinter = {
   columns: [nameColumn, column('ParentRef')],
-  cells: (object) => {
+  // k8s sends the age as a cell without a column.
+  cells: (object, nowMs) => {
     const parent = objectAt(object, 'spec', 'parentRef');
     const resource = [textAt(parent, 'resource'), textAt(parent, 'group')]
       .filter(Boolean)
       .join('.');
     const path = [resource.toLowerCase(), textAt(parent, 'namespace'), textAt(parent, 'name')];
-    return [object.metadata.name ?? '', path.filter(Boolean).join('/')];
+    return [object.metadata.name ?? '', path.filter(Boolean).join('/'), ageOf(object, nowMs)];
   },
 };
 

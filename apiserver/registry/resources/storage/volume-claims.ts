@@ -15,6 +15,7 @@ import {
   oneOf,
   untilError,
   type Check,
+  type FieldErrors,
 } from '../validation/check';
 import { claimSpec, claimSpecWarnings } from '../validation/claims';
 import { qualifiedName } from '../validation/formats';
@@ -103,6 +104,13 @@ const attributesClassKept = onChange('spec.volumeAttributesClassName', (name, at
   return isUnset(name) ? [forbiddenField(at, detail)] : [];
 });
 
+/** Once a data source has an API group, its form is no longer checked. */
+function specErrors(claim: KubernetesObject, old?: KubernetesObject): FieldErrors {
+  const errors = claimSpec(claim['spec'], 'spec');
+  if (valueAt(old, 'spec', 'dataSourceRef', 'apiGroup') === undefined) return errors;
+  return errors.filter(({ field }) => !field.endsWith('.apiGroup'));
+}
+
 const RESIZE_STATES = [
   'ControllerResizeInProgress',
   'ControllerResizeInfeasible',
@@ -153,7 +161,6 @@ export const volumeClaimRules: KindRules = {
     return { ...claim, spec: mirrorDataSources(hadSource ? spec : dropUnsupportedSources(spec)) };
   },
   initialStatus: () => ({ phase: 'Pending' }),
-  check: fields({ spec: claimSpec }),
   change: allChanges(
     annotationChange,
     specChange,
@@ -164,6 +171,7 @@ export const volumeClaimRules: KindRules = {
         ? []
         : attributesClassKept(claim, old),
   ),
+  overrides: { validate: specErrors },
   checkStatus: fields({ status: claimStatus }),
   warnings: (claim) => [
     ...classAnnotationWarnings(claim),

@@ -88,9 +88,14 @@ const changes: readonly (readonly [
     'storageclasses',
     { provisioner: 'a/b' },
     { provisioner: 'a/b', parameters: { a: 'b' } },
-    'parameters: Forbidden: updates to parameters are forbidden.',
+    'parameters: Invalid value: {"a":"b"}: field is immutable',
   ],
-  ['priorityclasses', { value: 1 }, { value: 2 }, 'value: Invalid value: 2: field is immutable'],
+  [
+    'priorityclasses',
+    { value: 1 },
+    { value: 2 },
+    'value: Forbidden: may not be changed in an update.',
+  ],
   [
     'persistentvolumeclaims',
     claim('2Gi'),

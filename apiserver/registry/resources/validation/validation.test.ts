@@ -182,7 +182,7 @@ const refused: readonly (readonly [resource: string, body: JsonObject, text: str
   [
     'configmaps',
     { data: { a: 'x'.repeat(1024 * 1024 + 1) } },
-    ': Too long: may not be more than 1048576 bytes',
+    '[]: Too long: may not be more than 1048576 bytes',
   ],
   [
     'secrets',

@@ -150,7 +150,8 @@ export class ServiceClaims implements Claims {
     const name = String(port);
     if (kept.has(name)) return undefined;
     const { lowest, last } = nodePorts;
-    if (port < lowest || port > last) {
+    // k8s does not check the range in a dry run.
+    if (!this.#write.isDryRun && (port < lowest || port > last)) {
       const range = `${String(lowest)}-${String(last)}`;
       return `provided port is not in the valid range. The range of valid ports is ${range}`;
     }

@@ -29,7 +29,12 @@ import {
   type FieldErrors,
 } from '../../validation/check';
 import { cidr } from '../../validation/cidrs';
-import { dnsSubdomain, portNumberOrName, qualifiedName } from '../../validation/formats';
+import {
+  dnsSubdomain,
+  portNumber,
+  portNumberOrName,
+  qualifiedName,
+} from '../../validation/formats';
 import { namedPorts } from '../endpoints';
 import { TOPOLOGY_HINTS, TOPOLOGY_MODE } from './warnings';
 
@@ -110,7 +115,7 @@ function addressErrors(spec: JsonObject, at: string): FieldErrors {
     const found = families[i];
     if (found === undefined || found === family || (family !== 'IPv4' && family !== 'IPv6'))
       return [];
-    const detail = `expected an ${textAt(family)} value as indicated by \`ipFamilies[${String(i)}]\``;
+    const detail = `expected an ${textAt(family)} value as indicated by \`ipFamilies[${i}]\``;
     return [invalidField(`${place}[${String(i)}]`, list[i], detail)];
   });
 }
@@ -247,6 +252,7 @@ const otherFields = all(
         }),
       ),
       fields({
+        healthCheckNodePort: portNumber,
         internalTrafficPolicy: oneOf('Cluster', 'Local'),
         trafficDistribution: oneOf('PreferClose', 'PreferSameZone', 'PreferSameNode'),
       }),

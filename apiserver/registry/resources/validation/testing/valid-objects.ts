@@ -307,7 +307,10 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
   ...network,
   ...stores,
   apiservices: [
-    { metadata: { name: 'v1.example.com' }, spec: { group: 'example.com', version: 'v1' } },
+    {
+      metadata: { name: 'v1.example.com' },
+      spec: { group: 'example.com', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1 },
+    },
   ],
   certificatesigningrequests: [
     {
@@ -359,7 +362,13 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
     },
   ],
   mutatingadmissionpolicies: [
-    { spec: { matchConstraints: constraints, reinvocationPolicy: 'Never' } },
+    {
+      spec: {
+        matchConstraints: constraints,
+        reinvocationPolicy: 'Never',
+        mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression: '[]' } }],
+      },
+    },
   ],
   mutatingadmissionpolicybindings: [{ spec: { policyName: 'p' } }],
   mutatingwebhookconfigurations: [{ webhooks: [webhook] }],
@@ -370,7 +379,9 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
     { spec: { maxUnavailable: '30%' } },
   ],
   priorityclasses: [{ value: 1000000, globalDefault: false }],
-  prioritylevelconfigurations: [{ spec: { type: 'Limited', limited: {} } }],
+  prioritylevelconfigurations: [
+    { spec: { type: 'Limited', limited: { limitResponse: { type: 'Reject' } } } },
+  ],
   resourceclaims: [
     { spec: { devices: { requests: [{ name: 'r', exactly: { deviceClassName: 'd' } }] } } },
   ],
