@@ -1,7 +1,6 @@
 /** Admission (layer 6): the chain and its plugins. */
 export { AdmissionChain } from './chain';
 export { isInScope, usageOf, usersOf } from './limits';
-export { policyErrors } from './policy';
 export type { AdmissionAttributes, AdmissionPlugin } from './plugin';
 export { NamespaceLifecycle, type NamespaceReader } from './plugins/namespace-lifecycle';
 export { isNotReadyTaint } from './plugins/node-taint';

@@ -1,4 +1,6 @@
 /** What ownership needs to know of a resource: its versions, and what a request may write. */
+import { withoutFields } from '../machinery/fields';
+import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import type { MergeType } from './merge-type';
 
@@ -17,6 +19,8 @@ export interface OwnedKind {
   version(apiVersion: string): VersionForm | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */
   writes(field: string): boolean;
+  /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */
+  readonly unowned?: readonly string[] | undefined;
 }
 
 /** Fields of metadata that belong to the server, or say which object it is (K54). */
@@ -31,8 +35,14 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
   for (const [name, value] of Object.entries(object)) {
     if (name !== 'kind' && name !== 'apiVersion' && kind.writes(name)) part[name] = value;
   }
+  for (const path of kind.unowned ?? []) {
+    const [name = '', inner] = path.split('.');
+    const value = part[name];
+    part[name] =
+      inner !== undefined && isJsonObject(value) ? withoutFields(value, inner) : undefined;
+  }
   const metadata: Record<string, Json | undefined> = {};
-  for (const [name, value] of Object.entries((object['metadata'] ?? {}) as JsonObject)) {
+  for (const [name, value] of Object.entries((part['metadata'] ?? {}) as JsonObject)) {
     if (!unownedMetadata.has(name)) metadata[name] = value;
   }
   // Nobody owns that there is metadata.

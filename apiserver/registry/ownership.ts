@@ -9,10 +9,11 @@ export function ownedKind(
   { definition, versions }: StoreParts,
   { subresource }: WriteContext,
 ): OwnedKind {
-  const { hasStatus } = definition.strategy;
+  const { hasStatus, unownedFields } = definition.strategy;
   const isStatus = subresource === 'status' || subresource === 'approval';
   return {
     version: versions,
+    unowned: unownedFields[subresource],
     writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
   };
 }

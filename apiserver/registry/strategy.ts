@@ -50,6 +50,8 @@ export interface Strategy {
   readonly requiresQualifiedFinalizers: boolean;
   /** Seconds after which a new object expires (events), if it does (K80). */
   readonly ttlSeconds: number | undefined;
+  /** By subresource, '' for none: fields that a write does not record in managedFields. */
+  readonly unownedFields: Readonly<Record<string, readonly string[]>>;
   /** By subresource; `status` and `scale`, which many resources have, are not among them. */
   readonly parts: Readonly<Record<string, ObjectPart>>;
 
@@ -108,6 +110,7 @@ const commonStrategy: Strategy = {
   nameRule: 'dnsSubdomain',
   requiresQualifiedFinalizers: false,
   ttlSeconds: undefined,
+  unownedFields: {},
   parts: {},
   changesGeneration: () => false,
   applyDefaults: same,

@@ -232,6 +232,6 @@ async function removeEmptied(
     path,
     resourceVersion,
     object: shown,
-    json: encodeJson(parts.definition.codecs?.stored.marshal(shown) ?? shown),
+    json: encodeJson(parts.definition.builtin?.stored.marshal(shown) ?? shown),
   };
 }

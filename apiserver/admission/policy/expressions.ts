@@ -1,20 +1,17 @@
 /**
- * The expressions of a ValidatingAdmissionPolicy: judged when the policy is written, and asked
- * about each write that it is for. k8s: admission/plugin/policy/validating.
+ * The expressions of a ValidatingAdmissionPolicy: evaluated for each write that it matches.
+ * k8s: admission/plugin/policy/validating.
  */
 import {
   compileExpression,
   CostExceeded,
   dyn,
-  errorText,
   EvaluationError,
   Evaluator,
-  ExpressionError,
   type CelMap,
   type CelValue,
   type Node,
 } from '../../cel';
-import { invalidField, type FieldError } from '../../machinery/field-error';
 import { objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 
@@ -32,29 +29,6 @@ export type PolicyScope = Readonly<Record<(typeof POLICY_NAMES)[number], CelValu
 const TYPES = new Map([...POLICY_NAMES, 'variables'].map((name) => [name, dyn]));
 /** The steps that all expressions of a policy may take for one write. */
 const BUDGET = 1_000_000;
-
-/** Where a policy has expressions, and in which field. */
-const PLACES = [
-  ['matchConditions', 'expression'],
-  ['variables', 'expression'],
-  ['validations', 'expression'],
-  ['validations', 'messageExpression'],
-  ['auditAnnotations', 'valueExpression'],
-] as const;
-
-/** What is wrong with the expressions of a policy. */
-export function policyErrors(policy: KubernetesObject): readonly FieldError[] {
-  return PLACES.flatMap(([list, field]) =>
-    objectsAt(policy, 'spec', list).flatMap((each, i) => {
-      const text = textAt(each, field);
-      if (text === '') return [];
-      const found = compileExpression(text, TYPES, 'new');
-      if (!(found instanceof ExpressionError)) return [];
-      const detail = `compilation failed: ${errorText(text, found)}`;
-      return [invalidField(`spec.${list}[${String(i)}].${field}`, text, detail)];
-    }),
-  );
-}
 
 /** Why a policy is against a write. */
 export interface Failure {

@@ -1,3 +1,3 @@
 /** Validating admission policies, as pure functions. */
-export { askPolicy, policyErrors, type Failure, type PolicyScope } from './expressions';
+export { askPolicy, type Failure, type PolicyScope } from './expressions';
 export { isMatched, satisfies, type MatchedWrite } from './matching';

@@ -1,7 +1,9 @@
 /** Who is it? TokenReview asks for a token, SelfSubjectReview for the one who asks (K70). */
+import type { Clock } from '../../../base/ports/clock';
 import type { ApiRequest } from '../../machinery/api-handler';
 import type { KubernetesObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
+import { formatTime } from '../../machinery/time';
 import { identify } from '../authenticate';
 import type { Authenticator } from '../authenticator';
 import { objectAt, textAt, textsAt } from '../../machinery/fields';
@@ -9,8 +11,14 @@ import type { Review } from './review';
 import { userInfoDocument } from './user-info';
 
 /** SelfSubjectReview: what `kubectl auth whoami` shows. */
-export const selfSubjectReview: Review = ({ object, user }) =>
-  Promise.resolve({ ...object, status: { userInfo: userInfoDocument(user) } });
+export function selfSubjectReview(clock: Clock): Review {
+  return ({ object, user }) =>
+    Promise.resolve({
+      ...object,
+      metadata: { creationTimestamp: formatTime(clock.wallMs()) },
+      status: { userInfo: userInfoDocument(user) },
+    });
+}
 
 /** TokenReview: tokens of all methods, for the audiences asked for or else for this API. */
 export function tokenReview(

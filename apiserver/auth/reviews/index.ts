@@ -24,7 +24,7 @@ export function builtinReviews(parts: ReviewParts): ReadonlyMap<string, Review> 
   const { authenticators, authorizer, tokens } = parts;
   return new Map<string, Review>([
     ['/serviceaccounts/token', tokenRequest(parts)],
-    ['authentication.k8s.io/selfsubjectreviews', selfSubjectReview],
+    ['authentication.k8s.io/selfsubjectreviews', selfSubjectReview(parts.clock)],
     ['authentication.k8s.io/tokenreviews', tokenReview(authenticators, tokens.audiences)],
     ['authorization.k8s.io/localsubjectaccessreviews', localSubjectAccessReview(authorizer)],
     ['authorization.k8s.io/selfsubjectaccessreviews', selfSubjectAccessReview(authorizer)],

@@ -67,7 +67,8 @@ function withRules(
   }: { readonly object: KubernetesObject; readonly old?: KubernetesObject | undefined },
   errors: Errors,
 ): Errors {
-  if (!errors.some(({ reason }) => blocking.includes(reason))) {
+  const hasName = object.metadata.name !== undefined;
+  if (hasName && !errors.some(({ reason }) => blocking.includes(reason))) {
     return [...errors, ...validateRules(schema, object, old)];
   }
   if (!hasRules(schema)) return errors;

@@ -13,7 +13,7 @@ export { withCondition, withNamesJudged, type DefinitionCondition } from './name
 export { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from './openapi';
 export { customPrinter } from './printer';
 export { hasRules, validateRules, valueForRules } from './rules';
-export { definitionErrors } from './validation';
+export { definitionErrors, nameErrors } from './validation';
 export {
   conform,
   defaultsOnTheWay,

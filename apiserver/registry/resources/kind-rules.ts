@@ -62,6 +62,7 @@ export function hooksOf(rules: KindRules, hasStatus: boolean): Partial<Strategy>
     validateUpdate: (object, old) => change?.(object, old) ?? [],
     validateStatusUpdate: (object) => checkStatus?.(object, '') ?? [],
     warnings: rules.warnings ?? (() => []),
+    ...(rules.statusKeepsMetadata && { unownedFields: { status: ['metadata'] } }),
     ...rules.overrides,
   };
 }

@@ -117,6 +117,18 @@ const plainFinalizerGroups: ReadonlySet<string> = new Set([
   'policy',
 ]);
 
+/** k8s: GetResetFields, where it names more than the other one of spec and status. */
+const unownedFields: Readonly<Record<string, Strategy['unownedFields']>> = {
+  certificatesigningrequests: {
+    '': ['spec'],
+    approval: ['status.certificate'],
+    status: ['status.conditions'],
+  },
+  deployments: { status: ['metadata.labels'] },
+  pods: { status: ['metadata.deletionTimestamp', 'metadata.ownerReferences'] },
+  resourceclaims: { status: ['metadata'] },
+};
+
 /** k8s: --event-ttl */
 const eventTtlSeconds = 3600;
 
@@ -134,6 +146,7 @@ export function builtinStrategy(found: BuiltinResource): Strategy {
     returnsDeletedObject: returnedOnDelete.has(resource),
     nameRule: nameRules[resource] ?? 'dnsSubdomain',
     requiresQualifiedFinalizers: !plainFinalizerGroups.has(found.group),
+    unownedFields: unownedFields[resource] ?? {},
     ttlSeconds: resource === 'events' ? eventTtlSeconds : undefined,
     changesGeneration: changesOf(resource, fields ?? []),
     ...hooksOf(rulesOf(found), hasStatus),

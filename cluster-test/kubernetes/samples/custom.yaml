@@ -60,3 +60,26 @@ widget:
     extra: { any: [1] }
     ports: [{ name: http }]
   status: { size: 1 }
+crd-converted:
+  apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  x-dry-run: true
+  metadata: { name: gadgets.$NS.example.com }
+  spec:
+    group: $NS.example.com
+    scope: Cluster
+    names: { plural: gadgets, kind: Gadget, listKind: Gadgets }
+    conversion:
+      strategy: Webhook
+      webhook:
+        conversionReviewVersions: [v1]
+        clientConfig: { service: { namespace: $NS, name: absent, path: /convert } }
+    versions:
+      - {
+          name: v1,
+          served: true,
+          storage: true,
+          deprecated: true,
+          deprecationWarning: old,
+          schema: { openAPIV3Schema: { type: object } },
+        }

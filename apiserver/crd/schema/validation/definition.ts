@@ -4,6 +4,7 @@
  * ones, so a definition with one version is told about `spec.validation`, not `spec.versions[0]`.
  */
 import {
+  forbiddenField,
   invalidField,
   requiredField,
   unsupportedField,
@@ -158,14 +159,16 @@ function conversionErrors(spec: JsonObject): Errors {
   const strategy = textAt(spec, 'conversion', 'strategy');
   const webhook = valueAt(spec, 'conversion', 'webhook');
   const at = 'spec.conversion';
-  if (strategy === '') return [requiredField(`${at}.strategy`, '')];
-  if (strategy !== 'None' && strategy !== 'Webhook') {
-    return [unsupportedField(`${at}.strategy`, strategy, ['None', 'Webhook'])];
-  }
-  if (strategy === 'None') {
-    if (webhook === undefined) return [];
+  if (strategy !== 'Webhook') {
     const text = 'should not be set when strategy is not set to Webhook';
-    return [invalidField(`${at}.webhookClientConfig`, webhook, text)];
+    const errors = Object.keys(objectAt(webhook))
+      .filter((name) => !sameJson(valueAt(webhook, name), []))
+      .map((name) =>
+        forbiddenField(`${at}.${name === 'clientConfig' ? 'webhookClientConfig' : name}`, text),
+      );
+    if (strategy === 'None') return errors;
+    if (strategy === '') return [requiredField(`${at}.strategy`, ''), ...errors];
+    return [unsupportedField(`${at}.strategy`, strategy, ['None', 'Webhook']), ...errors];
   }
   if (valueAt(webhook, 'clientConfig') === undefined) {
     const text = 'required when strategy is set to Webhook';
@@ -207,11 +210,7 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
 /** A version in which objects may still be stored has to stay. */
 function storedVersionErrors(definition: KubernetesObject): Errors {
   const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
-  const storedVersions = textsAt(definition, 'status', 'storedVersions');
-  if (storedVersions.length === 0) {
-    return [invalidField('status.storedVersions', null, 'must have at least one stored version')];
-  }
-  return storedVersions.flatMap((stored, i) => {
+  return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {
     if (names.includes(stored)) return [];
     const text =
       `missing from spec.versions; ${stored} was previously a storage version, and must remain ` +

@@ -1,2 +1,3 @@
 /** What is refused of a CustomResourceDefinition. */
 export { definitionErrors } from './definition';
+export { nameErrors } from './names';

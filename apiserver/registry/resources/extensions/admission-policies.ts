@@ -1,5 +1,5 @@
 /** Validating and mutating admission policies (k8s: admissionregistration/validation). */
-import { dyn, type Type } from '../../../cel';
+import { dyn, RESERVED_WORDS, type Type } from '../../../cel';
 import { requiredField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
@@ -33,29 +33,7 @@ import {
   staticNameWarnings,
 } from './admission-matching';
 
-const CEL_KEYWORDS = [
-  'as',
-  'break',
-  'const',
-  'continue',
-  'else',
-  'false',
-  'for',
-  'function',
-  'if',
-  'import',
-  'in',
-  'let',
-  'loop',
-  'namespace',
-  'null',
-  'package',
-  'return',
-  'true',
-  'var',
-  'void',
-  'while',
-];
+const CEL_KEYWORDS = [...RESERVED_WORDS, 'false', 'in', 'null', 'true'];
 const AUDIT_EXPRESSION_BYTES_MAX = 5 * 1024;
 
 const apiVersion = text((value) => {

@@ -1,10 +1,12 @@
-/** CustomResourceDefinitions as a built-in kind. Their validation is in `crd/schema`. */
-import { definitionErrors, definitionWarnings } from '../../../crd/schema';
+/** CustomResourceDefinitions as a built-in kind. Most of their validation is in `crd/schema`. */
+import { definitionErrors, definitionWarnings, nameErrors } from '../../../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import type { KindRules } from '../kind-rules';
-import { servicePortDefault } from './webhooks';
+import { all, fields, misplaced, object, required, when } from '../validation/check';
+import { listThat } from '../validation/lists';
+import { clientConfig, reviewVersions, servicePortDefault } from './webhooks';
 
 const derivedNames: Fill = (names) => {
   const kind = textAt(names, 'kind');
@@ -26,6 +28,30 @@ const recordStoredVersion: Fill = (crd) => {
   return { ...crd, status: { ...status, storedVersions } };
 };
 
+const conversionWebhook = all(
+  misplaced(
+    'clientConfig',
+    clientConfig(fields({ name: required(), namespace: required() })),
+    'webhookClientConfig',
+  ),
+  fields({ conversionReviewVersions: required(reviewVersions) }),
+);
+
+const webhookAndVersions = fields({
+  spec: fields({
+    conversion: when(
+      ({ strategy }) => strategy === 'Webhook',
+      object(({ webhook = {} }, at) => conversionWebhook(webhook, at)),
+    ),
+  }),
+  status: fields({
+    storedVersions: listThat(
+      (versions) => versions.length > 0,
+      'must have at least one stored version',
+    ),
+  }),
+});
+
 /** CustomResourceDefinition. */
 export const crdRules: KindRules = {
   defaults: fill.ensured(
@@ -38,7 +64,10 @@ export const crdRules: KindRules = {
     ),
   ),
   prepare: recordStoredVersion,
+  checkStatus: fields({ status: fields({ acceptedNames: nameErrors }) }),
   statusKeepsMetadata: true,
   warnings: definitionWarnings,
-  overrides: { validate: definitionErrors },
+  overrides: {
+    validate: (crd, old) => [...definitionErrors(crd, old), ...webhookAndVersions(crd, '')],
+  },
 };

@@ -19,6 +19,7 @@ import {
   requiredPointer,
   text,
   untilError,
+  type Check,
 } from '../validation/check';
 import { dns1035Label } from '../validation/formats';
 import { listThat, repeats } from '../validation/lists';
@@ -89,23 +90,26 @@ export const servicePort = number(
   'port is not valid: must be between 1 and 65535, inclusive',
 );
 
-const service = all(
-  // k8s reports each of these two under the other's name.
+/** Where to call a webhook; `serviceNames` checks the name and namespace of its Service. */
+export function clientConfig(serviceNames: Check): Check {
+  return untilError(
+    object((config, at) =>
+      (config['url'] === undefined) === (config['service'] === undefined)
+        ? [requiredField(at, 'exactly one of url or service is required')]
+        : [],
+    ),
+    fields({ url, service: all(serviceNames, fields({ port: servicePort, path: servicePath })) }),
+  );
+}
+
+/** For admission webhooks, k8s reports each of these under the other's name. */
+const swappedNames = all(
   misplaced('namespace', required(), 'name'),
   misplaced('name', required(), 'namespace'),
-  fields({ port: servicePort, path: servicePath }),
 );
 
-const clientConfig = untilError(
-  object((config, at) =>
-    (config['url'] === undefined) === (config['service'] === undefined)
-      ? [requiredField(at, 'exactly one of url or service is required')]
-      : [],
-  ),
-  fields({ url, service }),
-);
-
-const reviewVersions = all(
+/** The versions of a review that a webhook understands. */
+export const reviewVersions = all(
   repeats((version) => version, invalidIfSet('duplicate version')),
   each(dns1035Label),
   listThat(
@@ -131,7 +135,7 @@ const webhook = all(
   matchSelectors,
   fields({
     reinvocationPolicy: oneOf('IfNeeded', 'Never'),
-    clientConfig,
+    clientConfig: clientConfig(swappedNames),
     matchConditions: matchConditions({ hasParams: false, isEvaluated: false }),
     admissionReviewVersions: required(reviewVersions, 'must specify one of v1, v1beta1'),
   }),
