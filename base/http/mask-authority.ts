@@ -29,7 +29,11 @@ export function withMaskedAuthority(socket: Duplex): Duplex {
   const wrapper = new Duplex({
     read: () => void socket.resume(),
     writev: (writes, done) => {
-      socket.write(Buffer.concat(writes.map(({ chunk }) => chunk as Buffer)), done);
+      socket.cork();
+      for (const [i, { chunk }] of writes.entries()) {
+        socket.write(chunk, i === writes.length - 1 ? done : undefined);
+      }
+      socket.uncork();
     },
     final: (done) => void socket.end(done),
     destroy: (_error, done) => {

@@ -3,12 +3,15 @@ import type { ServerOptions } from 'node:http2';
 import { HEADER_BYTES_MAX } from './headers';
 import type { Rate } from './token-bucket';
 
+// eslint-disable-next-line no-restricted-globals -- a property of node:http2 itself
+const IS_NODE_20 = process.versions.node.startsWith('20.');
+
 /**
  * Stream resets after which a connection is closed gracefully: open watches continue, and the
  * client sends new requests on a new connection. This must happen before nghttp2's own limit, which
  * is a connection error. Node 20 fixes that one at 1,000 and 33 per second.
  */
-export const RESET_RATE: Rate = process.versions.node.startsWith('20.')
+export const RESET_RATE: Rate = IS_NODE_20
   ? { burst: 500, perSecond: 30 }
   : { burst: 5_000, perSecond: 500 };
 

@@ -3,6 +3,7 @@
  * stream, it may be used after the client has reset it, and never reports a truncated body as
  * complete.
  */
+/* eslint-disable no-restricted-globals -- orders work against Node's own stream callbacks */
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { Readable } from 'node:stream';
 import type { Clock } from '../ports/clock';
@@ -35,6 +36,8 @@ const RESET_CODES = {
 const READ_AHEAD_BYTES = 64 * 1024;
 /** Handed to Node at a time: it copies a shared chunk for each time that it is written. */
 const BATCH_BYTES = 256 * 1024;
+/** A batch of more chunks, such as watch events, is cheaper to copy than to write one by one. */
+const SEPARATE_CHUNKS_MAX = 32;
 /**
  * How long the rest of a request body is discarded after the response, before the stream is reset
  * (RFC 9113 8.1). curl loses a response that arrives together with the reset.
@@ -49,6 +52,8 @@ export class Http2Stream {
   #reader: StreamReader | undefined;
   #ungrantedBytes = 0;
   #reportedBytes = 0;
+  /** The copy that is being written, if there is one. */
+  #joinedBytes = 0;
   #trailers: OutgoingHttpHeaders | undefined;
   #isWriting = false;
   #isEnding = false;
@@ -70,7 +75,7 @@ export class Http2Stream {
 
   /** Memory held by response data that the client has not yet taken. */
   get queuedBytes(): number {
-    return this.#queue.heldBytes;
+    return this.#queue.heldBytes + this.#joinedBytes;
   }
 
   /** Whether the reader's `onClose` is past. */
@@ -126,7 +131,7 @@ export class Http2Stream {
     this.#scheduleFlush();
   }
 
-  /** Resets the stream, unless the response is complete. */
+  /** Resets an unfinished stream. Once headers are sent, the client sees INTERNAL_ERROR. */
   reset(code: keyof typeof RESET_CODES): void {
     if (this.#isClosed) return;
     const native = this.#native;
@@ -155,7 +160,9 @@ export class Http2Stream {
   #flush(): void {
     const native = this.#native;
     if (native.closed) return;
-    const batch = this.#queue.peek(BATCH_BYTES);
+    const chunks = this.#queue.peek(BATCH_BYTES);
+    const count = chunks.length;
+    const batch = count > SEPARATE_CHUNKS_MAX ? this.#join(chunks) : chunks;
     const last = batch.pop();
     if (last === undefined) {
       this.#isWriting = false;
@@ -163,16 +170,24 @@ export class Http2Stream {
       else this.#reader?.onDrain();
       return;
     }
-    const count = batch.length + 1;
     native.cork();
     for (const chunk of batch) native.write(chunk);
     native.write(last, () => {
+      this.#joinedBytes = 0;
       for (let i = 0; i < count; i++) this.#queue.shift();
       this.#report();
       this.#flush();
     });
     if (this.#isEnding && count === this.#queue.length) native.end();
     else native.uncork();
+  }
+
+  /** Joins all but the last chunk, which may be of any size. */
+  #join(chunks: readonly Uint8Array[]): Uint8Array[] {
+    const joined = Buffer.concat(chunks.slice(0, -1));
+    this.#joinedBytes = joined.length;
+    this.#report();
+    return [joined, ...chunks.slice(-1)];
   }
 
   #finish(): void {
@@ -201,6 +216,7 @@ export class Http2Stream {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#queue.clear();
+    this.#joinedBytes = 0;
     this.#report();
     const reader = this.#reader;
     this.#reader = undefined;
@@ -208,7 +224,7 @@ export class Http2Stream {
   }
 
   #report(): void {
-    const change = this.#queue.heldBytes - this.#reportedBytes;
+    const change = this.queuedBytes - this.#reportedBytes;
     if (change === 0) return;
     this.#reportedBytes += change;
     this.#options.onQueued(change);
