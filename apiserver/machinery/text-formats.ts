@@ -73,9 +73,29 @@ function isDateTime(text: string): boolean {
 /** As Go writes it (`1h30m`), or as Scala does (`2 days`). */
 function isDuration(text: string): boolean {
   if (/^[+-]?(0|((\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$/.test(text)) return true;
-  const units =
-    /^(ns|nano.*|us|µs|micro.*|ms|milli.*|s|sec.*|m|min.*|h|hr|hour.*|d|day.*|w|wk|week.*)$/i;
-  return [...text.matchAll(/(?<!\d)\d+\s*([A-Za-zµ]+)/g)].some(([, unit = '']) => units.test(unit));
+  return spelledDurationNanos(text) !== undefined;
+}
+
+const SECOND = 1_000_000_000n;
+const DURATION_UNITS: readonly (readonly [spellings: RegExp, nanos: bigint])[] = [
+  [/^(ns|nano.*)$/i, 1n],
+  [/^(us|µs|micro.*)$/i, 1_000n],
+  [/^(ms|milli.*)$/i, 1_000_000n],
+  [/^(s|sec.*)$/i, SECOND],
+  [/^(m|min.*)$/i, 60n * SECOND],
+  [/^(h|hr|hour.*)$/i, 3_600n * SECOND],
+  [/^(d|day.*)$/i, 86_400n * SECOND],
+  [/^(w|wk|week.*)$/i, 604_800n * SECOND],
+];
+
+/** Parses what the format `duration` allows beyond Go's syntax, such as `1d` or `2 weeks`. */
+export function spelledDurationNanos(text: string): bigint | undefined {
+  let total: bigint | undefined;
+  for (const [, count = '', unit = ''] of text.matchAll(/(?<!\d)(\d{1,19})\s*([A-Za-zµ]+)/g)) {
+    const nanos = DURATION_UNITS.find(([spellings]) => spellings.test(unit))?.[1];
+    if (nanos !== undefined) total = (total ?? 0n) + BigInt(count) * nanos;
+  }
+  return total;
 }
 
 const atom = "[A-Za-z0-9!#$%&'*+/=?^_`{|}~\\u0080-\\uffff-]+";

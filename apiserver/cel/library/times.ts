@@ -22,9 +22,9 @@ const nanosOf: Readonly<Record<string, bigint>> = {
 /** A duration as Go writes it: `1h30m`, `1.5s`; undefined if the text is none. */
 export function parseDuration(text: string): Duration | undefined {
   if (text === '0') return { kind: 'duration', nanos: 0n };
-  if (!/^[-+]?(\d{1,19}(\.\d*)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
+  if (!/^[-+]?((\d{1,19}(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
   let nanos = 0n;
-  for (const [, whole = '0', digits = '', unit = 's'] of text.matchAll(/(\d+)\.?(\d*)([a-zµ]+)/g)) {
+  for (const [, whole = '0', digits = '', unit = 's'] of text.matchAll(/(\d*)\.?(\d*)([a-zµ]+)/g)) {
     const part = digits.slice(0, 18); // Less than a nanosecond of an hour.
     const size = nanosOf[unit] ?? 0n;
     nanos += BigInt(whole) * size + (BigInt(`0${part}`) * size) / 10n ** BigInt(part.length);

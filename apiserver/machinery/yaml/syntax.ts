@@ -79,7 +79,7 @@ class TreeBuilder {
       this.#documents = loadAll(this.#text, null, options);
     } catch (error) {
       if (!(error instanceof YAMLException)) throw error;
-      if (this.#documents === undefined) throw new YamlError(describe(error));
+      if (this.#documents === undefined) throw new YamlError(describe(error) + hintFor(this.#text));
     }
     return this.#nodeOf(this.#documents[0]);
   }
@@ -158,4 +158,10 @@ class TreeBuilder {
 /** Leaves out the library's excerpt of the text, which may hold a secret. */
 function describe({ reason, mark }: YAMLException): string {
   return reason.includes('maxDepth') ? 'exceeded max depth' : `line ${mark.line + 1}: ${reason}`;
+}
+
+/** Names the usual leftovers of pasting from a web page, which the library's reasons do not. */
+function hintFor(text: string): string {
+  if (text.startsWith('```')) return ' (remove the Markdown fence)';
+  return text.includes('\xa0') ? ` (line ${lineOf(text, '\xa0')} has a non-breaking space)` : '';
 }

@@ -87,6 +87,8 @@ t.test('invalid YAML is rejected with its cause', (t) => {
   const cases: [string, RegExp][] = [
     ['a:\n\t- b', /^yaml: line 2: /],
     ['a: *.example.com', /unidentified alias/],
+    ['a:\xa0b\nc: d', /line 1 has a non-breaking space/],
+    ['```yaml\na: b\n```', /Markdown fence/],
     ['a: &a [*a]', /contains itself/],
     ['a: .inf', /JSON has no value for .inf/],
     ['a: !!int x', /cannot decode a !!str as a !!int/],

@@ -40,9 +40,8 @@ function errorsOf(
   const inside = { ...place, isRoot: false, count: countInside(schema, place.count) };
   const untold = { ...inside, uncorrelated: place.uncorrelated ?? at };
   const ofItems = schema['x-kubernetes-list-type'] === 'map' ? inside : untold;
-  const ofProperties = schema['x-kubernetes-map-type'] === 'atomic' ? untold : inside;
   const errors = Object.entries(properties).flatMap(([name, each]) =>
-    errorsOf(each, `${at}.properties[${name}]`, ofProperties, total),
+    errorsOf(each, `${at}.properties[${name}]`, inside, total),
   );
   if (typeof values === 'object') {
     errors.push(...errorsOf(values, `${at}.additionalProperties`, inside, total));

@@ -15,6 +15,8 @@ function withRules(
       min: { type: 'integer' },
       max: { type: 'integer' },
       'a-b': { type: 'string' },
+      namespace: { type: 'string' },
+      ttl: { type: 'string', format: 'duration' },
       port: { 'x-kubernetes-int-or-string': true },
       when: { type: 'string', format: 'date-time' },
       tags: { type: 'array', 'x-kubernetes-list-type': 'set', items: { type: 'string' } },
@@ -61,6 +63,8 @@ t.test('values have the types and names that the schema gives them', (t) => {
   t.equal(faults({ rule: port }, { port: 'x' }).length, 1);
   t.same(faults({ rule: "self.a__dash__b == 'x'" }, { 'a-b': 'x' }), []);
   t.same(faults({ rule: '!has(self.min)' }, { min: null }), [], 'null is absent');
+  t.same(faults({ rule: "self.namespace + self.__namespace__ == 'aa'" }, { namespace: 'a' }), []);
+  t.same(faults({ rule: "self.ttl == duration('25h')" }, { ttl: '1d 1 hour' }), []);
   const when = 'self.when.getFullYear() == 2026';
   t.same(faults({ rule: when }, { when: '2026-01-31T12:00:00Z' }), []);
   t.end();
@@ -106,6 +110,7 @@ t.test('a definition with a rule that cannot work is refused', (t) => {
   const cases: readonly [ValidationRule, string][] = [
     [{ rule: 'self.nothing == 1' }, "rule: .*compilation failed: ERROR: <input>:1:.*'nothing'"],
     [{ rule: 'self.min' }, 'rule: .*cel expression must evaluate to a bool'],
+    [{ rule: 'self.port' }, 'rule: .*cel expression must evaluate to a bool'],
     [{ rule: 'self.min > 0 &&' }, 'rule: .*compilation failed: .*Syntax error'],
     [
       { rule: 'true', messageExpression: 'self.min' },
@@ -128,6 +133,8 @@ t.test('a definition with a rule that cannot work is refused', (t) => {
   } as const;
   const list = { type: 'object', properties: { list: { type: 'array', items } } } as const;
   t.match(expressionErrors(list, 's')[0]?.message, /uncorrelatable portion of the schema within s/);
+  const atomic = withRules([], { 'x-kubernetes-map-type': 'atomic', properties: { a: items } });
+  t.same(expressionErrors(atomic, 's'), [], 'the fields of an atomic map can be correlated');
   t.end();
 });
 

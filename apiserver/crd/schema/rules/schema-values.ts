@@ -5,6 +5,7 @@
 import { parseDuration, parseInstant, withKeys, type CelMap, type CelValue } from '../../../cel';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
+import { spelledDurationNanos } from '../../../machinery/text-formats';
 import type { StructuralSchema } from '../../../schema';
 import { plainName } from './field-names';
 
@@ -74,14 +75,19 @@ class ObjectForRules implements CelMap {
 function textValue(value: string, format: string): CelValue {
   switch (format) {
     case 'byte':
-      return Uint8Array.from(atob(value.replace(/\s/g, '')), (each) => each.charCodeAt(0));
+      return Buffer.from(value, 'base64');
     case 'date':
       return parseInstant(`${value}T00:00:00Z`) ?? value;
     case 'date-time':
       return parseInstant(value) ?? value;
     case 'duration':
-      return parseDuration(value) ?? value;
+      return parseDuration(value) ?? spelledDuration(value);
     default:
       return value;
   }
+}
+
+function spelledDuration(text: string): CelValue {
+  const nanos = spelledDurationNanos(text);
+  return nanos === undefined ? text : { kind: 'duration', nanos };
 }

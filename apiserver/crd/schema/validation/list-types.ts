@@ -16,14 +16,15 @@ const listTypes = ['atomic', 'set', 'map'];
 /** What is wrong with the list type of a schema, its keys and its items. */
 export function listTypeErrors(schema: JsonObject, at: string): Errors {
   const listType = textAt(schema, 'x-kubernetes-list-type');
+  const isUnset = schema['x-kubernetes-list-type'] === undefined;
   const keys = listAt(schema, 'x-kubernetes-list-map-keys');
   const errors: FieldError[] = [];
   if (keys.length > 0 && listType !== 'map') {
     const text = 'must be map if x-kubernetes-list-map-keys is non-empty';
     const place = `${at}.x-kubernetes-list-type`;
-    errors.push(listType === '' ? requiredField(place, text) : invalidField(place, listType, text));
+    errors.push(isUnset ? requiredField(place, text) : invalidField(place, listType, text));
   }
-  if (listType === '') return errors;
+  if (isUnset) return errors;
   const type = textAt(schema, 'type');
   if (type !== 'array') {
     const text = 'must be array if x-kubernetes-list-type is specified';
@@ -34,7 +35,7 @@ export function listTypeErrors(schema: JsonObject, at: string): Errors {
     errors.push(unsupportedField(`${at}.x-kubernetes-list-type`, listType, listTypes));
   }
   const items = objectAt(schema, 'items');
-  if (isTrueAt(items, 'nullable') && listType !== 'atomic') {
+  if (isTrueAt(items, 'nullable') && (listType === 'set' || listType === 'map')) {
     const text = `cannot be nullable when x-kubernetes-list-type is ${listType}`;
     errors.push(forbiddenField(`${at}.items.nullable`, text));
   }

@@ -42,7 +42,7 @@ function errorsOf(schema: JsonObject, rule: JsonObject, at: string): readonly Fi
     const text = 'messageExpression must be non-empty if specified';
     errors.push(requiredField(`${at}.messageExpression`, text));
   }
-  if (reason !== '' && !reasons.includes(reason)) {
+  if (rule['reason'] !== undefined && !reasons.includes(reason)) {
     errors.push(unsupportedField(`${at}.reason`, reason, reasons));
   }
   const fieldPath = textAt(rule, 'fieldPath');

@@ -107,7 +107,7 @@ function mapErrors(schema: JsonObject, at: string): Errors {
     errors.push(forbiddenField(`${at}.additionalProperties`, text));
   }
   const mapType = textAt(schema, 'x-kubernetes-map-type');
-  if (mapType === '') return errors;
+  if (schema['x-kubernetes-map-type'] === undefined) return errors;
   const type = textAt(schema, 'type');
   const text = 'must be object if x-kubernetes-map-type is specified';
   if (type === '') errors.push(requiredField(`${at}.type`, text));
