@@ -108,7 +108,11 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
 
 function resourceRuleOf(field: ConfigField): ResourceRule {
   const { group, resources, resourceNames } = field.fields('group', 'resources', 'resourceNames');
-  const rule = { group: groupOf(group), resources: resources.texts(), resourceNames: resourceNames.texts() };
+  const rule = {
+    group: groupOf(group),
+    resources: resources.texts(),
+    resourceNames: resourceNames.texts(),
+  };
   if (rule.resourceNames.length > 0 && rule.resources.length === 0) {
     resources.refuse(requiredField(resources.path, 'resourceNames needs at least one resource'));
   }

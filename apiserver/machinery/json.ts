@@ -142,5 +142,8 @@ export function duplicateErrorsOf(parsed: {
   readonly duplicateFields: readonly string[];
   readonly duplicateErrors?: readonly string[];
 }): readonly string[] {
-  return parsed.duplicateErrors ?? parsed.duplicateFields.map((path) => `duplicate field ${goQuote(path)}`);
+  return (
+    parsed.duplicateErrors ??
+    parsed.duplicateFields.map((path) => `duplicate field ${goQuote(path)}`)
+  );
 }

@@ -28,7 +28,10 @@ export interface EncryptionRule {
   readonly forms: readonly StoredForm[];
 }
 
-const TYPES = [{ apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' }, { apiVersion: 'v1', kind: 'EncryptionConfig' }] as const;
+const TYPES = [
+  { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' },
+  { apiVersion: 'v1', kind: 'EncryptionConfig' },
+] as const;
 const SECRET_LENGTHS = [16, 24, 32];
 
 /** Reads the file; throws a `ConfigError` in which no secret occurs. */
@@ -37,7 +40,10 @@ export function parseEncryptionConfig(text: string): readonly EncryptionRule[] {
   const rules: EncryptionRule[] = [];
   for (const item of resources.items()) rules.push(ruleOf(item, rules));
   if (rules.length === 0) resources.refuse(requiredField(resources.path, ''));
-  const canonical = rules.map((rule) => ({ ...rule, resources: rule.resources.map(canonicalName) }));
+  const canonical = rules.map((rule) => ({
+    ...rule,
+    resources: rule.resources.map(canonicalName),
+  }));
   return [...canonical, ...fallbackRules(rules)];
 }
 

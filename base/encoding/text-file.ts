@@ -1,4 +1,4 @@
-/** Decodes text that a person saved: UTF-8, or UTF-16 with a byte order mark as Windows writes it. */
+/** Decodes a text file: UTF-8, or UTF-16 with a byte order mark as Windows writes it. */
 
 /** The bytes are in no supported encoding. The message never quotes them: they may be secret. */
 export class TextEncodingError extends Error {

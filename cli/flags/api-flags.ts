@@ -23,9 +23,21 @@ export function apiFileOptions(): readonly Option[] {
 /** The flags of {@link ApiFeatureOptions}; the names are those of Kubernetes. */
 export function apiFeatureOptions(): readonly Option[] {
   return [
-    new Option('--enable-admission-plugins <names>', 'comma-separated admission plugins to run in addition to the default ones').argParser(commaList),
-    new Option('--disable-admission-plugins <names>', 'comma-separated default admission plugins to turn off').argParser(commaList),
-    new Option('--controllers <names>', "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)").argParser(commaList),
-    new Option('--service-cluster-ip-range <cidr>', 'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)'),
+    new Option(
+      '--enable-admission-plugins <names>',
+      'comma-separated admission plugins to run in addition to the default ones',
+    ).argParser(commaList),
+    new Option(
+      '--disable-admission-plugins <names>',
+      'comma-separated default admission plugins to turn off',
+    ).argParser(commaList),
+    new Option(
+      '--controllers <names>',
+      "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)",
+    ).argParser(commaList),
+    new Option(
+      '--service-cluster-ip-range <cidr>',
+      'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',
+    ),
   ];
 }

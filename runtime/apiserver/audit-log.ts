@@ -5,14 +5,7 @@
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */
-import {
-  closeSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-} from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';

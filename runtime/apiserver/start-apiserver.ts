@@ -105,9 +105,12 @@ async function assemble(
     authorizer: (server) => authorizerOf(options, server),
     serviceAccountTokens: tokens,
     admissionPlugins: (server) =>
-      standardPlugins({ ...server, certificates: { isCertificate, requestedOrganizations } }, options),
- controllers: selectControllers(options.controllers ?? ['*']),
- serviceClusterIpRange: options.serviceClusterIpRange,
+      standardPlugins(
+        { ...server, certificates: { isCertificate, requestedOrganizations } },
+        options,
+      ),
+    controllers: selectControllers(options.controllers ?? ['*']),
+    serviceClusterIpRange: options.serviceClusterIpRange,
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),

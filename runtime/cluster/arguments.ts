@@ -1,7 +1,12 @@
 /** Turns a cluster's options into command-line arguments for its child processes. */
 import { extname, resolve } from 'node:path';
 import type { EtcdServers } from '../etcd/servers';
-import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, RetentionOptions } from '../options';
+import type {
+  AccessOptions,
+  ApiFeatureOptions,
+  ApiFileOptions,
+  RetentionOptions,
+} from '../options';
 
 /** Quota and compaction arguments of a replica. */
 export function retentionArguments(options: RetentionOptions): string[] {

@@ -3,11 +3,23 @@ import { isIPv6 } from 'node:net';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
-import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, LogOptions, RetentionOptions } from '../options';
+import type {
+  AccessOptions,
+  ApiFeatureOptions,
+  ApiFileOptions,
+  LogOptions,
+  RetentionOptions,
+} from '../options';
 
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
 export interface ClusterOptions
-  extends LogOptions, RetentionOptions, StorageOptions, AccessOptions, ApiFeatureOptions, ApiFileOptions {
+  extends
+    LogOptions,
+    RetentionOptions,
+    StorageOptions,
+    AccessOptions,
+    ApiFeatureOptions,
+    ApiFileOptions {
   readonly replicas?: number;
   readonly apiservers: number;
   readonly dataDir: string;

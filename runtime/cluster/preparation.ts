@@ -145,7 +145,8 @@ export function checkApiOptions(options: ClusterOptions): void {
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
   if (file === undefined && apiFeatureArguments(options).length === 0) return;
   // Loaded only when needed: the checks bring in most of the API server.
-  const checks = require('../apiserver/check-options') as typeof import('../apiserver/check-options');
+  const checks =
+    require('../apiserver/check-options') as typeof import('../apiserver/check-options');
   checks.checkApiFeatures(options);
   checks.checkApiFiles(options);
 }

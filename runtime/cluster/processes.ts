@@ -2,7 +2,13 @@
 import { join, resolve } from 'node:path';
 import type { DataPaths } from '../data-dir/data-directory';
 import type { ChildSpec } from '../supervisor/child-process';
-import { accessArguments, apiFeatureArguments, apiFileArguments, etcdArguments, retentionArguments } from './arguments';
+import {
+  accessArguments,
+  apiFeatureArguments,
+  apiFileArguments,
+  etcdArguments,
+  retentionArguments,
+} from './arguments';
 import { apiServerAddress, etcdOf, type ClusterOptions } from './options';
 
 /** What all processes of a cluster share. */

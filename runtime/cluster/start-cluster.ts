@@ -33,7 +33,13 @@ import {
   servingNames,
   type ClusterOptions,
 } from './options';
-import { awaitFormer, checkApiOptions, checkPorts, ensureClusterFile, takeDirectory } from './preparation';
+import {
+  awaitFormer,
+  checkApiOptions,
+  checkPorts,
+  ensureClusterFile,
+  takeDirectory,
+} from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';

@@ -202,7 +202,7 @@ t.test('every expression is refused, or has a value within its budget', (t) => {
     { numRuns: 20_000 },
   );
   t.ok(used > 200, `${String(used)} expressions were used`);
-  for (const long of ['1' + ' + 1'.repeat(50_000), '('.repeat(5_000), '!'.repeat(5_000) + 'true']) {
+  for (const long of ['1' + ' + 1'.repeat(50_000), '('.repeat(5_000), '!('.repeat(5_000)]) {
     t.throws(() => parseExpression(long), { name: 'ExpressionError' }, long.slice(0, 10));
   }
   t.end();

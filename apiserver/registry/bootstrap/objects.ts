@@ -122,7 +122,10 @@ export interface Authorities {
 }
 
 /** What is kept in every cluster; certificates only as far as they are known. */
-export function keptObjects({ serving, clients }: Authorities, serviceRange: AddressRange): readonly KeptObject[] {
+export function keptObjects(
+  { serving, clients }: Authorities,
+  serviceRange: AddressRange,
+): readonly KeptObject[] {
   return [
     DEFAULT_SERVICE_ACCOUNT,
     kubernetesService(serviceRange),
