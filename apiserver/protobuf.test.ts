@@ -94,6 +94,21 @@ t.test('a value stored as protobuf is served, and rewritten by its next update',
   t.match(Buffer.from(keyValue?.value ?? []).toString(), '"apiVersion":"autoscaling/v2"');
 });
 
+t.test('a stored beta version is read as the stable one, with defaults', async (t) => {
+  const api = await started;
+  const group = 'admissionregistration.k8s.io';
+  const value = encodeProtobuf(builtTypes, {
+    kind: 'MutatingAdmissionPolicy',
+    apiVersion: `${group}/v1beta1`,
+    metadata: { name: 'a' },
+  });
+  await api.kv.commit([{ key: utf8('/registry/mutatingadmissionpolicies/a'), value }]);
+  const { json } = await api.get(`/apis/${group}/v1/mutatingadmissionpolicies/a`);
+  t.match(json, { apiVersion: `${group}/v1`, spec: { failurePolicy: 'Fail' } });
+  const changed = { kind: 'Ingress', apiVersion: 'networking.k8s.io/v1beta1' };
+  t.equal(builtTypes.typeOfKind(changed), undefined, 'not where the fields differ');
+});
+
 t.test('a CRD stored as v1beta1 is served, and only its metadata has protobuf', async (t) => {
   const api = await started;
   const names = { plural: 'ws', singular: 'w', kind: 'W', listKind: 'WList' };

@@ -137,6 +137,8 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
 /** The kinds of `meta.v1`, such as Status and DeleteOptions, exist in every API version. */
 function typeNameOf(file: BuiltinMessagesFile, { apiVersion, kind }: TypeMeta): string | undefined {
   const { packages, types } = file;
+  const stable = `${packages[apiVersion.replace(/beta\d+$/, '')] ?? ''}.${kind}`;
+  if (types[stable]?.betas?.some((beta) => apiVersion.endsWith(`/${beta}`)) === true) return stable;
   const own = Object.hasOwn(packages, apiVersion) ? [`${packages[apiVersion] ?? ''}.${kind}`] : [];
   return [...own, `meta.v1.${kind}`].find(
     (name) => types[name]?.fields.some(({ type }) => type === 'meta.v1.TypeMeta') === true,

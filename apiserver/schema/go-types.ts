@@ -24,6 +24,8 @@ export interface TypeFacts {
   readonly fields: readonly FieldFacts[];
   /** Set on a list that protobuf wraps in a message of its own. */
   readonly wrapped?: true | undefined;
+  /** The beta versions of a kind whose stored values can be read as this type. */
+  readonly betas?: readonly string[] | undefined;
 }
 
 interface NamedType {

@@ -38,6 +38,11 @@ export class KindCodec {
     return respellQuantities(this.#type, old, current) as T;
   }
 
+  /** Whether the kind has this same type in an API version, as it has in some beta versions. */
+  isSameIn(apiVersion: string): boolean {
+    return this.#types.typeOfKind({ kind: this.#kind.kind, apiVersion }) === this.#type;
+  }
+
   /** Parses an object of this kind, or of the kind that the bytes state. */
   parseProtobuf(bytes: Uint8Array): ProtobufParseResult {
     return parseProtobuf(this.#types, this.#kind, bytes);

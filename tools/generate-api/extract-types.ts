@@ -1,7 +1,8 @@
 /** Extracts the table of facts from Kubernetes' Go source: every stable kind and what it uses. */
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { hasCustomEncoding } from '../../apiserver/schema/go-types';
+import { isReadableAs } from './beta-versions';
 import { readGoPackage } from './go-source';
 import type { Markers, SourceField, SourcePackage, SourceType } from './go-source';
 import { expectShape } from './schema-json';
@@ -21,11 +22,27 @@ const PRIMITIVES: readonly string[] = ['string', 'bool', 'byte', 'int32', 'int64
 
 /** `root` holds the folder `k8s.io`, as `staging/src` of the Kubernetes repository does. */
 export function extractTypes(root: string): TypeTable {
-  const stable = readdirSync(join(root, 'k8s.io/api'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => /^\w+\/v\d+$/.test(path))
-    .map((path) => `k8s.io/api/${path}`);
+  const folders = readdirSync(join(root, 'k8s.io/api'), { recursive: true, encoding: 'utf8' });
+  const packages = folders.sort().map((folder) => `k8s.io/api/${folder}`);
+  const stable = packages.filter((path) => /^k8s.io\/api\/\w+\/v\d+$/.test(path));
   const extractor = new TypeExtractor(root);
-  for (const path of [...stable, ...OTHER_PACKAGES]) extractor.addKinds(path);
+  // Beta types are only compared, so they are collected apart from the table.
+  const scratch = new TypeExtractor(root);
+  for (const path of [...stable, ...OTHER_PACKAGES]) {
+    const betaPaths = packages.filter((each) => /^(.*)beta\d+$/.exec(each)?.[1] === path);
+    for (const kind of extractor.kindsOf(path)) {
+      const betas = betaPaths
+        .filter((each) => scratch.kindsOf(each).includes(kind))
+        .filter((each) =>
+          isReadableAs(scratch, { beta: scratch.add(each, kind), stable: scratch.add(path, kind) }),
+        );
+      extractor.addKind(
+        path,
+        kind,
+        betas.map((each) => basename(each)),
+      );
+    }
+  }
   extractor.add(`${META}/v1`, 'WatchEvent');
   extractor.add(`${META}/v1`, 'Patch');
   return extractor;
@@ -48,12 +65,18 @@ class TypeExtractor implements TypeTable {
     this.#root = root;
   }
 
-  /** Adds the kinds of a package that have a protobuf form. */
-  addKinds(path: string): void {
-    for (const [name, { fields, markers }] of this.#source(path).types) {
-      const hasProtobuf = markers.get('protobuf')?.[0] !== 'false';
-      if (hasProtobuf && fields.some(isTypeMeta)) this.add(path, name);
-    }
+  /** The kinds of a package that have a protobuf form. */
+  kindsOf(path: string): readonly string[] {
+    return [...this.#source(path).types]
+      .filter(([, type]) => type.markers.get('protobuf')?.[0] !== 'false')
+      .filter(([, type]) => type.fields.some(isTypeMeta))
+      .map(([name]) => name);
+  }
+
+  /** Adds a kind, with the beta versions that can be read as it. */
+  addKind(path: string, kind: string, betas: readonly string[]): void {
+    const name = this.add(path, kind);
+    if (betas.length > 0) this.types.set(name, { ...this.#type(path, kind), betas });
   }
 
   /** Adds one type and returns its qualified name. */
@@ -86,7 +109,8 @@ class TypeExtractor implements TypeTable {
       .map((field) => this.#field(field, scope));
     const numbers = new Set(fields.map(({ number }) => number));
     expectShape(numbers.size === fields.length, `distinct protobuf numbers in ${name}`);
-    const values = constants.filter((each) => each.type === name).map(({ value }) => value);
+    const members = markers.has('enum') ? constants.filter((each) => each.type === name) : [];
+    const values = members.map((each) => this.#constant(path, each.name));
     return {
       underlying: underlying === 'struct' ? underlying : this.#resolve(underlying, scope),
       fields,
@@ -124,10 +148,17 @@ class TypeExtractor implements TypeTable {
   /** A default is JSON, or `ref(Constant)`. */
   #defaultValue(text: string, { path }: Scope): unknown {
     const reference = /^ref\((\w+)\)$/.exec(text)?.[1];
-    if (reference === undefined) return JSON.parse(text);
-    const constant = this.#source(path).constants.find(({ name }) => name === reference);
-    expectShape(constant !== undefined, `a constant ${reference} in ${path}`);
-    return constant.value;
+    return reference === undefined ? JSON.parse(text) : this.#constant(path, reference);
+  }
+
+  /** The value of a string constant, which may be defined by one of another package. */
+  #constant(path: string, name: string): string {
+    const constant = this.#source(path).constants.find((each) => each.name === name);
+    expectShape(constant !== undefined, `a constant ${name} in ${path}`);
+    const { expression, imports } = constant;
+    if (expression.startsWith('"')) return JSON.parse(expression) as string;
+    const [alias = '', other = alias] = expression.split('.');
+    return this.#constant(imports.get(alias) ?? path, other);
   }
 
   /** Qualifies the name at the end of a type expression. All map keys are strings. */

@@ -33,7 +33,9 @@ export interface SourceType {
 export interface SourceConstant {
   readonly name: string;
   readonly type: string;
-  readonly value: string;
+  /** A string literal with its quotes, or the name of another constant. */
+  readonly expression: string;
+  readonly imports: SourceType['imports'];
 }
 
 /** The declarations of one package. */
@@ -60,14 +62,18 @@ export function readGoPackage(directory: string): SourcePackage {
 /** Comment lines, the name, then a struct's body or the rest of the line. */
 const TYPE = /^((?:\/\/.*\n)*)type (\w+) (?:struct ?\{(?:\}|([\s\S]*?)^\})|(?:= )?(\S+))/gm;
 const FIELD = /^(?:(\w+)\s+)?([\w.*[\]]+)\s*(?:`(.*?)`)?\s*(?:\/\/.*)?$/;
-/** `Name Type = "value"` or `Name = Type("value")`. */
-const CONSTANT = /^(?:const |\t)(\w+)\s+(?:(\w+)\s+= |= (\w+)\()"(.*?)"/gm;
+/** `Name Type = value` or `Name = Type(value)`. */
+const CONSTANT = /^(?:const |\t)(\w+)\s+(?:(\w+)\s+= |= (\w+)\()(".*?"|[\w.]+)/gm;
 const IMPORT = /^(?:import |\t)(?:(\w+) )?"(k8s\.io\/.*)"$/gm;
 
-function parseTypes(text: string): readonly (readonly [string, SourceType])[] {
-  const imports = new Map(
+function parseImports(text: string): SourceType['imports'] {
+  return new Map(
     [...text.matchAll(IMPORT)].map(([, alias, path = '']) => [alias ?? basename(path), path]),
   );
+}
+
+function parseTypes(text: string): readonly (readonly [string, SourceType])[] {
+  const imports = parseImports(text);
   return [...text.matchAll(TYPE)].map((match) => {
     const [, comments = '', name = '', body = '', underlying = 'struct'] = match;
     const markers = parseMarkers(comments.split('\n'));
@@ -106,9 +112,11 @@ function parseMarkers(comments: readonly string[]): Markers {
 }
 
 function parseConstants(text: string): readonly SourceConstant[] {
+  const imports = parseImports(text);
   return [...text.matchAll(CONSTANT)].map(([, name = '', declared, converted, value = '']) => ({
     name,
     type: declared ?? converted ?? '',
-    value,
+    expression: value,
+    imports,
   }));
 }

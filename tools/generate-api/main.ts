@@ -120,7 +120,7 @@ function kindKey({ group, version, kind }: GroupVersionKind): string {
 }
 
 function messagesFile(table: TypeTable): BuiltinMessagesFile {
-  const types = [...table.types].map(([typeName, { underlying, wrapped, fields: all }]) => {
+  const types = [...table.types].map(([typeName, { underlying, wrapped, betas, fields: all }]) => {
     const fields = all.map(({ number, name, type, omitempty, omitzero }) => ({
       number,
       name,
@@ -128,7 +128,7 @@ function messagesFile(table: TypeTable): BuiltinMessagesFile {
       omitempty,
       omitzero,
     }));
-    return [typeName, { underlying, wrapped, fields }] as const;
+    return [typeName, { underlying, wrapped, betas, fields }] as const;
   });
   return {
     format: builtinTypesFormat,

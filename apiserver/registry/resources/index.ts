@@ -4,6 +4,7 @@
  */
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
 import type { BuiltinVersion, ResourceDefinition } from '../resource';
+import type { Strategy } from '../strategy';
 import { conversionOf, storageOf } from './conversion';
 import { categoriesOf, deprecationOf, keySegmentOf, shortNamesOf } from './names';
 import { printerOf } from './printers';
@@ -54,17 +55,25 @@ function definitionOf(
     ...(hash === undefined || !strategy.isStored ? {} : { storageVersionHash: hash }),
     keySegment: keySegmentOf(resource),
     strategy,
-    builtin: builtinVersion(types, found),
+    builtin: builtinVersion(types, found, strategy),
     ...(conversion === undefined ? {} : { conversion }),
     ...(printer === undefined ? {} : { printer }),
     ...(deprecation === undefined ? {} : { deprecation }),
   };
 }
 
-function builtinVersion(types: BuiltinTypes, found: BuiltinResource): BuiltinVersion {
+function builtinVersion(
+  types: BuiltinTypes,
+  found: BuiltinResource,
+  strategy: Strategy,
+): BuiltinVersion {
   const storage = { ...found, ...storageOf(found) };
   const stored = new KindCodec(types, storage);
-  return { served: new KindCodec(types, found), stored, format: storedFormat(storage, stored) };
+  return {
+    served: new KindCodec(types, found),
+    stored,
+    format: storedFormat(storage, stored, strategy),
+  };
 }
 
 interface ResourceId {

@@ -5,6 +5,7 @@
 import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
 import { escapeLikeGo, isProtobuf, type KindCodec } from '../../schema';
 import { UndecodableValue, untypedFormat, type ValueFormat } from '../../storage';
+import type { Strategy } from '../strategy';
 import { conversionOf } from './conversion';
 import { crdFromV1beta1 } from './crd-v1beta1';
 
@@ -14,11 +15,17 @@ interface StoredResource extends GroupVersionKind {
 }
 
 /** The format of a resource whose storage version has this codec. */
-export function storedFormat(stored: StoredResource, codec: KindCodec): ValueFormat {
+export function storedFormat(
+  stored: StoredResource,
+  codec: KindCodec,
+  strategy: Strategy,
+): ValueFormat {
   return {
     persist: (object) => codec.persist(object),
     normalize: (object) => codec.normalize(object),
-    parseForeign: (value) => toStorageVersion(stored, parse(codec, value)),
+    // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
+    parseForeign: (value) =>
+      strategy.applyDefaults(codec.normalize(toStorageVersion(stored, codec, parse(codec, value)))),
     ...(stored.kind === 'ControllerRevision' && { escape: escapeLikeGo }),
   };
 }
@@ -30,10 +37,14 @@ function parse(codec: KindCodec, value: Uint8Array): KubernetesObject {
   return { metadata: {}, ...parsed.value };
 }
 
-function toStorageVersion(stored: StoredResource, object: KubernetesObject): KubernetesObject {
+function toStorageVersion(
+  stored: StoredResource,
+  codec: KindCodec,
+  object: KubernetesObject,
+): KubernetesObject {
   const apiVersion = apiVersionOf(stored);
   const { apiVersion: found = apiVersion, kind = stored.kind } = object;
-  const converted = found === apiVersion ? object : convert(stored, found, object);
+  const converted = codec.isSameIn(found) ? object : convert(stored, found, object);
   if (kind !== stored.kind || converted === undefined) {
     throw new UndecodableValue(`Expected ${apiVersion} ${stored.kind}, found ${found} ${kind}`);
   }
