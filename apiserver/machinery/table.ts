@@ -22,6 +22,8 @@ export type TableCells = readonly (string | number | boolean | null)[];
 export interface TablePrinter {
   readonly columns: readonly TableColumn[];
   cells(object: KubernetesObject, nowMs: number): TableCells;
+  /** The conditions of an object's row, if it has any. */
+  conditions?(object: KubernetesObject): readonly JsonObject[] | undefined;
 }
 
 /** How much of the object a row carries (`includeObject`). */
@@ -49,9 +51,11 @@ export function tableOf(request: TableRequest): JsonObject {
   const apiVersion = `meta.k8s.io/${version}`;
   const rows = objects.map((object): JsonObject => {
     const cells = printer.cells(object, nowMs);
-    if (includeObject === 'None') return { cells, object: null };
-    if (includeObject === 'Object') return { cells, object };
-    return { cells, object: partialObjectMetadata(object, version) };
+    const conditions = printer.conditions?.(object);
+    const row = conditions === undefined ? { cells } : { cells, conditions };
+    if (includeObject === 'None') return { ...row, object: null };
+    if (includeObject === 'Object') return { ...row, object };
+    return { ...row, object: partialObjectMetadata(object, version) };
   });
   const columns: Json = request.includeColumns ? printer.columns.map(columnJson) : [];
   return {
@@ -69,13 +73,32 @@ function columnJson(column: TableColumn): JsonObject {
 }
 
 /** Kind, apiVersion and full metadata of an object (K37). */
-export function partialObjectMetadata(
-  object: { readonly metadata: ObjectMeta },
-  version: TableVersion,
-): JsonObject {
+export function partialObjectMetadata(object: KubernetesObject, version: TableVersion): JsonObject {
   return {
     kind: 'PartialObjectMetadata',
     apiVersion: `meta.k8s.io/${version}`,
-    metadata: object.metadata,
+    metadata: unversionedMetadata(object),
   };
+}
+
+/** Annotations that stand for fields which a version lacks, by `apiVersion/kind`. */
+const FIELD_ANNOTATIONS: ReadonlyMap<string, RegExp> = new Map([
+  ['apps/v1/DaemonSet', /^deprecated\.daemonset\.template\.generation$/],
+  [
+    'autoscaling/v1/HorizontalPodAutoscaler',
+    /^autoscaling\.alpha\.kubernetes\.io\/(behavior|conditions|(current-)?metrics)$/,
+  ],
+]);
+
+/** Kubernetes takes partial metadata from its internal types, which do not have them. */
+function unversionedMetadata({
+  apiVersion = '',
+  kind = '',
+  metadata,
+}: KubernetesObject): ObjectMeta {
+  const hidden = FIELD_ANNOTATIONS.get(`${apiVersion}/${kind}`);
+  if (hidden === undefined) return metadata;
+  const { annotations = {}, ...rest } = metadata;
+  const kept = Object.entries(annotations).filter(([key]) => !hidden.test(key));
+  return kept.length === 0 ? rest : { ...rest, annotations: Object.fromEntries(kept) };
 }

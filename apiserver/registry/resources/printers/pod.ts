@@ -5,12 +5,20 @@ import { isTrueAt, listAt, numberAt, objectAt, textAt, valueAt } from '../fields
 import { column, conditionOf, countAt, none, printer, since, wide } from './columns';
 
 /** Ready, Status, Restarts, Age; IP, Node, Nominated Node, Readiness Gates. */
-export const podPrinter: TablePrinter = printer(
-  [column('Ready'), column('Status'), column('Restarts')],
-  podCells,
-  [wide('IP'), wide('Node'), wide('Nominated Node'), wide('Readiness Gates')],
-  podWideCells,
-);
+export const podPrinter: TablePrinter = {
+  ...printer(
+    [column('Ready'), column('Status'), column('Restarts')],
+    podCells,
+    [wide('IP'), wide('Node'), wide('Nominated Node'), wide('Readiness Gates')],
+    podWideCells,
+  ),
+  conditions(pod) {
+    const reason = textAt(pod, 'status', 'phase');
+    if (reason !== 'Succeeded' && reason !== 'Failed') return undefined;
+    const message = reason === 'Failed' ? 'The pod failed.' : 'The pod has completed successfully.';
+    return [{ type: 'Completed', status: 'True', reason, message }];
+  },
+};
 
 interface Restarts {
   count: number;
@@ -28,7 +36,9 @@ function podCells(pod: KubernetesObject, nowMs: number): TableCells {
   const restarts: Restarts = { count: 0, lastFinished: '' };
   const runningSidecars = initStatuses.filter((each) => sidecars.has(textAt(each, 'name')));
   const total = listAt(pod, 'spec', 'containers').length + sidecars.size;
-  const ready = [...statuses, ...runningSidecars].filter((each) => isTrueAt(each, 'ready')).length;
+  let ready = runningSidecars.filter(
+    (each) => isTrueAt(each, 'started') && isTrueAt(each, 'ready'),
+  ).length;
 
   let reason = textAt(pod, 'status', 'reason') || textAt(pod, 'status', 'phase');
   if (textAt(conditionOf(pod, 'PodScheduled'), 'reason') === 'SchedulingGated') {
@@ -37,8 +47,10 @@ function podCells(pod: KubernetesObject, nowMs: number): TableCells {
   const initializing = initReason(pod, initStatuses, sidecars, restarts);
   if (initializing === undefined || isInitialized(pod)) {
     restarts.count = 0;
+    restarts.lastFinished = '';
+    ready += statuses.filter(isRunningAndReady).length;
     for (const each of runningSidecars) addRestarts(restarts, each);
-    reason = containersReason(pod, statuses, reason, restarts);
+    reason = containersReason(pod, statuses, initializing ?? reason, restarts);
   } else {
     reason = initializing;
   }
@@ -77,19 +89,25 @@ function containersReason(
   restarts: Restarts,
 ): string {
   let reason = phase;
-  let hasRunning = false;
   for (const status of [...statuses].reverse()) {
     addRestarts(restarts, status);
     const waiting = textAt(status, 'state', 'waiting', 'reason');
     const terminated = valueAt(status, 'state', 'terminated');
     if (waiting !== '') reason = waiting;
     else if (terminated !== undefined) reason = terminatedReason(terminated);
-    else if (isTrueAt(status, 'ready') && valueAt(status, 'state', 'running') !== undefined) {
-      hasRunning = true;
-    }
   }
-  if (reason !== 'Completed' || !hasRunning) return reason;
-  return textAt(conditionOf(pod, 'Ready'), 'status') === 'True' ? 'Running' : 'NotReady';
+  if (reason !== 'Completed') return reason;
+  const hasRunning = statuses.some(isRunningAndReady);
+  if (hasRunning && textAt(conditionOf(pod, 'Ready'), 'status') === 'True') return 'Running';
+  const failure = statuses
+    .map((status) => objectAt(status, 'state', 'terminated'))
+    .find((state) => countAt(state, 'exitCode') !== 0);
+  if (failure !== undefined) return terminatedReason(failure);
+  return hasRunning ? 'NotReady' : reason;
+}
+
+function isRunningAndReady(status: Json): boolean {
+  return isTrueAt(status, 'ready') && valueAt(status, 'state', 'running') !== undefined;
 }
 
 function terminatedReason(terminated: Json): string {

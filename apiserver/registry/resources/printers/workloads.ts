@@ -3,6 +3,7 @@ import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../machinery/table';
 import { humanDuration, parseTime } from '../../../machinery/time';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
+import { autoscalerToV2 } from '../workloads/autoscaling/conversion';
 import {
   between,
   column,
@@ -45,7 +46,7 @@ const replicationControllers = printer(replicaColumns, replicaCells, templateCol
 ]);
 
 const deployments = printer(
-  [column('Ready'), column('Up-to-date', 'integer'), column('Available', 'integer')],
+  [column('Ready'), column('Up-to-date'), column('Available')],
   (object) => [
     readyText(object),
     countAt(object, 'status', 'updatedReplicas'),
@@ -162,17 +163,14 @@ const podTemplates: TablePrinter = {
   ],
 };
 
-const controllerRevisions = printer(
-  [column('Controller'), column('Revision', 'integer')],
-  (object) => {
-    const owners = listAt(object.metadata, 'ownerReferences');
-    const owner = owners.find((each) => valueAt(each, 'controller') === true);
-    const kind = textAt(owner, 'kind').toLowerCase();
-    const group = textAt(owner, 'apiVersion').split('/')[0] ?? '';
-    const name = `${kind}.${group}/${textAt(owner, 'name')}`;
-    return [owner === undefined ? none : name, countAt(object, 'revision')];
-  },
-);
+const controllerRevisions = printer([column('Controller'), column('Revision')], (object) => {
+  const owners = listAt(object.metadata, 'ownerReferences');
+  const owner = owners.find((each) => valueAt(each, 'controller') === true);
+  const kind = textAt(owner, 'kind').toLowerCase();
+  const group = textAt(owner, 'apiVersion').split('/').slice(0, -1);
+  const name = `${[kind, ...group].join('.')}/${textAt(owner, 'name')}`;
+  return [owner === undefined ? none : name, countAt(object, 'revision')];
+});
 
 const autoscalers = printer(
   [
@@ -180,16 +178,16 @@ const autoscalers = printer(
     column('Targets'),
     column('MinPods'),
     column('MaxPods'),
-    column('Replicas', 'integer'),
+    column('Replicas'),
   ],
   (object) => {
     const target = objectAt(object, 'spec', 'scaleTargetRef');
     const least = numberAt(object, 'spec', 'minReplicas');
     return [
       `${textAt(target, 'kind')}/${textAt(target, 'name')}`,
-      metricsText(object),
+      metricsText(object.apiVersion === 'autoscaling/v1' ? autoscalerToV2(object) : object),
       least === undefined ? '<unset>' : String(least),
-      String(countAt(object, 'spec', 'maxReplicas')),
+      countAt(object, 'spec', 'maxReplicas'),
       countAt(object, 'status', 'currentReplicas'),
     ];
   },
@@ -197,12 +195,6 @@ const autoscalers = printer(
 
 /** k8s: formatHPAMetrics: the first two, the rest as a number. */
 function metricsText(object: KubernetesObject): string {
-  const v1Target = numberAt(object, 'spec', 'targetCPUUtilizationPercentage');
-  if (v1Target !== undefined) {
-    const current = numberAt(object, 'status', 'currentCPUUtilizationPercentage');
-    const shown = current === undefined ? unknown : `${String(current)}%`;
-    return `cpu: ${shown}/${String(v1Target)}%`;
-  }
   const metrics = listAt(object, 'spec', 'metrics');
   const current = listAt(object, 'status', 'currentMetrics');
   const texts = metrics.map((metric, index) => metricText(metric, current[index]));
@@ -231,7 +223,7 @@ function metricText(metric: Json, status: Json | undefined): string {
     return `${prefix}${shown}/${String(utilization)}%`;
   }
   const field = target['averageValue'] === undefined ? 'value' : 'averageValue';
-  const average = field === 'averageValue' && source !== 'resource' && source !== 'pods';
+  const average = field === 'averageValue' && (source === 'external' || source === 'object');
   const suffix = average ? ' (avg)' : '';
   return `${prefix}${scalarText(current[field]) || unknown}/${scalarText(target[field])}${suffix}`;
 }
