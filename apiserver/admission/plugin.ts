@@ -17,6 +17,8 @@ export interface AdmissionAttributes {
   /** The stored object; undefined for a creation. */
   readonly oldObject: KubernetesObject | undefined;
   readonly user: UserInfo;
+  /** The verb that the request was authorized for, such as `patch`. */
+  readonly verb?: string | undefined;
   readonly isDryRun: boolean;
   /** Adds a `Warning` header to the answer. */
   warn(text: string): void;

@@ -20,6 +20,7 @@ import {
   DefaultClass,
 } from './plugins/default-class';
 import { defaultTolerationSeconds } from './plugins/default-toleration-seconds';
+import { deviceAccess } from './plugins/device-access';
 import { LimitRanger } from './plugins/limit-ranger';
 import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
 import { taintNodesByCondition } from './plugins/node-taint';
@@ -56,9 +57,10 @@ export function standardPlugins(
 ): readonly AdmissionPlugin[] {
   const plugins = pluginsByName(parts);
   return [
-    // Kubernetes makes these two checks in its registry, so no flag turns them off.
+    // Kubernetes makes these checks in its registry, so no flag turns them off.
     certificateContent(parts.certificates),
     new RbacEscalation(parts),
+    deviceAccess(parts.storageOf({ group: '', resource: 'namespaces' }), parts.authorizer),
     ...selectPlugins(selection).map((name) => plugins[name]),
   ];
 }

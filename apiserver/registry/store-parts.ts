@@ -33,6 +33,8 @@ export interface WriteContext {
   /** Empty for the resource itself. */
   readonly subresource: string;
   readonly user: UserInfo;
+  /** The verb that the request was authorized for, such as `patch`. */
+  readonly verb?: string | undefined;
   /** Who will own what this request writes (K54). */
   readonly fieldManager: string;
   readonly isDryRun: boolean;
@@ -75,6 +77,7 @@ export function admissionAttributes(
     kind: { group, version, kind },
     namespace: context.namespace,
     user: context.user,
+    verb: context.verb,
     isDryRun: context.isDryRun,
     warn: context.warn,
     annotate: context.annotate,

@@ -60,6 +60,7 @@ const scheduler = clusterRole('system:kube-scheduler', [
   rule(READ, 'resource.k8s.io', 'deviceclasses'),
   rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims'),
   rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims/status'),
+  rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
   rule(READ_UPDATE, '', 'pods/finalizers'),
   rule(READ, 'resource.k8s.io', 'resourceslices'),
 ]);

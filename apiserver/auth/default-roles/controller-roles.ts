@@ -188,6 +188,7 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('update', '', 'pods/finalizers'),
     rule(`create delete ${READ}`, 'resource.k8s.io', 'resourceclaims'),
     rule('patch update', 'resource.k8s.io', 'resourceclaims resourceclaims/status'),
+    rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
     rule('patch update', '', 'pods/status'),
     EVENTS,
   ],

@@ -20,6 +20,7 @@ export function writeContext(
     namespace: isNamespace ? '' : info.namespace,
     subresource: info.subresource,
     user,
+    verb: info.verb,
     fieldManager: fieldManagerOf(context.request),
     isDryRun,
     authorizeCreate: () => context.authorize('create'),
