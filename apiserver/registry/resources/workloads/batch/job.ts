@@ -62,12 +62,24 @@ function withGeneratedSelector(job: KubernetesObject): KubernetesObject {
   return inherits ? withMetadata(prepared, { labels: { ...generated, ...labels } }) : prepared;
 }
 
-function generatedSelectorErrors(job: KubernetesObject): FieldErrors {
+/** Jobs from before Kubernetes 1.27 lack the prefixed labels, and need not get them. */
+function requiredLabels(
+  job: KubernetesObject,
+  old: KubernetesObject | undefined,
+): Readonly<Record<string, string>> {
+  const labels = Object.entries(generatedLabels(job.metadata));
+  const stored = objectAt(old, 'spec', 'template', 'metadata', 'labels');
+  const isLegacy =
+    old !== undefined && labels.some(([key]) => key.startsWith(PREFIX) && !(key in stored));
+  return Object.fromEntries(labels.filter(([key]) => !isLegacy || !key.startsWith(PREFIX)));
+}
+
+function generatedSelectorErrors(job: KubernetesObject, old?: KubernetesObject): FieldErrors {
   const spec = objectAt(job, 'spec');
   const { selector, manualSelector, template } = spec;
   if (manualSelector === true || !isJsonObject(selector)) return [];
   const labels = objectAt(template, 'metadata', 'labels');
-  const generated = generatedLabels(job.metadata);
+  const generated = requiredLabels(job, old);
   const errors = collect(Object.entries(generated), ([label, wanted]) => {
     const at = `spec.template.metadata.labels[${label}]`;
     if (labels[label] === undefined) return [requiredField(at, `must be '${wanted}'`)];
@@ -129,8 +141,8 @@ export const jobs: WorkloadRules = {
   defaults: jobDefaults,
   prepare: (job, old) =>
     dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old),
-  validate: (job) => [
-    ...generatedSelectorErrors(job),
+  validate: (job, old) => [
+    ...generatedSelectorErrors(job, old),
     ...specWithSelector(job['spec'], 'spec'),
     ...hostNameErrors(job),
   ],

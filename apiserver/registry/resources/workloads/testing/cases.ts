@@ -1,0 +1,91 @@
+/**
+ * Reads `cases/*.yaml`. A case creates a minimal object with some changes, may then patch it, and
+ * says what the last response holds. Causes and warnings were recorded from kube-apiserver 1.34,
+ * with the feature gates of 1.36; those of a case marked `since` follow the source of 1.36.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { applyMergePatch } from '../../../../machinery/merge-patch';
+import type { JsonObject } from '../../../../machinery/object';
+
+/** One case. */
+export interface WorkloadCase {
+  /** Pod, if left out. */
+  readonly kind?: string;
+  readonly metadata?: JsonObject;
+  /** Merged into the minimal spec. */
+  readonly spec?: JsonObject;
+  /** Merged into the one container. */
+  readonly container?: JsonObject;
+  /** Strategic merge patches; `via` names a subresource, and a status goes to `/status`. */
+  readonly patches?: readonly (JsonObject & { readonly via?: string })[];
+  /** `field Reason`, sorted. Without causes, the write succeeds. */
+  readonly causes?: readonly string[];
+  readonly warnings?: readonly string[];
+  /** Values in the response by their dotted path; null stands for an absent one. */
+  readonly has?: JsonObject;
+}
+
+/** A request of a case. */
+export interface CaseRequest {
+  readonly method: 'POST' | 'PATCH';
+  readonly path: string;
+  readonly body: JsonObject;
+}
+
+/** All cases by name. */
+export function readCases(): readonly (readonly [string, WorkloadCase])[] {
+  const folder = join(__dirname, 'cases');
+  return readdirSync(folder).flatMap((file) =>
+    Object.entries(parse(readFileSync(join(folder, file), 'utf8')) as Record<string, WorkloadCase>),
+  );
+}
+
+function minimalSpecs(
+  container: JsonObject | undefined,
+): Readonly<Record<string, readonly [apiVersion: string, spec: JsonObject]>> {
+  const pod = { containers: [{ name: 'c', image: 'i', ...container }] };
+  const labels = { app: 'a' };
+  const template = { metadata: { labels }, spec: pod };
+  const selecting = { selector: { matchLabels: labels }, template };
+  const job = { template: { ...template, spec: { ...pod, restartPolicy: 'Never' } } };
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' };
+  const requests = [{ name: 'r', exactly: { deviceClassName: 'c' } }];
+  const pool = { name: 'p', resourceSliceCount: 1 };
+  return {
+    Pod: ['v1', { ...pod, automountServiceAccountToken: false }],
+    ReplicationController: ['v1', { template }],
+    Deployment: ['apps/v1', selecting],
+    DaemonSet: ['apps/v1', selecting],
+    ReplicaSet: ['apps/v1', selecting],
+    StatefulSet: ['apps/v1', selecting],
+    Job: ['batch/v1', job],
+    CronJob: ['batch/v1', { schedule: '@daily', jobTemplate: { spec: job } }],
+    HorizontalPodAutoscaler: ['autoscaling/v2', { scaleTargetRef, maxReplicas: 3 }],
+    PodDisruptionBudget: ['policy/v1', {}],
+    DeviceClass: ['resource.k8s.io/v1', {}],
+    ResourceClaim: ['resource.k8s.io/v1', { devices: { requests } }],
+    ResourceSlice: ['resource.k8s.io/v1', { driver: 'd', pool, allNodes: true }],
+  };
+}
+
+/** The requests of a case, whose object gets `defaultName` unless it has a name. */
+export function requestsOf(one: WorkloadCase, defaultName: string): readonly CaseRequest[] {
+  const { kind = 'Pod', patches = [] } = one;
+  const minimal = minimalSpecs(one.container)[kind];
+  if (minimal === undefined) throw new Error(`no minimal spec for ${kind}`);
+  const [apiVersion, spec] = minimal;
+  const root = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
+  const scope = ['DeviceClass', 'ResourceSlice'].includes(kind) ? '' : '/namespaces/default';
+  const path = `${root}${scope}/${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`;
+  const metadata = { name: defaultName, ...one.metadata };
+  return [
+    { method: 'POST', path, body: { metadata, spec: applyMergePatch(spec, one.spec ?? {}) } },
+    ...patches.map(({ via, ...body }): CaseRequest => {
+      const subresource = via ?? ('status' in body ? 'status' : undefined);
+      const suffix = subresource === undefined ? '' : `/${subresource}`;
+      return { method: 'PATCH', path: `${path}/${metadata.name}${suffix}`, body };
+    }),
+  ];
+}
