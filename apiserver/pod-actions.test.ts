@@ -50,7 +50,7 @@ t.test('an eviction is a deletion that asks the budget first (K46)', async (t) =
     disruptionsAllowed: 0,
     disruptedPods: { a: /Z$/ },
   });
-  await refused('b', /needs 2 healthy pods and has 3 currently/);
+  await refused('b', /one does not allow evicting pods currently$/);
   t.equal((await evict(api, 'unready')).status, 201, 'it counts for nobody');
   await api.post(BUDGETS, { metadata: { name: 'two' }, spec: { minAvailable: 2, selector } });
   t.match((await evict(api, 'b')).json, {
@@ -204,4 +204,44 @@ t.test('a resize changes CPU and memory of containers, and nothing else (K46)', 
     code: 422,
     message: /spec: Forbidden: Pod running on node without support for resize/,
   });
+});
+
+t.test('an eviction marks the pod, and an empty selector covers it (K46)', async (t) => {
+  const api = await startTestApi(t);
+  await run(api, 'a');
+  await api.patch(`${PODS}/a`, 'merge', { metadata: { finalizers: ['example.com/wait'] } });
+  t.equal(
+    (await evict(api, 'a', { deleteOptions: { preconditions: { uid: 'other' } } })).status,
+    409,
+  );
+  await api.post(BUDGETS, { metadata: { name: 'all' }, spec: { selector: {} } });
+  t.equal((await evict(api, 'a')).status, 429);
+  t.equal((await api.get(`${PODS}/a`)).json.status.conditions?.length, 1, 'not marked yet');
+  const status = { observedGeneration: 1, disruptionsAllowed: 1 };
+  await api.patch(`${BUDGETS}/all/status`, 'merge', { status });
+  t.equal((await evict(api, 'a', { apiVersion: 'policy/v1beta1' })).status, 201);
+  t.match((await api.get(`${PODS}/a`)).json.status.conditions, [
+    { type: 'Ready' },
+    { type: 'DisruptionTarget', reason: 'EvictionByEvictionAPI' },
+  ]);
+  t.match((await api.get(`${BUDGETS}/all`)).json.status.conditions, [
+    { type: 'DisruptionAllowed', status: 'False' },
+  ]);
+});
+
+t.test('the log of a pod is empty until it is bound (K46)', async (t) => {
+  const api = await startTestApi(t);
+  await run(api, 'a');
+  for (const [path, status] of [
+    ['a/log', 204],
+    ['a/log?container=c&tailLines=0', 204],
+    ['a/log?container=d', 400],
+    ['a/log?tailLines=x', 400],
+    ['a/log?limitBytes=0', 422],
+    ['b/log', 404],
+  ] as const) {
+    t.equal((await api.get(`${PODS}/${path}`)).status, status, path);
+  }
+  await api.post(`${PODS}/a/binding`, { metadata: { name: 'a' }, target: { name: 'node' } });
+  t.equal((await api.get(`${PODS}/a/log`)).status, 501);
 });

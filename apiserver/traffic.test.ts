@@ -320,7 +320,7 @@ t.test('each request is a line of the log with its id; failures are warnings (K3
   const api = await startTestApi(t, { logger });
   lines.length = 0;
   const { headers } = await api.get(`${CM}/a`);
-  await api.get('/api/v1/namespaces/default/pods/p/log');
+  await api.get('/api/v1/namespaces/default/pods/p/exec');
   t.match(lines, [
     [
       'request completed',

@@ -21,6 +21,7 @@ import { handleGet } from './handlers/get';
 import { handleList } from './handlers/list';
 import { handlePatch } from './handlers/patch';
 import { POD_ACTIONS, type PodStores } from './handlers/pod-actions';
+import { handlePodLog } from './handlers/pod-log';
 import { handleReview } from './handlers/review';
 import { handleUpdate } from './handlers/update';
 import { handleWatch } from './handlers/watch';
@@ -70,7 +71,7 @@ const HANDLERS: Readonly<Record<string, VerbHandler>> = {
 const OBJECT_VIEWS: ReadonlySet<string> = new Set(['finalize', 'scale', 'status']);
 
 /** Subresources that need a node behind the API. */
-const NODE_VIEWS: ReadonlySet<string> = new Set(['exec', 'attach', 'portforward', 'log', 'proxy']);
+const NODE_VIEWS: ReadonlySet<string> = new Set(['exec', 'attach', 'portforward', 'proxy']);
 
 /** All that is served, found by path. */
 export class Router {
@@ -212,6 +213,7 @@ function handlerOf(definition: ResourceDefinition, info: ResourceRequestInfo): V
   }
   const view = definition.subresources.find(({ name }) => name === subresource);
   if (view === undefined) throw resourceNotServed();
+  if (subresource === 'log') return handlePodLog;
   if (NODE_VIEWS.has(subresource)) {
     throw notImplemented(
       `${definition.resource}/${subresource} is not supported: keelson has no kubelet behind it`,

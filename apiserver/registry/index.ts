@@ -53,3 +53,4 @@ export type { StoreParts, WriteContext } from './store-parts';
 export { strategyOf, type Strategy, type StrategyContext } from './strategy';
 export type { ObjectChange, UpdateResult } from './update-object';
 export { versionForms, type VersionForms } from './version-forms';
+export { containerNames } from './resources/workloads/pod/container-lists';

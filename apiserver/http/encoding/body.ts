@@ -166,7 +166,10 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
         `Object 'Kind' is missing in '${stringifyJson(value)}'`,
     );
   }
-  if (apiVersion !== expected && (apiVersion !== '' || custom !== undefined)) {
+  // Kubernetes still takes an Eviction in the version that older drain tools send.
+  const isOldEviction =
+    expected === 'policy/v1' && kind.kind === 'Eviction' && apiVersion === 'policy/v1beta1';
+  if (apiVersion !== expected && !isOldEviction && (apiVersion !== '' || custom !== undefined)) {
     throw badRequest(
       `the API version in the data (${apiVersion}) does not match the expected API version (${expected})`,
     );

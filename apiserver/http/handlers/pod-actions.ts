@@ -3,9 +3,11 @@
  * with a Status of success.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
+import { invalidField } from '../../machinery/field-error';
+import { isTrueAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
 import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
-import { badRequest } from '../../machinery/status';
+import { badRequest, invalid } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import { bound, checkBinding, evictPod, type RegistryStore } from '../../registry';
 import { readObject } from '../encoding/body';
@@ -41,6 +43,7 @@ export const POD_ACTIONS: ReadonlyMap<string, PodAction> = new Map([
 
 const EVICTION = { group: 'policy', version: 'v1', kind: 'Eviction' };
 const BINDING = { group: '', version: 'v1', kind: 'Binding' };
+const UNSAFE_DELETION = 'ignoreStoreReadErrorWithClusterBreakingPotential';
 
 async function handleEviction(
   context: ResourceRequestContext,
@@ -48,6 +51,11 @@ async function handleEviction(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const { body, options } = await readAction(context, { kind: EVICTION, ...stores }, parts);
+  if (isTrueAt(body, 'deleteOptions', UNSAFE_DELETION)) {
+    const detail = 'can not be set for pod eviction, try after removing the option';
+    const cause = invalidField(`deleteOptions.${UNSAFE_DELETION}`, true, detail);
+    throw invalid(EVICTION, context.info.name, [{ ...cause }]);
+  }
   const wanted = deleteOptionsOf(isJsonObject(body['deleteOptions']) ? body['deleteOptions'] : {});
   const isDryRun = options.isDryRun || wanted.isDryRun;
   const now = formatTime(parts.clock.wallMs());
@@ -69,6 +77,8 @@ async function handleBinding(
     {
       target: 'binding',
       mayCreate: false,
+      // Kubernetes records no field manager for a binding.
+      hasOwners: true,
       apply: (pod = { metadata: {} }) => {
         const onNode = bound(pod, body, formatTime(parts.clock.wallMs()));
         // What the binding says of identity is a precondition, as in any update.

@@ -1,9 +1,11 @@
 /** What a scheduler says of a pod: on which node it runs (K46). Pure. */
 import { requiredField, unsupportedField } from '../../machinery/field-error';
-import { isJsonObject, isJsonArray } from '../../machinery/json';
+import { objectAt, withoutFields } from '../../machinery/fields';
+import { isJsonArray, isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { conflict, invalid } from '../../machinery/status';
 import { withMetadata } from '../object-meta';
+import { withStatusCondition } from './conditions';
 
 /** Refuses a Binding that names no node. */
 export function checkBinding(binding: KubernetesObject): void {
@@ -43,16 +45,10 @@ export function bound(
     annotations: { ...annotations, ...binding.metadata.annotations },
     labels: { ...labels, ...binding.metadata.labels },
   };
+  const status = withoutFields(objectAt(pod, 'status'), 'nominatedNodeName');
   return {
     ...withMetadata(pod, metadata),
     spec: { ...spec, nodeName: target['name'] },
-    status: scheduled(isJsonObject(pod['status']) ? pod['status'] : {}, now),
+    status: withStatusCondition(status, { type: 'PodScheduled', status: 'True' }, now),
   };
-}
-
-function scheduled(status: JsonObject, now: string): JsonObject {
-  const known = isJsonArray(status['conditions']) ? status['conditions'] : [];
-  const others = known.filter((each) => !isJsonObject(each) || each['type'] !== 'PodScheduled');
-  const condition = { type: 'PodScheduled', status: 'True', lastTransitionTime: now };
-  return { ...status, conditions: [...others, condition] };
 }

@@ -9,15 +9,16 @@
  *                       one, allows none ──────────► 429
  *                       several ───────────────────► 500
  */
-import { isJsonArray, isJsonObject } from '../../machinery/json';
-import { labelsSatisfy } from '../../machinery/label-selector';
-import { requirementsOf } from '../../machinery/match-labels';
-import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
-import { ApiError, isApiError } from '../../machinery/status';
+import { objectAt } from '../../machinery/fields';
+import { isJsonObject } from '../../machinery/json';
+import type { Json, KubernetesObject } from '../../machinery/object';
+import { ApiError, isApiError, resourceVersionConflict, uidConflict } from '../../machinery/status';
 import { everything, type StoredObject } from '../../storage';
 import type { DeletionRequest } from '../delete-object';
 import type { RegistryStore } from '../registry-store';
 import type { WriteContext } from '../store-parts';
+import { withStatusCondition } from './conditions';
+import { covers, evictionDenied, isFreeToEvict, withDisruption } from './disruptions';
 
 /** Where pods and their budgets are, and when this is. */
 export interface EvictionParts {
@@ -50,12 +51,12 @@ export async function evictPod(
     throw new ApiError({ code: 500, reason: '', message });
   }
   if (budget === undefined) {
-    await parts.pods.delete(name, request, plain);
-  } else if (isUnhealthyAndMayGo(pod.object, budget)) {
+    await markAndDelete(parts, name, request, plain);
+  } else if (isFreeToEvict(pod.object, budget)) {
     await deleteAsSeen(parts, pod, request, plain);
   } else {
     await spend(parts, budget, name, plain);
-    await parts.pods.delete(name, request, plain);
+    await markAndDelete(parts, name, request, plain);
   }
 }
 
@@ -69,7 +70,7 @@ const IDLE_PHASES: ReadonlySet<Json | undefined> = new Set(['Pending', 'Succeede
 
 /** Deletes the pod only in the state that was judged: it may have begun to work meanwhile. */
 async function deleteAsSeen(
-  { pods }: EvictionParts,
+  parts: EvictionParts,
   { object, resourceVersion }: StoredObject,
   request: DeletionRequest,
   context: WriteContext,
@@ -83,16 +84,64 @@ async function deleteAsSeen(
     },
   };
   try {
-    await pods.delete(object.metadata.name ?? '', asSeen, context);
+    await markAndDelete(parts, object.metadata.name ?? '', asSeen, context);
   } catch (error) {
-    if (preconditions.resourceVersion !== undefined || !isApiError(error, 'Conflict')) throw error;
-    throw disrupting('The pod has changed meanwhile.', 1);
+    const isOtherPod = (preconditions.uid ?? object.metadata.uid) !== object.metadata.uid;
+    const isClientConflict = isOtherPod || preconditions.resourceVersion !== undefined;
+    if (isClientConflict || !isApiError(error, 'Conflict')) throw error;
+    throw evictionDenied('The pod has changed meanwhile.', 1);
+  }
+}
+
+const DISRUPTION_TARGET = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'EvictionByEvictionAPI',
+  message: 'Eviction API: evicting',
+};
+
+/** The condition tells controllers, such as that of Jobs, why the pod ends. */
+async function markAndDelete(
+  { pods, now }: EvictionParts,
+  name: string,
+  request: DeletionRequest,
+  context: WriteContext,
+): Promise<void> {
+  let { preconditions } = request;
+  if (!context.isDryRun) {
+    const apply = (pod: KubernetesObject = { metadata: {} }): Promise<KubernetesObject> => {
+      checkPreconditions(pod, request);
+      const status = withStatusCondition(objectAt(pod, 'status'), DISRUPTION_TARGET, now);
+      return Promise.resolve({ ...pod, status });
+    };
+    const { stored } = await pods.update(
+      name,
+      { target: 'status', mayCreate: false, hasOwners: true, apply },
+      context,
+    );
+    if (preconditions.resourceVersion !== undefined) {
+      preconditions = { ...preconditions, resourceVersion: stored.resourceVersion };
+    }
+  }
+  await pods.delete(name, { ...request, preconditions }, context);
+}
+
+function checkPreconditions(
+  { metadata }: KubernetesObject,
+  { preconditions }: DeletionRequest,
+): void {
+  for (const field of ['uid', 'resourceVersion'] as const) {
+    const stored = metadata[field] ?? '';
+    const precondition = preconditions[field] ?? stored;
+    if (precondition === stored) continue;
+    const conflictOf = field === 'uid' ? uidConflict : resourceVersionConflict;
+    throw conflictOf({ group: '', resource: 'Pod' }, metadata.name ?? '', { precondition, stored });
   }
 }
 
 async function budgetsOf(
   { budgets }: EvictionParts,
-  { metadata }: KubernetesObject,
+  pod: KubernetesObject,
   context: WriteContext,
 ): Promise<readonly KubernetesObject[]> {
   const { items } = await budgets.list({
@@ -103,95 +152,23 @@ async function budgetsOf(
     continueToken: undefined,
     signal: context.signal,
   });
-  return items
-    .map(({ object }) => object)
-    .filter(({ spec }) => {
-      const terms = requirementsOf(isJsonObject(spec) ? spec['selector'] : undefined) ?? [];
-      // An empty selector covers nothing, so that nobody blocks everything by accident.
-      if (terms.length === 0) return false;
-      return terms.every((term) => labelsSatisfy(metadata.labels ?? {}, term));
-    });
+  return items.map(({ object }) => object).filter((budget) => covers(budget, pod));
 }
 
-/** What the API reads of a budget's status; its types were checked when it was written. */
-interface BudgetStatus extends JsonObject {
-  readonly observedGeneration?: number;
-  readonly disruptionsAllowed?: number;
-  readonly currentHealthy?: number;
-  readonly desiredHealthy?: number;
-  readonly disruptedPods?: JsonObject;
-}
-
-function statusOf({ status }: KubernetesObject): BudgetStatus {
-  return isJsonObject(status) ? status : {};
-}
-
-/** A pod that is not ready counts for nobody, if enough others are or its budget says so. */
-function isUnhealthyAndMayGo(pod: KubernetesObject, budget: KubernetesObject): boolean {
-  const { conditions } = isJsonObject(pod['status']) ? pod['status'] : {};
-  const isReady =
-    isJsonArray(conditions) &&
-    conditions.some(
-      (each) => isJsonObject(each) && each['type'] === 'Ready' && each['status'] === 'True',
-    );
-  if (isReady) return false;
-  const spec = isJsonObject(budget['spec']) ? budget['spec'] : {};
-  if (spec['unhealthyPodEvictionPolicy'] === 'AlwaysAllow') return true;
-  const { currentHealthy = 0, desiredHealthy = 0 } = statusOf(budget);
-  return desiredHealthy > 0 && currentHealthy >= desiredHealthy;
-}
-
-/** Takes one disruption from the budget, or refuses; lost races are decided anew. */
+/** Takes one disruption from the budget; a lost race is decided again on the stored budget. */
 async function spend(
   { budgets, now }: EvictionParts,
   { metadata }: KubernetesObject,
   pod: string,
   context: WriteContext,
 ): Promise<void> {
-  const name = metadata.name ?? '';
   await budgets.update(
-    name,
+    metadata.name ?? '',
     {
       target: 'status',
       mayCreate: false,
-      apply: (budget = { metadata: {} }) => {
-        const status = statusOf(budget);
-        const { disruptionsAllowed = 0, disruptedPods = {} } = status;
-        if ((status.observedGeneration ?? 0) < (budget.metadata.generation ?? 0)) {
-          const why = `The disruption budget ${name} is still being processed by the server.`;
-          throw disrupting(why, 10);
-        }
-        if (disruptionsAllowed <= 0) {
-          const { desiredHealthy = 0, currentHealthy = 0 } = status;
-          throw disrupting(
-            `The disruption budget ${name} needs ${desiredHealthy} healthy pods and has ` +
-              `${currentHealthy} currently`,
-            0,
-          );
-        }
-        return Promise.resolve({
-          ...budget,
-          status: {
-            ...status,
-            disruptionsAllowed: disruptionsAllowed - 1,
-            disruptedPods: { ...disruptedPods, [pod]: now },
-          },
-        });
-      },
+      apply: (budget = { metadata }) => Promise.resolve(withDisruption(budget, pod, now)),
     },
-    context,
+    { ...context, subresource: 'status', fieldManager: 'kube-apiserver' },
   );
-}
-
-/** 429: clients wait and try again; `retryAfterSeconds` 0 leaves the time to them. */
-function disrupting(why: string, retryAfterSeconds: number): ApiError {
-  return new ApiError({
-    code: 429,
-    reason: 'TooManyRequests',
-    message: "Cannot evict pod as it would violate the pod's disruption budget.",
-    details: {
-      causes: [{ reason: 'DisruptionBudget', message: why }],
-      ...(retryAfterSeconds === 0 ? {} : { retryAfterSeconds }),
-    },
-  });
 }

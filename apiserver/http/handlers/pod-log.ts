@@ -1,0 +1,65 @@
+/** `pods/log` (K46). A pod without a node has an empty log; any other would need a kubelet. */
+import type { ApiResponse } from '../../machinery/api-handler';
+import { forbiddenField, invalidField, type FieldError } from '../../machinery/field-error';
+import { listAt, textAt } from '../../machinery/fields';
+import type { KubernetesObject } from '../../machinery/object';
+import { badRequest, invalid, methodNotAllowed, notImplemented } from '../../machinery/status';
+import { parseTime, timeProblem } from '../../machinery/time';
+import { containerNames } from '../../registry';
+import type { ResourceRequestContext } from '../request-context';
+import type { ServedResource } from '../served-resource';
+
+/** Checks the options and the container as Kubernetes does before it would ask the node. */
+export async function handlePodLog(
+  { info, request, signal }: ResourceRequestContext,
+  { store }: ServedResource,
+): Promise<ApiResponse> {
+  if (info.verb !== 'get') throw methodNotAllowed();
+  const causes = [...optionErrors(request.query)].map((error) => ({ ...error }));
+  if (causes.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, info.name, causes);
+  const { object: pod } = await store.get(info, { kind: 'consistent' }, signal);
+  checkContainer(pod, request.query.get('container') ?? '');
+  if (textAt(pod, 'spec', 'nodeName') !== '') {
+    throw notImplemented('pods/log is not supported: keelson has no kubelet behind it');
+  }
+  return { status: 204, headers: {}, body: new Uint8Array() };
+}
+
+const INTEGER_OPTIONS = [
+  { name: 'tailLines', least: 0, detail: 'must be greater than or equal to 0' },
+  { name: 'limitBytes', least: 1, detail: 'must be greater than 0' },
+  { name: 'sinceSeconds', least: 1, detail: 'must be greater than 0' },
+];
+
+function* optionErrors(query: URLSearchParams): Iterable<FieldError> {
+  for (const { name, least, detail } of INTEGER_OPTIONS) {
+    const value = query.get(name);
+    if (value === null) continue;
+    if (!/^[+-]?\d+$/.test(value)) {
+      throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(value)}: invalid syntax`);
+    }
+    if (Number(value) < least) yield invalidField(name, Number(value), detail);
+  }
+  const sinceTime = query.get('sinceTime') ?? '';
+  if (sinceTime !== '' && parseTime(sinceTime) === undefined) {
+    throw badRequest(timeProblem(sinceTime, 'seconds'));
+  }
+  if (query.has('sinceTime') && query.has('sinceSeconds')) {
+    yield forbiddenField('[]', 'at most one of `sinceTime` or `sinceSeconds` may be specified');
+  }
+  if (query.has('stream')) yield forbiddenField('stream', 'may not be specified');
+}
+
+function checkContainer(
+  { metadata: { name = '' }, spec }: KubernetesObject,
+  container: string,
+): void {
+  const names = containerNames(spec);
+  if (container !== '' && !names.includes(container)) {
+    throw badRequest(`container ${container} is not valid for pod ${name}`);
+  }
+  if (container === '' && listAt(spec, 'containers').length > 1) {
+    const choice = `choose one of: [${names.join(' ')}]`;
+    throw badRequest(`a container name must be specified for pod ${name}, ${choice}`);
+  }
+}
