@@ -29,7 +29,7 @@ import {
   deviceConfiguration,
   deviceTaintEffect,
   keyedBy,
-} from './common';
+} from './device-fields';
 import { deviceSelectors } from './selectors';
 
 /** The most requests, constraints, configurations and results of a claim. */

@@ -33,7 +33,7 @@ import {
   driverData,
   keyedBy,
   poolName,
-} from './common';
+} from './device-fields';
 
 function deviceId(device: Json): string {
   return ['driver', 'pool', 'device', 'shareID']

@@ -2,7 +2,7 @@
 import { fields, textThat } from '../../validation/check';
 import { isExtended } from '../../validation/quantities';
 import type { WorkloadRules } from '../rules';
-import { boundedList, deviceConfiguration } from './common';
+import { boundedList, deviceConfiguration } from './device-fields';
 import { deviceSelectors } from './selectors';
 
 const classSpec = fields({

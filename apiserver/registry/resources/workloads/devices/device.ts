@@ -23,7 +23,7 @@ import {
   boundedSet,
   deviceTaintEffect,
   keyedBy,
-} from './common';
+} from './device-fields';
 import { capacityRequestPolicy } from './request-policy';
 
 const ENTRIES_MAX = 32;

@@ -11,7 +11,7 @@ import type { Json, JsonObject } from '../../../../machinery/object';
 import { formatQuantity, parseQuantity } from '../../../../machinery/quantity';
 import { object, textThat } from '../../validation/check';
 import { amountOf } from '../../validation/quantities';
-import { boundedSet } from './common';
+import { boundedSet } from './device-fields';
 
 const UNIT = 1_000_000_000n;
 

@@ -20,7 +20,7 @@ import { greaterThanZero, nodeSelector } from '../../validation/scheduling';
 import { driverName } from '../../validation/volumes';
 import { dropGatedSliceFields } from '../gated-fields';
 import type { WorkloadRules } from '../rules';
-import { boundedSet, keyedBy, poolName } from './common';
+import { boundedSet, keyedBy, poolName } from './device-fields';
 import { taintsAddedAt } from './defaults';
 import { deviceCounters, publishedDevice } from './device';
 

@@ -12,7 +12,7 @@ import {
 import { forbiddenField, invalidField } from '../../../../machinery/field-error';
 import { textAt } from '../../../../machinery/fields';
 import { fields, maxBytes, required, untilError, type Check } from '../../validation/check';
-import { boundedList } from './common';
+import { boundedList } from './device-fields';
 
 const COST_MAX = 1_000_000;
 const ENTRIES_MAX = 32;
