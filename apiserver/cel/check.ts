@@ -24,6 +24,8 @@ export interface CheckedExpression {
 interface Scope {
   readonly names: TypeScope;
   readonly dialect: Dialect;
+  /** Whether `cel.bind` exists. Kubernetes enables it in device selectors only. */
+  readonly hasBindings: boolean;
   /** Whether lists and maps may have items of several types: what is formatted may. */
   readonly isMixed: boolean;
   /** Filled with the types of all parts. */
@@ -63,9 +65,14 @@ export function checkExpression(
   node: Node,
   names: TypeScope,
   dialect: Dialect = 'kubernetes',
+  { hasBindings = dialect === 'legacy' }: { readonly hasBindings?: boolean } = {},
 ): CheckedExpression {
   const types = new Map<Node, Type>();
-  return { node, type: typeOf(node, { names, dialect, isMixed: false, types }), types };
+  return {
+    node,
+    type: typeOf(node, { names, dialect, hasBindings, isMixed: false, types }),
+    types,
+  };
 }
 
 function typeOf(node: Node, scope: Scope): Type {
@@ -211,8 +218,7 @@ function operatorType(operator: string, types: readonly Type[], node: Node, scop
 
 function callType(node: Node, scope: Scope): Type {
   const macro = macroOf(node);
-  // Kubernetes does not enable cel-go's bindings extension.
-  const isEnabled = macro?.name !== 'bind' || scope.dialect === 'legacy';
+  const isEnabled = macro?.name !== 'bind' || scope.hasBindings;
   if (macro !== undefined && isEnabled) return macroType(macro, node, scope);
   const { name, args } = callOf(node) ?? { name: '', args: [] };
   if (name === 'has') {

@@ -45,7 +45,10 @@ const compiles: Check = (value, at) => {
   const expression = textAt(value);
   const device = deviceType(expression.match(/\w+/g) ?? []);
   try {
-    const checked = checkExpression(parseExpression(expression), new Map([['device', device]]));
+    const names = new Map([['device', device]]);
+    const checked = checkExpression(parseExpression(expression), names, 'kubernetes', {
+      hasBindings: true,
+    });
     const { name } = checked.type;
     if (name !== 'bool' && name !== 'dyn') {
       return [
