@@ -54,3 +54,4 @@ export { strategyOf, type Strategy, type StrategyContext } from './strategy';
 export type { ObjectChange, UpdateResult } from './update-object';
 export { versionForms, type VersionForms } from './version-forms';
 export { containerNames } from './resources/workloads/pod/container-lists';
+export { scalePrinter } from './resources/printers';

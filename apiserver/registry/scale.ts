@@ -103,7 +103,8 @@ function selectorText(selector: Json | undefined): string {
   const labels = isLabelSelector ? (isJsonObject(matchLabels) ? matchLabels : {}) : selector;
   const terms = Object.entries(labels).map(([key, value]) => `${key}=${textOf(value)}`);
   for (const expression of asObjects(matchExpressions)) terms.push(expressionText(expression));
-  return terms.sort().join(',');
+  const keyOf = (term: string): string => /[^!= ]+/.exec(term)?.[0] ?? '';
+  return terms.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)).join(',');
 }
 
 function expressionText({ key, operator, values }: JsonObject): string {

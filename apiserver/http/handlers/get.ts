@@ -2,10 +2,9 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { getFreshness } from '../../machinery/list-options';
-import { scaleOf } from '../../registry';
+import { scaleOf, scalePrinter } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
-import { bytesResponse, representationFor } from '../encoding/respond';
-import { PLAIN } from '../encoding/negotiate';
+import { representationFor } from '../encoding/respond';
 import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
 import { checkScalable } from './scale-check';
 import { SERVABLE_OBJECT, showObject } from './show';
@@ -17,14 +16,19 @@ export async function handleGet(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const isScale = context.info.subresource === 'scale';
-  const representation = representationFor(context, isScale ? PLAIN : SERVABLE_OBJECT);
+  const representation = representationFor(context, SERVABLE_OBJECT);
   const freshness = getFreshness(context.request.query.get('resourceVersion') ?? '');
   const stored = await resource.store.get(context.info, freshness, context.signal);
   const served = toServed(resource.definition, stored);
   if (isScale) {
     checkScalable(resource.definition, served.object);
-    const json = encodeJson(scaleOf(served.object, resource.definition.custom?.scale));
-    return bytesResponse(context, representation, { status: 200, json });
+    const object = scaleOf(served.object, resource.definition.custom?.scale);
+    return showObject(context, representation, {
+      status: 200,
+      served: { object, json: encodeJson(object) },
+      resource: { ...resource, printer: scalePrinter(resource.definition) },
+      parts,
+    });
   }
   return showObject(context, representation, { status: 200, served, resource, parts });
 }

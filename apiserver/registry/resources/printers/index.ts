@@ -6,6 +6,8 @@ import { policyPrinters } from './policy';
 import { storagePrinters } from './storage';
 import { workloadPrinters } from './workloads';
 
+export { scalePrinter } from './scale';
+
 const printers: ReadonlyMap<string, TablePrinter> = new Map(
   [clusterPrinters, networkPrinters, policyPrinters, storagePrinters, workloadPrinters].flatMap(
     (table) => Object.entries(table),

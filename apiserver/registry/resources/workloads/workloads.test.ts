@@ -138,6 +138,27 @@ t.test('workload kinds', async (t) => {
     t.strictSame((await api.get(url('v2'))).json.spec, created.json.spec);
   });
 
+  await t.test('print the rows that kube-apiserver prints', async (t) => {
+    const headers = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
+    const rowOf = async (one: WorkloadCase, subresource = ''): Promise<unknown> => {
+      await play(api, one, 'row');
+      const url = `${requestsOf(one, 'row')[0]!.path}/row${subresource}`;
+      return pick(await api.call('GET', url, { headers }), 'rows.0');
+    };
+    const status = {
+      phase: 'Failed',
+      containerStatuses: [{ name: 'c', ready: true, state: { terminated: { exitCode: 3 } } }],
+    };
+    t.match(await rowOf({ patches: [{ status }] }), {
+      cells: ['row', '0/1', 'ExitCode:3'],
+      conditions: [{ type: 'Completed', reason: 'Failed' }],
+    });
+    t.match(await rowOf({ kind: 'Deployment' }, '/scale'), { cells: ['row', 1, 0] });
+    t.match(await rowOf({ kind: 'DaemonSet' }), {
+      object: { metadata: { annotations: undefined } },
+    });
+  });
+
   await t.test('need permissions to allocate a claim and to report on its devices', async (t) => {
     await play(api, { kind: 'ResourceClaim' }, 'guarded');
     const device = { driver: 'd', pool: 'p', device: 'a' };
