@@ -15,6 +15,7 @@ import { startKubeApiserver } from './kube-apiserver';
 const USER = 'bench';
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const OBJECTS = 500;
+const SETUP_IN_FLIGHT = 25;
 const ROUNDS = 2;
 /** V8 needs tens of thousands of requests to optimize the code. */
 const WARM_UP_SECONDS = 6;
@@ -89,13 +90,17 @@ function printVersions(): boolean {
 
 async function createObjects(cluster: ApiCluster): Promise<void> {
   const client = new ApiClient(cluster.target('root'));
-  const statuses = await Promise.all(
-    Array.from({ length: OBJECTS }, (_, i) =>
-      client.send('POST', CONFIG_MAPS, configMap(`object-${i}`)),
-    ),
-  ).finally(() => client.close());
-  const failed = statuses.find((status) => status !== 201);
-  if (failed !== undefined) throw new Error(`Creating a ConfigMap returned status ${failed}`);
+  const create = async (index: number): Promise<void> => {
+    const status = await client.send('POST', CONFIG_MAPS, configMap(`object-${index}`));
+    if (status !== 201) throw new Error(`Creating a ConfigMap returned status ${status}`);
+  };
+  try {
+    for (let first = 0; first < OBJECTS; first += SETUP_IN_FLIGHT) {
+      await Promise.all(Array.from({ length: SETUP_IN_FLIGHT }, (_, i) => create(first + i)));
+    }
+  } finally {
+    client.close();
+  }
 }
 
 /** Returns one result per cluster. */
