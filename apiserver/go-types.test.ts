@@ -169,6 +169,12 @@ t.test('managers own what differs from the zero value (K54)', async (t) => {
     const owned = at(created, `metadata.managedFields.0.fieldsV1.${path}`);
     t.strictSame([created.status, owned], [201, expected], `${kind} ${path}`);
   }
+  const templates = resourceOf('PodTemplate').url;
+  const withEnv = (...env: JsonObject[]) => ({ template: { spec: podSpec({ env }) } });
+  const variable = { name: 'A', value: '1' };
+  await api.post(templates, { metadata: { name: 'twice' }, ...withEnv(variable) });
+  const twice = await api.patch(`${templates}/twice`, 'merge', withEnv(variable, variable));
+  t.match(twice.text, String.raw`"k:{\"name\":\"A\"}":{}`, 'duplicates are owned as one value');
   const url = `${resourceOf('ConfigMap').url}/x`;
   const object = { kind: 'ConfigMap', apiVersion: 'v1', metadata: { name: 'x' }, data: labels };
   await api.apply(url, 'one', object);

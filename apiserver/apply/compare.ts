@@ -8,7 +8,7 @@ import { MEMBER, nodeOf, type FieldSet } from './field-set';
 import { itemsByName, namedItems, onlyItem } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
-/** The fields that differ between two objects; none is in two of the sets. */
+/** The fields that differ between two objects. */
 export interface Changes {
   /** Fields that are no longer there. */
   readonly removed: FieldSet;
@@ -81,6 +81,8 @@ class Comparison implements Changes {
     for (const [name, items] of after) {
       const item = onlyItem(items);
       const others = before.get(name);
+      // Items with the same key are owned as one value, so the single item's fields are gone.
+      if (item === undefined) this.#value(name, list.items, onlyItem(others), undefined);
       if (item !== undefined) this.#value(name, list.items, onlyItem(others), item);
       else if (!sameJson(others, items)) insert(this.set, this.#path, name, MEMBER);
     }

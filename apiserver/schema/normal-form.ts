@@ -33,6 +33,8 @@ export function toForm(type: StructType, object: JsonObject, form: ObjectForm): 
     const field = type.byName.get(name);
     const value = object[name];
     if (field === undefined || value === undefined) continue;
+    // Most fields are strings that are set, and every write takes several of these walks.
+    if (field.type.kind === 'string' && typeof value === 'string' && value !== '') continue;
     const formed = fieldInForm(field, value, form);
     if (formed === value) continue;
     draft ??= { ...object };
