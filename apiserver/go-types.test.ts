@@ -270,3 +270,19 @@ t.test('what 0.1.0 stored is listed, watched, labelled and deleted (K78)', async
     t.equal((await api.delete(`${url}/old`)).status, 200, `${kind} is deleted`);
   }
 });
+
+t.test('the v1 annotations that 0.1.0 stored in a v2 autoscaler are converted', async (t) => {
+  const api = await started;
+  const kind = 'HorizontalPodAutoscaler';
+  const { url, apiVersion } = resourceOf(kind);
+  const spec = {
+    metrics: [{ type: 'Pods', pods: { metricName: 'qps', targetAverageValue: '1k' } }],
+    behavior: { ScaleUp: { SelectPolicy: 'Min' } },
+  };
+  const value = utf8(JSON.stringify({ kind, apiVersion, metadata: { name: 'v1' }, spec }));
+  await api.kv.commit([{ key: utf8('/registry/horizontalpodautoscalers/default/v1'), value }]);
+  t.match((await api.get(`${url}/v1`)).json.spec, {
+    metrics: [{ pods: { metric: { name: 'qps' }, target: { averageValue: '1k' } } }],
+    behavior: { scaleUp: { selectPolicy: 'Min' } },
+  });
+});

@@ -8,6 +8,7 @@ import { UndecodableValue, untypedFormat, type ValueFormat } from '../../storage
 import type { Strategy } from '../strategy';
 import { conversionOf } from './conversion';
 import { crdFromV1beta1 } from './crd-v1beta1';
+import { upgradeAutoscaler } from './workloads/autoscaling/stored-v1-forms';
 
 /** A resource in its storage version. */
 interface StoredResource extends GroupVersionKind {
@@ -20,8 +21,9 @@ export function storedFormat(
   codec: KindCodec,
   strategy: Strategy,
 ): ValueFormat {
+  const isAutoscaler = stored.kind === 'HorizontalPodAutoscaler';
   return {
-    persist: (object) => codec.persist(object),
+    persist: (object) => codec.persist(isAutoscaler ? upgradeAutoscaler(object) : object),
     normalize: (object) => codec.normalize(object),
     // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
     parseForeign: (value) =>
