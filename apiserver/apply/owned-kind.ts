@@ -38,8 +38,10 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
   for (const path of kind.unowned ?? []) {
     const [name = '', inner] = path.split('.');
     const value = part[name];
-    part[name] =
-      inner !== undefined && isJsonObject(value) ? withoutFields(value, inner) : undefined;
+    if (!isJsonObject(value) || (inner !== undefined && value[inner] === undefined)) continue;
+    const rest = inner === undefined ? {} : withoutFields(value, inner);
+    // An object that only held the ignored field is not owned in its place.
+    part[name] = Object.keys(rest).length === 0 ? undefined : rest;
   }
   const metadata: Record<string, Json | undefined> = {};
   for (const [name, value] of Object.entries((part['metadata'] ?? {}) as JsonObject)) {

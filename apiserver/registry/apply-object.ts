@@ -52,5 +52,10 @@ export async function applyObject(
   };
   // A part of an object can be applied only where there is one (K46).
   const mayCreate = context.subresource === '';
-  return updateObject(parts, name, { target, mayCreate, hasOwners: true, apply }, context);
+  return updateObject(
+    parts,
+    name,
+    { target, mayCreate, hasOwners: true, isPatch: true, apply },
+    context,
+  );
 }

@@ -63,7 +63,7 @@ function prepare(
     case 'status':
       return definition.strategy.prepareForStatusUpdate(object, old, context);
     case 'finalize':
-      return { ...withMetadata(old, { resourceVersion: undefined }), ...pickSpec(object, old) };
+      return { ...old, metadata: object.metadata, ...pickSpec(object, old) };
     case 'binding':
       return object;
     case 'object': {
@@ -92,7 +92,7 @@ function keepSpecFinalizers(object: KubernetesObject, old: KubernetesObject): Ku
   return { ...object, spec: { ...spec, finalizers: oldSpec['finalizers'] } };
 }
 
-/** `/finalize` changes the finalizers of the spec and nothing else. */
+/** `/finalize` changes the finalizers of the spec. */
 function pickSpec(
   object: KubernetesObject,
   old: KubernetesObject,

@@ -5,7 +5,7 @@ import type { StoredObject } from '../storage';
 import { beforeCreate } from './before-create';
 import { claiming, type Claims } from './claims';
 import { generateName, newUid } from './generate-name';
-import { withUniqueOwners } from './object-meta';
+import { withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import {
   admissionAttributes,
@@ -44,16 +44,18 @@ async function createNamed(
     const why = 'create not allowed while custom resource definition is terminating';
     throw forbidden(definition, object.metadata.name ?? '', why);
   }
-  if (!['', '0'].includes(object.metadata.resourceVersion ?? '')) {
+  if (/^0*[1-9]\d*$/.test(object.metadata.resourceVersion ?? '')) {
     // K42: 500 without a reason, as Kubernetes has it.
     const message = 'resourceVersion should not be set on objects to be created';
     throw new ApiError({ code: 500, reason: '', message });
   }
-  const owned = trackOwners(parts, context, { old: undefined, object });
+  const sent = withoutDeletion(withUniqueOwners(object, context.warn, 'request'));
+  const owned = trackOwners(parts, context, { old: undefined, object: sent });
   const admitted = await admitNew(parts, owned, context);
   const base = admitted.metadata.generateName ?? '';
   const isGenerated = (admitted.metadata.name ?? '') === '' && base !== '';
   let name = admitted.metadata.name ?? '';
+  if (name === '' && definition.strategy.defaultsName) name = newUid(parts.random);
   for (let attempt = 1; attempt <= parts.limits.generateNameAttemptsMax; attempt++) {
     if (isGenerated) name = generateName(base, parts.random);
     const prepared = await prepareNew(parts, { object: admitted, name }, context);
@@ -68,6 +70,16 @@ async function createNamed(
     }
   }
   throw generatedNameTaken(definition, name);
+}
+
+/** Dropped before fields get their manager, who would otherwise own them. */
+function withoutDeletion(object: KubernetesObject): KubernetesObject {
+  const { deletionTimestamp, deletionGracePeriodSeconds } = object.metadata;
+  if (deletionTimestamp === undefined && deletionGracePeriodSeconds === undefined) return object;
+  return withMetadata(object, {
+    deletionTimestamp: undefined,
+    deletionGracePeriodSeconds: undefined,
+  });
 }
 
 /** A write with what it claims. */
@@ -97,7 +109,7 @@ export async function prepareNew(
   context: ClaimingContext,
 ): Promise<KubernetesObject> {
   const { definition } = parts;
-  const valid = beforeCreate(definition, withUniqueOwners(object, context.warn), {
+  const valid = beforeCreate(definition, withUniqueOwners(object, context.warn, 'admission'), {
     namespace: context.namespace,
     name,
     uid: newUid(parts.random),
@@ -105,7 +117,14 @@ export async function prepareNew(
     user: context.user,
     warn: context.warn,
   });
-  rejectInvalid(definition, name, createErrors(definition, valid));
+  const errors = createErrors(definition, valid);
+  if (errors.length > 0) {
+    // k8s allocates before it validates, which decides the causes. A dry run finds the same ones.
+    const trial = parts.beginClaims?.({ isDryRun: true, signal: context.signal });
+    const allocated = await trial?.complete(valid, undefined);
+    if (allocated) rejectInvalid(definition, name, createErrors(definition, allocated));
+    rejectInvalid(definition, name, errors);
+  }
   definition.strategy.warnings(valid).forEach(context.warn);
   const prepared = (await context.claims?.complete(valid, undefined)) ?? valid;
   await parts.admission.validate(

@@ -3,9 +3,9 @@
  * object with finalizers or grace is written first. Each loop decides again from what is stored.
  */
 import type { KubernetesObject } from '../machinery/object';
-import { isApiError, resourceVersionConflict, uidConflict } from '../machinery/status';
+import { forbidden, isApiError, resourceVersionConflict, uidConflict } from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
-import { mayBeRemoved, type PropagationPolicy } from './finalizers';
+import { isNamespaceResource, mayBeRemoved, type PropagationPolicy } from './finalizers';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { admissionAttributes, objectPath, type StoreParts, type WriteContext } from './store-parts';
 
@@ -41,6 +41,8 @@ export async function deleteObject(
   request: DeletionRequest,
   context: WriteContext,
 ): Promise<DeletionResult> {
+  const denial = parts.definition.strategy.deletionDenial(name);
+  if (denial !== undefined) throw forbidden(parts.definition, name, denial);
   const result = await removeOrMark(parts, name, request, context);
   if (result.kind === 'removed') {
     await parts.beginClaims?.(context).settle(undefined, result.stored.object);
@@ -93,7 +95,10 @@ async function removeOrMark(
         },
         options,
       );
-      if (!mayBeRemoved(parts.definition, stored.object)) return { kind: 'marked', stored };
+      // The request that marks a namespace never removes it.
+      const { definition } = parts;
+      if (isNamespaceResource(definition) || !mayBeRemoved(definition, stored.object))
+        return { kind: 'marked', stored };
       return { kind: 'removed', stored: await removeMarked(parts, stored, context) };
     } catch (error) {
       if (!(error instanceof OtherDecision)) throw error;

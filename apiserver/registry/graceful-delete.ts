@@ -50,8 +50,9 @@ export function decideDeletion(
   const finalized = withMetadata(object, { resourceVersion: undefined, finalizers });
   const isHeld = pendingFinalizers(definition, finalized).length > 0;
   if (isMarkedDeleted(object)) return decideAgain(object, { finalized, requested, grace, isHeld });
-  // A pod is marked even with a grace of 0, so that watchers see its deletionTimestamp.
-  if (period === undefined && !isHeld) return { kind: 'remove' };
+  // Pods and namespaces are always marked first, so that watchers see the deletionTimestamp.
+  if (period === undefined && !isHeld && !isNamespaceResource(definition))
+    return { kind: 'remove' };
   // Namespaces and CRDs get the timestamp alone.
   const isTimestampOnly = isNamespaceResource(definition) || isDefinitionResource(definition);
   const marked = withMetadata(finalized, {

@@ -50,6 +50,7 @@ export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): K
 export function withUniqueOwners(
   object: KubernetesObject,
   warn: (text: string) => void,
+  stage: 'request' | 'admission',
 ): KubernetesObject {
   const owners = object.metadata['ownerReferences'];
   if (!isJsonArray(owners)) return object;
@@ -57,8 +58,10 @@ export function withUniqueOwners(
   if (unique.size === owners.length) return object;
   const repeated = owners.filter((owner) => unique.get(canonicalJson(owner)) !== owner);
   const uids = repeated.map((owner) => textAt(owner, 'uid'));
+  const when = stage === 'admission' ? ' after mutating admission happens' : '';
   warn(
-    '.metadata.ownerReferences contains duplicate entries; API server dedups owner references ' +
+    `.metadata.ownerReferences contains duplicate entries${when}; ` +
+      'API server dedups owner references ' +
       'in 1.20+, and may reject such requests as early as 1.24; please fix your requests; ' +
       `duplicate UID(s) observed: ${uids.join(', ')}`,
   );

@@ -46,6 +46,8 @@ export interface Strategy {
   readonly returnsDeletedObject: boolean;
   /** Which names are valid. */
   readonly nameRule: NameRule;
+  /** An object without a name or generateName is named by a new UUID. */
+  readonly defaultsName: boolean;
   /** Finalizers need a domain, except for the three that Kubernetes defines. */
   readonly requiresQualifiedFinalizers: boolean;
   /** Seconds after which a new object expires (events), if it does (K80). */
@@ -86,6 +88,8 @@ export interface Strategy {
   statusWarnings(object: KubernetesObject): readonly string[];
   /** What is wrong with a write through /status. */
   validateStatusUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
+  /** Why the object of this name may never be deleted; undefined if it may. */
+  deletionDenial(name: string): string | undefined;
   /**
    * Grace of a deletion in seconds, given what the client asked for (undefined: nothing).
    * Undefined: the resource knows no graceful deletion (K48).
@@ -108,6 +112,7 @@ const commonStrategy: Strategy = {
   hasStatus: false,
   returnsDeletedObject: false,
   nameRule: 'dnsSubdomain',
+  defaultsName: false,
   requiresQualifiedFinalizers: false,
   ttlSeconds: undefined,
   unownedFields: {},
@@ -122,5 +127,6 @@ const commonStrategy: Strategy = {
   validateStatusUpdate: () => [],
   warnings: () => [],
   statusWarnings: () => [],
+  deletionDenial: () => undefined,
   gracePeriodSeconds: () => undefined,
 };

@@ -7,7 +7,14 @@ import { withoutIdleTimes } from '../apply';
 import { invalidField } from '../machinery/field-error';
 import { encodeJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
-import { conflict, invalid, isApiError, notFound, objectModified } from '../machinery/status';
+import {
+  ApiError,
+  conflict,
+  invalid,
+  isApiError,
+  notFound,
+  objectModified,
+} from '../machinery/status';
 import type { StoredObject } from '../storage';
 import { beforeUpdate, type UpdateTarget } from './before-update';
 import { claiming } from './claims';
@@ -34,6 +41,8 @@ export interface ObjectChange {
   readonly mayCreate: boolean;
   /** Whether `apply` itself says who owns what (K55); else the writer owns what changed. */
   readonly hasOwners?: boolean;
+  /** In a patch, another uid is a change of an immutable field rather than a precondition. */
+  readonly isPatch?: boolean;
 }
 
 /** What an update did. */
@@ -146,9 +155,12 @@ async function changed(
   // A default that is newer than the stored object is no change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = { now: nowText(parts), user: context.user };
-  const sent = await change.apply(stored);
+  let sent = await change.apply(stored);
   const old = definition.builtin?.stored.comparable(stored, sent) ?? stored;
-  checkUid(parts, name, sent, old.metadata.uid ?? '');
+  if (change.isPatch !== true) {
+    checkUid(parts, name, sent, old.metadata.uid ?? '');
+    sent = withUniqueOwners(sent, context.warn, 'request');
+  }
   checkVersion(parts, name, sent, current);
   // Nobody owns what a subresource leaves as it is.
   const isPart = typeof change.target === 'object';
@@ -162,7 +174,7 @@ async function changed(
       oldObject: old,
     }),
   );
-  const unique = withUniqueOwners(admitted ?? applied, context.warn);
+  const unique = withUniqueOwners(admitted ?? applied, context.warn, 'admission');
   const valid = beforeUpdate(definition, { object: unique, old, target: change.target }, writing);
   rejectInvalid(
     definition,
@@ -207,6 +219,10 @@ function checkVersion(
     throw invalid({ group, kind }, name, [
       { ...invalidField('metadata.resourceVersion', 0, text) },
     ]);
+  }
+  if (!/^\d+$/.test(resourceVersion)) {
+    const message = `strconv.ParseUint: parsing ${JSON.stringify(resourceVersion)}: invalid syntax`;
+    throw new ApiError({ code: 500, reason: '', message });
   }
   if (resourceVersion !== current.resourceVersion) throw objectModified(definition, name);
 }

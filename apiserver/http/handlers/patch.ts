@@ -46,6 +46,7 @@ export async function handlePatch(
     {
       target: updateTarget(definition, info.subresource),
       mayCreate: false,
+      isPatch: true,
       apply: (old) => {
         const served = toServedForm(definition, old ?? { metadata: {} });
         const object = changed(context, parts, { ...change, served });

@@ -46,6 +46,7 @@ const returnedOnDelete: ReadonlySet<string> = new Set([
   'csidrivers',
   'csinodes',
   'deviceclasses',
+  'namespaces',
   'persistentvolumeclaims',
   'persistentvolumes',
   'pods',

@@ -4,6 +4,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { PATCH_HEADERS, type Step, type Suite } from './case';
 import { lifecycleOf } from './lifecycle';
 import { asJsonPatch, asMergePatch, mutate, mutationsOf, type Mutation } from './mutations';
+import { REQUEST_SUITES } from './requests';
 import { storeSample, type Sample } from './samples';
 import { verdictSuites } from './verdicts';
 
@@ -24,7 +25,7 @@ interface Candidate {
 
 /** Each sample's lifecycle and verdicts, and mutations up to `count` cases in all. */
 export function sweep(samples: readonly Sample[], seed: string, count: number): readonly Suite[] {
-  const fixed = [...samples.map(lifecycleOf), ...verdictSuites(samples)];
+  const fixed = [...samples.map(lifecycleOf), ...verdictSuites(samples), ...REQUEST_SUITES];
   const fixedCount = fixed.flatMap(({ cases }) => cases).length;
   const selected = samples
     .flatMap((sample) => TARGETS.flatMap((target) => candidates(sample, target, seed)))

@@ -155,5 +155,6 @@ const itemDefaults = fill.all(
 /** LimitRange. */
 export const limitRangeRules: KindRules = {
   defaults: fill.inside('spec', fill.each('limits', itemDefaults)),
+  overrides: { defaultsName: true },
   check: fields({ spec: fields({ limits: all(each(limitItem), uniqueBy('type')) }) }),
 };

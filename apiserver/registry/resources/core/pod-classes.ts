@@ -54,6 +54,12 @@ export const priorityClassRules: KindRules = {
     onChange('value', forbiddenValue('may not be changed in an update.')),
     immutable('preemptionPolicy'),
   ),
+  overrides: {
+    deletionDenial: (name) =>
+      SYSTEM_PRIORITIES.has(name)
+        ? 'this is a system priority class and cannot be deleted'
+        : undefined,
+  },
 };
 
 const containerResources = resourceRequirements(containerResourceName);

@@ -16,6 +16,7 @@ import { newUid } from '../../../generate-name';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
+import { ipFields } from './validation';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 
 /** Where claims and their owners are stored. */
@@ -50,6 +51,7 @@ export class ServiceClaims implements Claims {
   ): Promise<KubernetesObject> {
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
+    if (old === undefined && ipFields(service, '').length > 0) return service;
     const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
     const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
     if (errors.length > 0) throw refused(service, errors);

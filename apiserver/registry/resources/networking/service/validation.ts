@@ -221,7 +221,8 @@ const hasClusterIp = (spec: JsonObject): boolean => spec['type'] !== 'ExternalNa
 const hasHealthCheck = (spec: JsonObject): boolean =>
   isLoadBalancer(spec) && spec['externalTrafficPolicy'] === 'Local';
 
-const ipFields = fields({
+/** The fields that must be valid before anything is allocated. */
+export const ipFields = fields({
   spec: when(hasClusterIp, object(primaryAddressErrors), families, object(addressErrors)),
 });
 

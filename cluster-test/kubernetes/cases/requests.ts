@@ -1,0 +1,144 @@
+/** Options and edge cases of the generic verbs, which no sample's fields reach. */
+import type { Json, JsonObject } from '../../../apiserver/machinery/object';
+import { isolated, type Step, type Suite } from './case';
+
+const MAPS = '/api/v1/namespaces/$NS/configmaps';
+const MAP = `${MAPS}/a`;
+const PODS = '/api/v1/namespaces/$NS/pods';
+const NAMESPACE = '/api/v1/namespaces/$NS';
+
+const get = (path: string): Step => ({ method: 'GET', path });
+const post = (path: string, body: Json): Step => ({ method: 'POST', path, body });
+const put = (path: string, body: Json): Step => ({ method: 'PUT', path, body });
+const patch = (path: string, body: Json): Step => ({ method: 'PATCH', path, body });
+const remove = (path: string, body: Json = ''): Step => ({ method: 'DELETE', path, body });
+const named = (metadata: JsonObject = {}): JsonObject => ({ metadata: { name: 'a', ...metadata } });
+
+const createMap = post(MAPS, named({ labels: { size: '2', blank: '' } }));
+const podSpec = { containers: [{ name: 'c', image: 'i' }] };
+const watchPods = {
+  ...get(`${PODS}?watch=1&timeoutSeconds=2&resourceVersion=\${0.metadata.resourceVersion}`),
+  until: '"DELETED".*\\n',
+};
+const owner = { apiVersion: 'v1', kind: 'Pod', name: 'a', uid: 'u' };
+
+const METADATA: readonly JsonObject[] = [
+  { namespace: 'other' },
+  { uid: 'other' },
+  { resourceVersion: '1' },
+  { resourceVersion: 'x' },
+  { creationTimestamp: '2015-01-01T00:00:00Z' },
+  { deletionTimestamp: '2015-01-01T00:00:00Z', deletionGracePeriodSeconds: 1 },
+  { ownerReferences: [owner, owner] },
+  { managedFields: [{}] },
+  { managedFields: [{ manager: 'm', operation: 'Other' }] },
+  { name: 'b' },
+  { name: '' },
+  { name: '..' },
+];
+
+const DELETE_OPTIONS: readonly JsonObject[] = [
+  { propagationPolicy: 'Orphan' },
+  { propagationPolicy: 'Other' },
+  { orphanDependents: true },
+  { orphanDependents: false },
+  { orphanDependents: true, propagationPolicy: 'Orphan' },
+  { gracePeriodSeconds: -1 },
+  { preconditions: { uid: 'other' } },
+  { preconditions: { resourceVersion: '1' } },
+  { dryRun: ['Other'] },
+  { kind: 'Pod', apiVersion: 'v1' },
+];
+
+const LIST_QUERIES = [
+  'labelSelector=blank+in+()',
+  'labelSelector=size+notin+(,1)',
+  'labelSelector=size>1,!other',
+  'labelSelector=size,',
+  'labelSelector=blank%3D',
+  'fieldSelector=metadata.name!%3Da',
+  'fieldSelector=metadata.name',
+  'limit=x',
+  'limit=-1',
+  'continue=x',
+  'resourceVersion=x',
+  'resourceVersionMatch=Exact',
+  'resourceVersion=0&resourceVersionMatch=Exact',
+  'sendInitialEvents=true',
+];
+
+const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
+  'absent objects': [get(MAP), put(MAP, named()), patch(MAP, {}), remove(MAP), remove(MAPS)],
+  'create twice': [createMap, createMap],
+  'write options': ['dryRun=x', 'fieldValidation=x', `fieldManager=${'m'.repeat(129)}`].map(
+    (query) => post(`${MAPS}?${query}`, named()),
+  ),
+  'delete a collection': [
+    createMap,
+    post(MAPS, named({ name: 'b', finalizers: ['example.com/hold'] })),
+    get(`${MAPS}?limit=1`),
+    remove(`${MAPS}?dryRun=All`),
+    remove(MAPS),
+    get(MAPS),
+  ],
+  'delete a held object again': [
+    post(MAPS, named({ finalizers: ['example.com/hold'] })),
+    remove(MAP, { orphanDependents: false }),
+    remove(MAP, { propagationPolicy: 'Foreground' }),
+    remove(MAP, { propagationPolicy: 'Background' }),
+    patch(MAP, { metadata: { finalizers: ['example.com/new'] } }),
+    patch(MAP, { metadata: { deletionTimestamp: null } }),
+    put(MAP, named()),
+  ],
+  'delete an unbound pod': [
+    post(PODS, { ...named(), spec: podSpec }),
+    remove(`${PODS}/a`),
+    watchPods,
+  ],
+  'shorten the grace of a pod': [
+    post(PODS, { ...named(), spec: { ...podSpec, nodeName: 'absent' } }),
+    ...[20, 40, 10, 0].map((gracePeriodSeconds) => remove(`${PODS}/a`, { gracePeriodSeconds })),
+    watchPods,
+  ],
+  'finalize a namespace': [
+    put(`${NAMESPACE}/finalize`, { ...named({ name: '$NS' }), spec: { finalizers: ['plain'] } }),
+    put(`${NAMESPACE}/finalize`, {
+      ...named({ name: '$NS', labels: { a: 'b' } }),
+      spec: { finalizers: ['example.com/a'] },
+    }),
+    remove(NAMESPACE),
+    remove(NAMESPACE),
+    put(`${NAMESPACE}/finalize`, named({ name: '$NS' })),
+    get(NAMESPACE),
+  ],
+  'delete a namespace without finalizers': [
+    put(`${NAMESPACE}/finalize`, named({ name: '$NS' })),
+    remove(NAMESPACE),
+    get(NAMESPACE),
+  ],
+  'delete protected objects': [
+    remove('/api/v1/namespaces/default?dryRun=All'),
+    remove('/apis/scheduling.k8s.io/v1/priorityclasses/system-node-critical?dryRun=All'),
+  ],
+};
+
+function suite(name: string, steps: readonly Step[]): Suite {
+  return isolated({ name: `request: ${name}`, steps });
+}
+
+/** They are part of every sweep. */
+export const REQUEST_SUITES: readonly Suite[] = [
+  ...Object.entries(SEQUENCES).map(([name, steps]) => suite(name, steps)),
+  ...METADATA.map((metadata) =>
+    suite(`metadata ${JSON.stringify(metadata)}`, [
+      createMap,
+      put(MAP, named(metadata)),
+      patch(MAP, { metadata }),
+      post(MAPS, named({ name: 'b', ...metadata })),
+    ]),
+  ),
+  ...DELETE_OPTIONS.map((options) =>
+    suite(`delete ${JSON.stringify(options)}`, [createMap, remove(MAP, options)]),
+  ),
+  suite('list options', [createMap, ...LIST_QUERIES.map((query) => get(`${MAPS}?${query}`))]),
+];
