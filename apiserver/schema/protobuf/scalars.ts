@@ -100,24 +100,31 @@ function readRaw(message: FieldReader): Json {
 export function writeScalar(out: FieldWriter, number: number, type: ScalarType, value: Json): void {
   switch (type.kind) {
     case 'string':
-      return out.string(number, value as string);
+      out.string(number, value as string);
+      break;
     case 'bool':
     case 'int32':
     case 'int64':
-      return out.integer(number, value instanceof JsonNumber ? value.text : Number(value));
+      out.integer(number, value instanceof JsonNumber ? value.text : Number(value));
+      break;
     case 'float64':
-      return out.double(number, Number(value instanceof JsonNumber ? value.text : value));
+      out.double(number, Number(value instanceof JsonNumber ? value.text : value));
+      break;
     case 'bytes':
-      return out.bytes(number, Buffer.from(value as string, 'base64'));
+      out.bytes(number, Buffer.from(value as string, 'base64'));
+      break;
     case 'quantity':
-      return out.message(number, () => out.string(1, value as string));
+      out.message(number, () => out.string(1, value as string));
+      break;
     case 'intOrString':
-      return out.message(number, () => writeIntOrString(out, value));
+      out.message(number, () => writeIntOrString(out, value));
+      break;
     case 'time':
     case 'microTime':
-      return out.message(number, () => writeTime(out, value));
+      out.message(number, () => writeTime(out, value));
+      break;
     case 'raw':
-      return out.message(number, () => {
+      out.message(number, () => {
         if (value !== null) out.string(1, escapeLikeGo(canonicalJson(value)));
       });
   }
