@@ -25,10 +25,7 @@ async function runTests(given: readonly string[], flags: Flags): Promise<void> {
   const files = selectTests(listSources(), { paths, isLong });
   const env = { ...process.env };
   if (isLong) env['KEELSON_TEST_LONG'] = '1';
-  if (flags.grep !== undefined) {
-    env['TAP_GREP'] = `/${flags.grep}/`;
-    env['TAP_FILTER_QUIETLY'] = '1';
-  }
+  if (flags.grep !== undefined) env['TAP_GREP'] = `/${flags.grep}/`;
 
   const results: FileResult[] = [];
   await inParallel(files, flags.jobs, async (file) => {

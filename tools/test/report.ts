@@ -3,6 +3,8 @@ import type { FileResult } from './run-file';
 
 const SLOWEST_FILES = 10;
 const FAILURES_SHOWN_PER_FILE = 10;
+/** How tap gives the reason for a test that `--grep` left out. */
+const FILTERED_OUT = ': filter: /';
 
 /** One line for a finished file, followed by the details of its first failures. */
 export function formatFile(result: FileResult): string {
@@ -28,7 +30,10 @@ export function formatSummary(results: readonly FileResult[]): string {
     results.reduce((sum, result) => sum + result[count], 0);
   return [
     ...section('Slowest files:', results.length > 1 ? slowest : []),
-    ...section('Skipped:', skipped),
+    ...section(
+      'Skipped:',
+      skipped.filter((name) => !name.includes(FILTERED_OUT)),
+    ),
     ...section('Failed (full output is in .tap/results/):', failures),
     `\n${total('passed')} passed, ${total('failed')} failed, ${skipped.length} skipped`,
   ].join('\n');
