@@ -104,7 +104,7 @@ export const reading: readonly KubectlGroup[] = [
   {
     name: 'containers',
     cases: [
-      { command: 'logs p', refused: noKubelet('log'), differs },
+      { command: 'logs p' },
       { command: 'exec p -- ls', refused: noKubelet('exec'), differs },
       { command: 'attach p', refused: noKubelet('attach'), differs },
       { command: 'port-forward p 0:80', refused: noKubelet('portforward'), differs },
