@@ -221,7 +221,7 @@ class Merger {
 }
 
 function byKey(key: string): ItemIdentity {
-  return (item) => canonicalJson(isJsonObject(item) ? { key: item[key] } : item);
+  return (item) => canonicalJson(isJsonObject(item) ? { key: item[key] ?? null } : item);
 }
 
 /** The items by what makes them themselves: nobody waits while long lists are merged. */
