@@ -46,7 +46,8 @@ export function differenceOf(amounts: Amounts, less: Amounts): Amounts {
 
 /** Of each resource what the one that asks for most of it asks for. */
 export function largestOf(lists: readonly Amounts[]): Amounts {
-  return lists.reduce((most, list) => merged(most, list, (a, b) => (a > b ? a : b)), NO_AMOUNTS);
+  const [first = NO_AMOUNTS, ...others] = lists;
+  return others.reduce((most, list) => merged(most, list, (a, b) => (a > b ? a : b)), first);
 }
 
 function merged(one: Amounts, other: Amounts, join: (a: bigint, b: bigint) => bigint): Amounts {

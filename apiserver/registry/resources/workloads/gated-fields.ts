@@ -2,6 +2,7 @@
  * Fields behind feature gates that are off by default. They are dropped from a write without an
  * error, unless the stored object already uses the feature.
  */
+import type { FieldError } from '../../../machinery/field-error';
 import { objectAt, valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
@@ -81,3 +82,19 @@ export const dropGatedSliceFields = dropping([
   inside('spec', each('devices', without('nodeAllocatableResourceMappings'))),
   inside('spec', each('devices', inside('attributes', listAttributes))),
 ]);
+
+/**
+ * `seLinuxChangePolicy: MountOption` needs the gate SELinuxMount, unless the stored object has a
+ * policy already. Returns the errors of an update without the one for that value.
+ */
+export function withoutGateErrors(
+  errors: readonly FieldError[],
+  object: KubernetesObject,
+  old: KubernetesObject | undefined,
+): readonly FieldError[] {
+  return errors.filter(({ field, reason }) => {
+    if (reason !== 'FieldValueNotSupported' || !field.endsWith('.seLinuxChangePolicy')) return true;
+    const path = field.split('.');
+    return valueAt(object, ...path) !== 'MountOption' || valueAt(old, ...path) === undefined;
+  });
+}

@@ -5,6 +5,7 @@ import type { Fill } from '../defaults/fill';
 
 /** Hooks that replace those of the generic strategy, and two that add to it. */
 export interface WorkloadRules extends Partial<Strategy> {
+  readonly validate: Strategy['validate'];
   /** May change metadata, too. */
   readonly defaults?: Fill;
   /** Runs on create, where `old` is undefined, and on update, after the status has been reset. */

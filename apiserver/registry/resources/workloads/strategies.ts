@@ -1,4 +1,5 @@
 /** The kinds that run pods, scale or protect them, or give them devices. */
+import type { KubernetesObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
 import { all } from '../defaults/fill';
 import { controllerRevisions } from './apps/controller-revision';
@@ -12,6 +13,7 @@ import { jobs } from './batch/job';
 import { deviceClasses } from './devices/device-class';
 import { resourceClaims, resourceClaimTemplates } from './devices/resource-claim';
 import { resourceSlices } from './devices/resource-slice';
+import { withoutGateErrors } from './gated-fields';
 import { pods, podTemplates } from './pod/strategy';
 import { disruptionBudgets } from './policy/disruption-budget';
 import type { WorkloadRules } from './rules';
@@ -39,7 +41,7 @@ const rulesByResource: Readonly<Record<string, WorkloadRules>> = {
 export function withWorkloadRules(resource: string, generic: Strategy): Strategy {
   const rules = rulesByResource[resource];
   if (rules === undefined) return generic;
-  const { defaults = all(), prepare = (object) => object, ...hooks } = rules;
+  const { defaults = all(), prepare = (object: KubernetesObject) => object, ...hooks } = rules;
   return {
     ...generic,
     applyDefaults: (object) => ({ ...object, ...defaults(object) }),
@@ -48,5 +50,6 @@ export function withWorkloadRules(resource: string, generic: Strategy): Strategy
     prepareForUpdate: (object, old, context) =>
       prepare(generic.prepareForUpdate(object, old, context), old, context),
     ...hooks,
+    validate: (object, old) => withoutGateErrors(rules.validate(object, old), object, old),
   };
 }

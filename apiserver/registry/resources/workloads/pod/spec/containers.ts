@@ -31,12 +31,13 @@ import { containerResourceName, resourceRequirements } from '../../../validation
 import { env, envFrom } from './environment';
 import { blockDeviceErrors, mountErrors } from './mounts';
 import { probeErrors } from './probes';
-import { claimReferenceErrors } from './resource-claims';
+import { claimReferenceErrors, type PodClaims } from './resource-claims';
 import { containerSecurityContext } from './security';
 
 /** What a container is validated against. */
 export interface ContainerContext {
   readonly spec: JsonObject;
+  readonly claims: PodClaims;
   /** The valid volumes of the pod by name. */
   readonly volumes: ReadonlyMap<string, JsonObject>;
 }
@@ -105,14 +106,14 @@ const afterMounts = fields({
 function commonErrors(
   container: JsonObject,
   at: string,
-  { spec, volumes }: ContainerContext,
+  { spec, volumes, claims }: ContainerContext,
 ): FieldErrors {
   return [
     ...beforeMounts(container, at),
     ...mountErrors(container, at, volumes),
     ...blockDeviceErrors(container, at, volumes),
     ...afterMounts(container, at),
-    ...claimReferenceErrors(container, at, spec),
+    ...claimReferenceErrors(container, at, claims),
     ...(spec['restartPolicy'] === 'Never' ? resizesWithoutRestart(container, at) : []),
   ];
 }

@@ -23,7 +23,7 @@ import {
   type ResourceNameCheck,
 } from '../../../validation/quantities';
 import { isWindows } from './operating-system';
-import { claimReferenceErrors } from './resource-claims';
+import { claimReferenceErrors, podClaimsOf } from './resource-claims';
 
 /** Whether a resource can be set for a pod as a whole. */
 export function isPodLevelResource(name: string): boolean {
@@ -48,7 +48,7 @@ export const podResources = object((spec, at) => {
   if (isWindows(spec)) return [forbiddenField(path, 'may not be set for a windows pod')];
   return [
     ...requirements(spec['resources'], path),
-    ...claimReferenceErrors(spec, at, spec),
+    ...claimReferenceErrors(spec, at, podClaimsOf(spec)),
     ...aggregateErrors(spec, 'requests', path),
     ...aggregateErrors(spec, 'limits', path),
     ...containerLimitErrors(spec, path),

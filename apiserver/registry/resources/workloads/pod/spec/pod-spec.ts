@@ -34,7 +34,7 @@ import { containerErrors } from './containers';
 import { environmentFiles } from './environment';
 import { hostProcesses, operatingSystem } from './operating-system';
 import { podResources } from './pod-resources';
-import { podClaimErrors } from './resource-claims';
+import { podClaimErrors, podClaimsOf } from './resource-claims';
 import { podSecurity, userNamespace } from './security';
 import { checkVolumes } from './volumes';
 
@@ -149,7 +149,7 @@ export function podSpecErrors(spec: JsonObject, at: string, pod?: ObjectMeta): F
   return [
     ...volumes.errors,
     ...podClaimErrors(spec, at, pod),
-    ...containerErrors({ spec, volumes: volumes.valid }, at),
+    ...containerErrors({ spec, volumes: volumes.valid, claims: podClaimsOf(spec) }, at),
     ...afterContainers(spec, at),
   ];
 }

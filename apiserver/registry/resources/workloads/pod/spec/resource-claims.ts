@@ -6,7 +6,7 @@ import {
   notFoundField,
   requiredField,
 } from '../../../../../machinery/field-error';
-import { listAt, objectsAt, textAt } from '../../../../../machinery/fields';
+import { listAt, textAt } from '../../../../../machinery/fields';
 import type { JsonObject, ObjectMeta } from '../../../../../machinery/object';
 import {
   all,
@@ -22,7 +22,6 @@ import {
 } from '../../../validation/check';
 import { dnsLabel, dnsSubdomain } from '../../../validation/formats';
 import { isMirrorPod } from '../annotations';
-import { byName } from '../container-lists';
 
 const oneClaimSource = object((claim, at) => {
   const hasName = claim['resourceClaimName'] !== undefined;
@@ -53,16 +52,27 @@ export function podClaimErrors(
   return resourceClaims(spec['resourceClaims'], `${at}.resourceClaims`);
 }
 
+/** The names of the `resourceClaims` of a spec, and how an error lists them. */
+export interface PodClaims {
+  readonly known: ReadonlySet<string>;
+  readonly hint: string;
+}
+
+/** Collects them once for all containers. */
+export function podClaimsOf(spec: JsonObject): PodClaims {
+  const names = listAt(spec, 'resourceClaims').map((claim) => textAt(claim, 'name'));
+  const known = new Set(names.filter((name) => name !== '').sort());
+  return { known, hint: known.size === 0 ? ' which is empty' : `: ${[...known].join(', ')}` };
+}
+
 /** Errors of `resources.claims`: each names a claim of the pod, whole or by distinct requests. */
-export function claimReferenceErrors(owner: JsonObject, at: string, spec: JsonObject): FieldErrors {
+export function claimReferenceErrors(
+  owner: JsonObject,
+  at: string,
+  { known, hint }: PodClaims,
+): FieldErrors {
   const references = listAt(owner, 'resources', 'claims');
   if (references.length === 0) return [];
-  const claims = byName(objectsAt(spec, 'resourceClaims'));
-  const known = [...claims.keys()]
-    .filter((name) => name !== '')
-    .sort()
-    .join(', ');
-  const hint = known === '' ? ' which is empty' : `: ${known}`;
   const names = new Set<string>();
   const keys = new Set<string>();
   return collect(references, (reference, i) => {
@@ -74,7 +84,7 @@ export function claimReferenceErrors(owner: JsonObject, at: string, spec: JsonOb
     const errors = request === '' ? [] : [...dnsLabel(request, `${path}.request`)];
     const overlaps = isRepeat(names, name) && request === '';
     if (isRepeat(keys, key) || overlaps) errors.push(duplicateField(path, key));
-    if (claims.has(name)) return errors;
+    if (known.has(name)) return errors;
     const error = notFoundField(path, name);
     const message = `${error.message}: must be one of the names in pod.spec.resourceClaims${hint}`;
     return [...errors, { ...error, message }];

@@ -128,3 +128,9 @@ malformed metrics:
     - spec.metrics[2].pods.target.averageValue Required
     - spec.metrics[2].pods.target.type Invalid
     - spec.metrics[2].pods.target.type Required
+
+a template with an SELinux policy may change to the gated one:
+  kind: Deployment
+  spec: { template: { spec: { securityContext: { seLinuxChangePolicy: Recursive } } } }
+  patches:
+    - spec: { template: { spec: { securityContext: { seLinuxChangePolicy: MountOption } } } }
