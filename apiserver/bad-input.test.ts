@@ -28,7 +28,15 @@ const operations = (count: number): string =>
 
 const ROWS: readonly Row[] = [
   ['cut JSON', CM, 400, /json parse error: unexpected end of JSON input/, { text: '{"kind":' }],
-  ['cut YAML', CM, 400, /json parse error: yaml: /, yaml('a: [b')],
+  ['cut YAML', CM, 400, /ConfigMap\): yaml: line /, yaml('a: [b')],
+  ['empty YAML', CM, 422, /name or generateName is required/, yaml('# nothing')],
+  [
+    'unknown fields',
+    `${CM}?fieldValidation=Strict`,
+    400,
+    /line 2: key "名\\u009b" already set in map, unknown field "名\\u009b"/,
+    yaml('"名\\x9b": 1\n"名\\x9b": 2'),
+  ],
   ['a list', CM, 400, /cannot unmarshal array into Go value/, { text: '[1]' }],
   ['no UTF-8', CM, 400, /invalid character/, { text: '\ufeff{}' }],
   ['4 MiB', CM, 413, /^Request entity too large: limit is 3145728$/, { text: 'x'.repeat(2 ** 22) }],

@@ -104,6 +104,7 @@ t.test('an established custom resource is served and described (K57, K60, K89, T
   t.match((await api.get('/apis/example.com')).json, { kind: 'APIGroup', name: 'example.com' });
   const legacy = await api.get('/apis/example.com/v1');
   t.match(legacy.json, { resources: [{ name: 'widgets', kind: 'Widget', shortNames: ['wd'] }] });
+  t.match(legacy.json, { resources: [{ storageVersionHash: 'gIwvi5rymmg=' }] });
   const after = await api.get('/apis', { accept });
   t.not(after.headers['etag'], before.headers['etag']);
   t.match(after.text, /"name":"example.com"/);

@@ -93,12 +93,14 @@ export class MergeTypes {
 
   /** The type of a whole object: its metadata is the same whatever its own schema says. */
   ofObject(schema: StructuralSchema): MergeType {
-    const type = this.of(schema);
-    const { map = anythingMap } = type;
+    return this.#withHead({ ...(this.of(schema).map ?? anythingMap), isAtomic: false });
+  }
+
+  #withHead(map: MapType): MergeType {
     const metadata = this.of({ $ref: objectMeta });
     return {
       map: {
-        isAtomic: false,
+        isAtomic: map.isAtomic,
         values: map.values,
         field: (name) => headTypes.get(name) ?? (name === 'metadata' ? metadata : map.field(name)),
       },
@@ -108,6 +110,7 @@ export class MergeTypes {
   #make(schema: StructuralSchema): MergeType {
     if (schema.$ref !== undefined) return this.#reference(schema, schema.$ref);
     if (schema['x-kubernetes-int-or-string'] === true) return anyScalar;
+    if (schema['x-kubernetes-embedded-resource'] === true) return this.#withHead(this.#map(schema));
     switch (schema.type) {
       case 'string':
         return { scalar: 'string' };

@@ -119,6 +119,7 @@ function isHostname(text: string): boolean {
 
 /** What Go's `url.ParseRequestURI` takes: an absolute URI or an absolute path. */
 function isUri(text: string): boolean {
+  if (text === '*') return true;
   if (/[\x00-\x1f\x7f]|%(?![0-9a-fA-F]{2})/.test(text)) return false;
   const [, scheme = '', rest = ''] = /^(?:([a-zA-Z][-+.a-zA-Z0-9]*):)?(.*)$/.exec(text) ?? [];
   if (scheme === '' || !rest.startsWith('//')) return scheme !== '' || rest.startsWith('/');

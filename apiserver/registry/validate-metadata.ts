@@ -8,10 +8,10 @@ import {
   requiredField,
   type FieldError,
 } from '../machinery/field-error';
-import { isJsonArray, isJsonObject } from '../machinery/json';
 import { annotationErrors, labelErrors } from '../machinery/label-validation';
 import { labelKeyProblems, nameProblems } from '../machinery/name-validation';
-import type { Json, KubernetesObject } from '../machinery/object';
+import type { KubernetesObject } from '../machinery/object';
+import { ownerErrors } from '../machinery/owner-validation';
 import { newFinalizersText } from './finalizers';
 import { isMarkedDeleted } from './object-meta';
 import type { ResourceDefinition } from './resource';
@@ -51,7 +51,7 @@ export function validateMetadata(
   }
   errors.push(...labelErrors(metadata.labels, 'metadata.labels'));
   errors.push(...annotationErrors(metadata.annotations, 'metadata.annotations'));
-  errors.push(...ownerErrors(metadata['ownerReferences']));
+  errors.push(...ownerErrors(metadata['ownerReferences'], 'metadata.ownerReferences'));
   return [...errors, ...finalizerErrors(definition, metadata.finalizers ?? [])];
 }
 
@@ -99,37 +99,6 @@ export function validateMetadataUpdate(
   if (isMarkedDeleted(old)) {
     const text = newFinalizersText(object.metadata.finalizers, old.metadata.finalizers);
     if (text !== undefined) errors.push(forbiddenField('metadata.finalizers', text));
-  }
-  return errors;
-}
-
-function ownerErrors(owners: Json | undefined): readonly FieldError[] {
-  if (!isJsonArray(owners)) return [];
-  const errors: FieldError[] = [];
-  const controllers: string[] = [];
-  const at = 'metadata.ownerReferences';
-  for (const owner of owners.filter(isJsonObject)) {
-    const text = (field: string): string => (typeof owner[field] === 'string' ? owner[field] : '');
-    // k8s names the fields without the reference's index.
-    if (!/^([^/]*\/)?[^/]+$/.test(text('apiVersion'))) {
-      errors.push(
-        invalidField(`${at}.apiVersion`, text('apiVersion'), 'version must not be empty'),
-      );
-    }
-    for (const field of ['kind', 'name', 'uid']) {
-      if (text(field) === '') errors.push(invalidField(`${at}.${field}`, '', 'must not be empty'));
-    }
-    if (text('apiVersion') === 'v1' && text('kind') === 'Event') {
-      errors.push(invalidField(at, owner, '/v1, Kind=Event is disallowed from being an owner'));
-    }
-    if (owner['controller'] === true) controllers.push(`${text('kind')}/${text('name')}`);
-  }
-  const [first = '', ...others] = controllers;
-  for (const other of others) {
-    const text =
-      'Only one reference can have Controller set to true. ' +
-      `Found "true" in references for ${first} and ${other}`;
-    errors.push(invalidField(at, owners, text));
   }
   return errors;
 }

@@ -4,6 +4,7 @@
  * in the normal form that `normal-form.ts` describes. Every body and every patched object passes
  * through here, whatever its encoding.
  */
+import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { fieldPath, setField } from '../machinery/json-parser';
 import { JsonNumber, type GroupVersionKind, type Json, type JsonObject } from '../machinery/object';
@@ -163,7 +164,7 @@ class Decoder {
 
   #addUnknown(): void {
     if (this.unknownFields.length >= unknownFieldsMax) return;
-    this.unknownFields.push(`unknown field ${JSON.stringify(fieldPath(this.#path))}`);
+    this.unknownFields.push(`unknown field ${goQuote(fieldPath(this.#path))}`);
   }
 
   #mismatch(type: GoType, value: Json): InvalidValue {

@@ -69,8 +69,27 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /^422 for 500/,
     reference: /closed the connection/,
   },
+  {
+    reason: 'both reject an unknown schema type; its follow-on errors in defaults and rules differ',
+    caseName: /^keywords-crd: .*\.type /,
+    aspects: ['causes'],
+    at: /\.(default (Type)?Invalid|x-kubernetes-validations InternalError)/,
+  },
+  {
+    reason: 'keelson calls no conversion webhook, so it rejects a CRD that would need one',
+    caseName: /^webhook-crd/,
+    aspects: ['causes'],
+    keelson: /does not call conversion webhooks/,
+  },
 
   // Changed between 1.34 and 1.36.
+  {
+    reason: 'formats go by type (apiextensions-apiserver/pkg/apiserver/validation/formats.go)',
+    changedIn: 36,
+    caseName: /crd: .*\.(format|type) /,
+    aspects: ['warnings'],
+    at: /unrecognized format/,
+  },
   {
     reason: 'new Service warnings (pkg/api/service/warnings.go)',
     changedIn: 36,

@@ -107,6 +107,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^commander$/, /^cli\//],
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\//],
+  [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
   [/^node:fs\/promises$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
@@ -118,6 +119,6 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^node:(crypto|tls)$/,
-    /^(base\/node|apiserver\/auth|store\/backup)\/|^apiserver\/http\/server\/server\.ts$/,
+    /^(base\/node|apiserver\/(auth|crd)|store\/backup)\/|^apiserver\/http\/server\/server\.ts$/,
   ],
 ];

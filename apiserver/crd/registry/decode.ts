@@ -1,5 +1,7 @@
 /** Bodies of custom resources (K30, K50): typed metadata, and the rest as the schema wants it. */
-import { conform, type DecodeMetadata } from '../schema';
+import { conform, type DecodeResourceField } from '../schema';
+import { fieldErrorsText, invalidField } from '../../machinery/field-error';
+import { fieldPath } from '../../machinery/json-parser';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
   decodeDefinition,
@@ -22,14 +24,20 @@ export function decodeCustom(
   value: JsonObject,
   options?: { readonly keepsNulls: boolean },
 ): DecodeResult {
-  const decodeMetadata: DecodeMetadata = (metadata, at) => {
-    const decoded = decodeDefinition(types, objectMeta, { value: metadata, at });
+  const decodeResourceField: DecodeResourceField = (field, at) => {
+    if (at.at(-1) !== 'metadata') {
+      if (typeof field === 'string') return { value: field, unknownFields: [] };
+      throw new BadMetadata(
+        fieldErrorsText([invalidField(fieldPath(at), field, 'must be a string')]),
+      );
+    }
+    const decoded = decodeDefinition(types, objectMeta, { value: field ?? {}, at });
     if (decoded.kind === 'invalid') throw new BadMetadata(decoded.message);
     return { value: decoded.object, unknownFields: decoded.unknownFields };
   };
   try {
-    const metadata = decodeMetadata(value['metadata'] ?? {}, ['metadata']);
-    const { object, unknownFields } = conform(schema, value, decodeMetadata, options);
+    const metadata = decodeResourceField(value['metadata'] ?? {}, ['metadata']);
+    const { object, unknownFields } = conform(schema, value, decodeResourceField, options);
     return {
       kind: 'decoded',
       object: {

@@ -2,6 +2,7 @@
  * A CustomResourceDefinition as resources like all others: one for each version. Versions differ in
  * their schema alone (conversion `None`), so all of them share one storage.
  */
+import { createHash } from 'node:crypto';
 import {
   conform,
   customPrinter,
@@ -65,6 +66,7 @@ function resourceOf(
       ...(scale === undefined ? [] : [view('scale', SCALE_KIND)]),
     ],
     storageVersion: stored.name,
+    storageVersionHash: shortHash(`${group}/${stored.name}/${names.kind}`),
     keySegment: `${group}/${names.plural}`,
     strategy: customStrategy(version),
     printer: customPrinter(version.columns),
@@ -83,6 +85,11 @@ function resourceOf(
       warning: deprecationWarningOf(definition, version),
     },
   };
+}
+
+/** Storage migrators watch this value in discovery. */
+function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest().toString('base64', 0, 8);
 }
 
 function view(name: string, kind: SubresourceDefinition['kind']): SubresourceDefinition {

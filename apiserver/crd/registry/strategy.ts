@@ -39,7 +39,7 @@ export function customStrategy(version: DefinitionVersion): Strategy {
         ...validateValue(schema, object, { old }),
         ...replicasErrors(object, scale?.specReplicasPath),
         ...statusScaleErrors(object, scale),
-        ...embeddedResourceErrors(schema, object),
+        ...newEmbeddedErrors(schema, object, old),
         ...newDuplicates(version, object, old),
       ]),
     warnings: (object, old) => finalizerWarnings(object, old),
@@ -92,6 +92,19 @@ function statusErrors(
   const own = schema.properties?.['status'];
   if (own === undefined || status === undefined) return [];
   return validateValue(own, status, { old, prefix: 'status' });
+}
+
+/** An error that the stored object already has must not block its updates. */
+function newEmbeddedErrors(
+  schema: StructuralSchema,
+  object: KubernetesObject,
+  old: KubernetesObject | undefined,
+): Errors {
+  const errors = embeddedResourceErrors(schema, object);
+  if (errors.length === 0 || old === undefined) return errors;
+  const identity = ({ field, message }: FieldError): string => `${field}: ${message}`;
+  const existing = new Set(embeddedResourceErrors(schema, old).map(identity));
+  return errors.filter((error) => !existing.has(identity(error)));
 }
 
 /** Lists that had an item twice before may have it still. */

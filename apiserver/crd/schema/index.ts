@@ -21,7 +21,7 @@ export {
   embeddedResourceErrors,
   pruned,
   validateValue,
-  type DecodeMetadata,
+  type DecodeResourceField,
 } from './values';
 export { compareVersions } from './version-order';
 export { definitionWarnings } from './warnings';

@@ -1,8 +1,8 @@
 /** What is accepted in a definition but has no effect, for the one who writes it. */
 import { objectsAt, textAt, valueAt } from '../../machinery/fields';
-import { isJsonArray, isJsonObject } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import { formatOf } from '../../machinery/text-formats';
+import { subschemasOf } from './subschemas';
 
 /** Names what the schemas ask for and nobody does; formats that `old` had already are not told. */
 export function definitionWarnings(
@@ -15,21 +15,10 @@ export function definitionWarnings(
   return formats.map((format) => `unrecognized format ${JSON.stringify(format)}`);
 }
 
-/** All schemas of a definition, one in another included. */
 function schemasOf(definition: KubernetesObject): readonly Json[] {
-  const found: Json[] = [];
-  const visit = (schema: Json | undefined): void => {
-    if (!isJsonObject(schema)) return;
-    found.push(schema);
-    const { items, not, additionalProperties, properties, allOf, anyOf, oneOf } = schema;
-    for (const each of [items, not, additionalProperties]) visit(each);
-    if (isJsonObject(properties)) Object.values(properties).forEach(visit);
-    for (const list of [allOf, anyOf, oneOf]) if (isJsonArray(list)) list.forEach(visit);
-  };
-  for (const version of objectsAt(definition, 'spec', 'versions')) {
-    visit(valueAt(version, 'schema', 'openAPIV3Schema'));
-  }
-  return found;
+  return objectsAt(definition, 'spec', 'versions').flatMap((version) =>
+    subschemasOf(valueAt(version, 'schema', 'openAPIV3Schema')),
+  );
 }
 
 const numberFormats: Readonly<Record<string, readonly string[]>> = {

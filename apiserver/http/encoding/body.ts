@@ -4,6 +4,7 @@
  */
 import { textAt } from '../../machinery/fields';
 import {
+  duplicateErrorsOf,
   isJsonArray,
   isJsonObject,
   parseJson,
@@ -52,6 +53,7 @@ export interface DecodeOptions extends ParseOptions {
 export interface ParsedBody {
   readonly value: JsonObject;
   readonly duplicateFields: readonly string[];
+  readonly duplicateErrors?: readonly string[];
 }
 
 /** An invalid body has the text that follows what was expected. */
@@ -92,10 +94,7 @@ export function decodeObject(
   const decoded =
     custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
   if (decoded.kind === 'invalid') throw decodeError({ source, kind, value }, decoded.message);
-  const faults = [
-    ...parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`),
-    ...decoded.unknownFields,
-  ];
+  const faults = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];
   if (fieldValidation === 'Strict' && faults.length > 0) {
     throw decodeError({ source, kind, value }, `strict decoding error: ${faults.join(', ')}`);
   }
@@ -144,9 +143,13 @@ function parserFor(context: RequestContext, { types, kind }: ParseOptions): Pars
 
 function objectOf(parsed: JsonParseResult): ObjectParseResult {
   const head = "couldn't get version/kind; json parse error:";
-  if (parsed.kind === 'invalid') return { kind: 'invalid', message: `${head} ${parsed.message}` };
-  const { value, duplicateFields } = parsed;
-  if (isJsonObject(value)) return { kind: 'parsed', value, duplicateFields };
+  if (parsed.kind === 'invalid') {
+    const isYaml = parsed.message.startsWith('yaml: ');
+    return isYaml ? parsed : { kind: 'invalid', message: `${head} ${parsed.message}` };
+  }
+  // Go decodes null, which an empty YAML document also is, as an object without fields.
+  const value = parsed.value ?? {};
+  if (isJsonObject(value)) return { ...parsed, value };
   const message = `${head} json: cannot unmarshal ${goTypeOf(value)} into Go value of type struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }`;
   return { kind: 'invalid', message };
 }

@@ -5,6 +5,11 @@ import type { StructuralSchema } from '../../../schema';
 import { compiledRules } from './compile';
 import { hasRules } from './has-rules';
 import { costErrors, costOfAll, countInside, TotalCost, type Count } from './rule-costs';
+import { typeOfSchema } from './schema-types';
+
+const UNTYPED =
+  'Internal error: internal error: failed to construct type information for ' +
+  'x-kubernetes-validations rules: unable to convert structural schema to CEL declarations';
 
 /**
  * The faults of a schema's expressions, and of all schemas in it. What was there before may cost
@@ -57,7 +62,11 @@ function ownErrors(
   total: TotalCost,
 ): readonly FieldError[] {
   const { isRoot, uncorrelated, count, isOld } = place;
-  return compiledRules(schema, isRoot, 'new').flatMap((compiled, i) => {
+  const rules = compiledRules(schema, isRoot, 'new');
+  if (rules[0]?.problem !== undefined && typeOfSchema(schema) === undefined) {
+    return [{ reason: 'InternalError', field: `${at}.x-kubernetes-validations`, message: UNTYPED }];
+  }
+  return rules.flatMap((compiled, i) => {
     const { rule, problem, messageProblem, usesOldSelf, messageCost } = compiled;
     const here = `${at}.x-kubernetes-validations[${String(i)}]`;
     const shown: JsonObject = { ...rule };

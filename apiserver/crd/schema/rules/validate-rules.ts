@@ -9,6 +9,7 @@ import {
   none,
   type CelValue,
   type Node,
+  type Origin,
   type Scope,
 } from '../../../cel';
 import {
@@ -37,20 +38,23 @@ const messageLengthMax = 5 * 1024;
 /** What the rules of a custom resource's schema find; `old` is undefined for a new object. */
 export function validateRules(schema: StructuralSchema, value: Json, old?: Json): Errors {
   if (!hasRules(schema)) return [];
-  return errorsOf((run) => {
+  return errorsOf('stored', (run) => {
     run.visit(schema, { value, old }, { path: '', isRoot: true, isSame: false });
   });
 }
 
 /** What they find in the schema's own defaults, which share a budget too. */
 export function validateDefaultsByRules(schema: StructuralSchema, at: string): Errors {
-  return errorsOf((run) => {
+  return errorsOf('new', (run) => {
     const visit = (each: StructuralSchema, place: string): void => {
       if (!hasRules(each)) return;
       const { items, properties = {}, default: value } = each;
       if (value !== undefined) {
-        const path = `${place}.default`;
-        run.visit(each, { value, old: undefined }, { path, isRoot: false, isSame: false });
+        const here = { path: `${place}.default`, isRoot: false, isSame: false };
+        const known = run.errors.length;
+        // A default must pass on create, and on an update that leaves it as it is.
+        run.visit(each, { value, old: undefined }, here);
+        if (run.errors.length === known) run.visit(each, { value, old: value }, here);
       }
       if (items !== undefined) visit(items, `${place}.items`);
       for (const [name, property] of Object.entries(properties)) {
@@ -62,8 +66,8 @@ export function validateDefaultsByRules(schema: StructuralSchema, at: string): E
 }
 
 /** What a run finds until it has used up its budget. */
-function errorsOf(visit: (run: RuleRun) => void): Errors {
-  const run = new RuleRun();
+function errorsOf(origin: Origin, visit: (run: RuleRun) => void): Errors {
+  const run = new RuleRun(origin);
   try {
     visit(run);
   } catch (error) {
@@ -86,13 +90,18 @@ interface Place {
 
 class RuleRun {
   readonly errors: FieldError[] = [];
+  readonly #origin: Origin;
   #left = writeBudget;
+
+  constructor(origin: Origin) {
+    this.#origin = origin;
+  }
 
   visit(schema: StructuralSchema, { value, old }: Change, place: Place): void {
     if (value === null || !hasRules(schema)) return;
     const isSame = place.isSame || (old !== undefined && sameJson(old, value));
     const here = { ...place, isSame };
-    const rules = compiledRules(schema, place.isRoot);
+    const rules = compiledRules(schema, place.isRoot, this.#origin);
     if (rules.length > 0) this.#checkAll(schema, rules, { value, old }, here);
     const inside = { isSame, isRoot: false };
     if (isJsonArray(value) && schema.items !== undefined) {
@@ -125,6 +134,8 @@ class RuleRun {
     const before = old === undefined || old === null ? undefined : valueForRules(old, schema);
     for (const compiled of rules) {
       const { rule, usesOldSelf } = compiled;
+      // An empty rule is reported as such when its CRD is validated.
+      if ((rule.rule ?? '').trim() === '') continue;
       const isOptional = rule.optionalOldSelf === true;
       if (usesOldSelf && before === undefined && !isOptional) continue;
       const optional: CelValue = before === undefined ? none : { kind: 'optional', value: before };

@@ -5,7 +5,6 @@ import type { SpendSteps } from '../../../machinery/pattern-program';
 import { limitedSteps } from '../../../machinery/re2';
 import type { StructuralSchema } from '../../../schema';
 import {
-  duplicateItems,
   embeddedResourceErrors,
   PATTERN_STEPS_MAX,
   unknownFieldsOf,
@@ -39,5 +38,5 @@ function errorsOf(
   const embedded = embeddedResourceErrors(schema, value, at);
   const invalid =
     embedded.length > 0 ? embedded : validateValue(schema, value, { prefix: at, spend });
-  return [...pruned, ...invalid, ...duplicateItems(schema, value, at)];
+  return [...pruned, ...invalid];
 }

@@ -14,6 +14,7 @@ import { isTrueAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../.
 import { isJsonObject, sameJson } from '../../../machinery/json';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
+import { subschemasOf } from '../subschemas';
 import { approvalErrors } from './approval';
 import { columnErrors, selectableFieldErrors, subresourceErrors } from './columns';
 import { missingNames, nameErrors } from './names';
@@ -28,7 +29,7 @@ export function definitionErrors(definition: KubernetesObject, old?: KubernetesO
   const { metadata } = definition;
   const nameText = 'must be spec.names.plural+"."+spec.group';
   return [
-    ...((metadata.name ?? name) === name
+    ...(old !== undefined || (metadata.name ?? name) === name
       ? []
       : [invalidField('metadata.name', metadata.name, nameText)]),
     ...groupErrors(spec),
@@ -38,6 +39,7 @@ export function definitionErrors(definition: KubernetesObject, old?: KubernetesO
     ...conversionErrors(spec),
     ...preserveErrors(spec),
     ...(old === undefined ? [] : changeErrors(spec, old)),
+    ...unrecordedVersionErrors(definition),
     ...storedVersionErrors(definition),
     ...approvalErrors(textAt(spec, 'group'), metadata.annotations, old?.metadata.annotations),
   ];
@@ -187,7 +189,18 @@ function preserveErrors(spec: JsonObject): Errors {
   const text =
     'cannot set to true, set x-kubernetes-preserve-unknown-fields to true in ' +
     'spec.versions[*].schema instead';
-  return [invalidField('spec.preserveUnknownFields', true, text)];
+  const errors = [invalidField('spec.preserveUnknownFields', true, text)];
+  const schemas = objectsAt(spec, 'versions').flatMap((version) =>
+    subschemasOf(valueAt(version, 'schema', 'openAPIV3Schema')),
+  );
+  if (schemas.some((schema) => schema['default'] !== undefined)) {
+    const detail = 'must be false in order to use defaults in the schema';
+    errors.unshift(invalidField('spec.preserveUnknownFields', true, detail));
+  }
+  const strategy = textAt(spec, 'conversion', 'strategy');
+  if (strategy === 'None') return errors;
+  const detail = 'must be None if spec.preserveUnknownFields is true';
+  return [invalidField('spec.conversion.strategy', strategy, detail), ...errors];
 }
 
 /** What the objects in the store depend on cannot change. */
@@ -217,5 +230,17 @@ function storedVersionErrors(definition: KubernetesObject): Errors {
       'in spec.versions until a storage migration ensures no data remains persisted in ' +
       `${stored} and removes ${stored} from status.storedVersions`;
     return [invalidField(`status.storedVersions[${String(i)}]`, stored, text)];
+  });
+}
+
+/** Only the first storage version is recorded, so any further one is an error here too. */
+function unrecordedVersionErrors(definition: KubernetesObject): Errors {
+  const stored = textsAt(definition, 'status', 'storedVersions');
+  if (stored.length === 0) return [];
+  const unclaimed = new Set(stored);
+  return objectsAt(definition, 'spec', 'versions').flatMap((version) => {
+    const name = textAt(version, 'name');
+    if (unclaimed.delete(name) || !isTrueAt(version, 'storage')) return [];
+    return [invalidField('status.storedVersions', stored, `must have the storage version ${name}`)];
   });
 }

@@ -73,7 +73,7 @@ function ownErrors(schema: JsonObject, at: string, around: Surroundings): Errors
     errors.push(forbiddenField(`${at}.default`, `must not be set ${around.noDefaults}`));
   }
   for (const [word] of unsupportedWords) {
-    const isSaid = schema[word] !== undefined && schema[word] !== '';
+    const isSaid = schema[word] !== undefined;
     if (isSaid) errors.push(forbiddenField(`${at}.${word}`, `${word} is not supported`));
   }
   if (type === 'null') {

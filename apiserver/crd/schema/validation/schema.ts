@@ -3,6 +3,7 @@ import { forbiddenField, invalidField, type FieldError } from '../../../machiner
 import { textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
 import { expressionErrors, validateDefaultsByRules } from '../rules';
+import { subschemasOf } from '../subschemas';
 import { defaultErrors } from './defaults';
 import { schemaWordErrors } from './schema-words';
 import { structuralErrors } from './structural';
@@ -14,6 +15,11 @@ const rootWords: readonly string[] = [
   ...['UniqueItems', 'MultipleOf', 'Required', 'Items', 'Properties', 'ExternalDocs', 'Example'],
   ...['XPreserveUnknownFields', 'XValidations'],
 ];
+
+/** Errors of keywords with which a schema cannot even be read as a structural one. */
+const UNREADABLE = / is not supported$|not an array$|must be true or undefined$/;
+/** With more, rules are not checked: matching both kinds of errors takes quadratic time. */
+const KEYWORD_ERRORS_MAX = 100;
 
 /** What else matters of a schema. */
 export interface SchemaFacts {
@@ -34,18 +40,26 @@ export function schemaErrors(
     errors.push(forbiddenField(`${at}.nullable`, 'nullable cannot be true at the root'));
   }
   const words = schemaWordErrors(schema, at);
-  // A word that no structural schema has makes it unreadable as one; the word is reported.
-  const isReadable = !words.some(({ message }) => / is not supported$|not an array$/.test(message));
-  if (isReadable) {
-    const structural = structuralErrors(schema, at);
-    errors.push(...structural);
-    if (structural.length === 0) errors.push(...defaultErrors(schema, at));
+  const plain = [...errors, ...words];
+  if (words.some(({ message }) => UNREADABLE.test(message))) return plain;
+  if (subschemasOf(schema).some((each) => each['$schema'] !== undefined)) {
+    const unsupported = invalidField(at, '', "OpenAPIV3Schema 'schema' is not supported");
+    return plain.length > 0 ? plain : [unsupported];
   }
-  const all = [...errors, ...words];
-  // k8s: what is wrong with a schema would make no sense as a fault of an expression.
-  if (all.length > 0) return all;
-  const expressions = expressionErrors(schema, at, isOld);
-  return expressions.length > 0 || isOld ? expressions : validateDefaultsByRules(schema, at);
+  // Each stage relies on the one before.
+  let blocking = structuralErrors(schema, at);
+  if (blocking.length === 0) blocking = defaultErrors(schema, at);
+  if (blocking.length === 0 && !isOld) blocking = validateDefaultsByRules(schema, at);
+  if (blocking.length > 0) return [...errors, ...blocking, ...words];
+  // k8s compiles the rules of a schema only if it and the schemas in it have no other error.
+  const isValidAt = (path: string): boolean => !words.some(({ field }) => field.startsWith(path));
+  const expressions = words.length > KEYWORD_ERRORS_MAX ? [] : expressionErrors(schema, at, isOld);
+  return [
+    ...plain,
+    ...expressions.filter(({ field }) =>
+      isValidAt(field.replace(/x-kubernetes-validations.*/, '')),
+    ),
+  ];
 }
 
 function rootErrors(schema: JsonObject, at: string): readonly FieldError[] {

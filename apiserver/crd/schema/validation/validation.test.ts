@@ -49,6 +49,16 @@ const schemas: readonly (readonly [string, JsonObject, ...string[]])[] = [
       allOf: [{ anyOf: [{ type: 'integer' }, { type: 'string' }] }, { pattern: '^a' }],
     },
   ],
+  [
+    'a dialect',
+    { type: 'string', $schema: 'x' },
+    `${root}: Invalid value: "": OpenAPIV3Schema 'schema' is not supported`,
+  ],
+  [
+    'a default that fails a transition rule',
+    { type: 'string', default: 'a', 'x-kubernetes-validations': [{ rule: 'self != oldSelf' }] },
+    `${ofSpec}.default: Invalid value: "a": failed rule: self != oldSelf`,
+  ],
   ['a reference', { $ref: '#/definitions/a' }, `${ofSpec}.$ref: Forbidden: $ref is not supported`],
   [
     'a broken expression',
@@ -223,7 +233,7 @@ t.test('what a definition says of its resource (K89)', (t) => {
 
 t.test('what the stored objects depend on stays', (t) => {
   const conditions = [{ type: 'Established', status: 'True' }];
-  const status = { conditions, storedVersions: ['v1'] };
+  const status = { conditions, storedVersions: ['v1', 'v2'] };
   const old = { ...widgetDefinition([{}, {}]), status };
   const changed = { ...widgetDefinition([{ name: 'v2' }], { scope: 'Cluster' }), status };
   t.match(textsOf(changed, old), [

@@ -11,8 +11,8 @@ import { fieldPath, setField } from '../../../machinery/json-parser';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 
-/** Reads the metadata of an embedded resource; the path is for what it does not know. */
-export type DecodeMetadata = (metadata: Json, path: readonly (string | number)[]) => DecodedPart;
+/** Decodes the `apiVersion`, `kind` or `metadata` of an embedded resource, found at this path. */
+export type DecodeResourceField = (value: Json, path: readonly (string | number)[]) => DecodedPart;
 
 /** A part of an object that has a type of its own. */
 export interface DecodedPart {
@@ -33,15 +33,15 @@ const resourceFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'meta
 
 /**
  * The object as its schema wants it. Its own kind, apiVersion and metadata are left alone; those of
- * embedded resources as well, unless there is a function that reads metadata.
+ * embedded resources as well, unless there is a function that decodes them.
  */
 export function conform(
   schema: StructuralSchema,
   object: JsonObject,
-  decodeMetadata?: DecodeMetadata,
+  decodeResourceField?: DecodeResourceField,
   options: Pick<WalkOptions, 'keepsNulls'> = {},
 ): Conformed {
-  const walk = new Walk({ ...options, decodeMetadata });
+  const walk = new Walk({ ...options, decodeResourceField });
   const conformed = walk.object(schema, object, { isRoot: true, isKept: isOpen(schema) });
   return { object: conformed, unknownFields: walk.unknownFields.sort() };
 }
@@ -70,7 +70,7 @@ interface Place {
 }
 
 interface WalkOptions {
-  readonly decodeMetadata?: DecodeMetadata | undefined;
+  readonly decodeResourceField?: DecodeResourceField | undefined;
   /** Leave nulls and defaults as they are. */
   readonly isPruningOnly?: boolean;
   /** Keep a null that no default replaces, for validation to reject: server-side apply does. */
@@ -113,7 +113,7 @@ class Walk {
     { isRoot, isKept }: Place,
   ): Json | undefined {
     const isResource = isRoot || schema?.['x-kubernetes-embedded-resource'] === true;
-    if (isResource && resourceFields.has(name)) return this.#resourceField(name, value, isRoot);
+    if (isResource && resourceFields.has(name)) return this.#resourceField(value, isRoot);
     const { properties = {}, additionalProperties } = schema ?? {};
     const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
     if (property === undefined && additionalProperties === undefined) {
@@ -132,12 +132,12 @@ class Walk {
     return this.value(own, value, false);
   }
 
-  #resourceField(name: string, value: Json, isRoot: boolean): Json {
-    const { decodeMetadata } = this.#options;
-    if (isRoot || name !== 'metadata' || decodeMetadata === undefined) return value;
-    const { value: metadata, unknownFields } = decodeMetadata(value, this.#path);
+  #resourceField(value: Json, isRoot: boolean): Json {
+    const { decodeResourceField } = this.#options;
+    if (isRoot || decodeResourceField === undefined) return value;
+    const { value: decoded, unknownFields } = decodeResourceField(value, this.#path);
     this.unknownFields.push(...unknownFields);
-    return metadata;
+    return decoded;
   }
 
   value(schema: StructuralSchema | undefined, value: Json, isKeptAround: boolean): Json {

@@ -8,11 +8,13 @@ import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { annotationErrors, labelErrors } from '../../../machinery/label-validation';
 import {
   dns1035LabelProblems,
+  dnsLabelProblems,
   labelKeyProblems,
   pathSegmentProblems,
 } from '../../../machinery/name-validation';
-import { textAt, textsAt } from '../../../machinery/fields';
+import { numberAt, textAt, textsAt } from '../../../machinery/fields';
 import type { Json, JsonObject } from '../../../machinery/object';
+import { ownerErrors } from '../../../machinery/owner-validation';
 import type { StructuralSchema } from '../../../schema';
 
 /** What is wrong with the resources embedded in a value. */
@@ -76,10 +78,18 @@ function metadataErrors(metadata: Json | undefined, at: string): readonly FieldE
   const finalizers = textsAt(metadata, 'finalizers').flatMap((finalizer) =>
     labelKeyProblems(finalizer).map((each) => invalidField(`${at}.finalizers`, finalizer, each)),
   );
+  const namespace = textAt(metadata, 'namespace');
+  for (const problem of namespace === '' ? [] : dnsLabelProblems(namespace)) {
+    named.push(invalidField(`${at}.namespace`, namespace, problem));
+  }
+  const generation = numberAt(metadata, 'generation') ?? 0;
+  const negative = 'must be greater than or equal to 0';
   return [
     ...named,
+    ...(generation < 0 ? [invalidField(`${at}.generation`, generation, negative)] : []),
     ...labelErrors(metadata['labels'], `${at}.labels`),
     ...annotationErrors(metadata['annotations'], `${at}.annotations`),
+    ...ownerErrors(metadata['ownerReferences'], `${at}.ownerReferences`),
     ...finalizers,
   ];
 }

@@ -5,7 +5,7 @@ export {
   unknownFieldsOf,
   type Conformed,
   type DecodedPart,
-  type DecodeMetadata,
+  type DecodeResourceField,
 } from './conform';
 export { defaultsOnTheWay } from './defaults-on-the-way';
 export { embeddedResourceErrors } from './embedded-resources';

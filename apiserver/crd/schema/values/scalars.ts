@@ -177,6 +177,7 @@ function isInt32(value: number): boolean {
 
 /** Fractions are compared as in kube-openapi, whose doubles are as inexact as ours. */
 function isMultiple(value: number, factor: number): boolean {
+  if (Number.isInteger(value) && Number.isInteger(factor)) return value % factor === 0;
   const quotient = value / factor;
   return Math.abs(quotient - Math.round(quotient)) <= 1e-9 * Math.max(1, Math.abs(quotient));
 }

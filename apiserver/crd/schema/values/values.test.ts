@@ -126,6 +126,7 @@ t.test('metadata of embedded resources is read by the rules of metadata', (t) =>
   });
   const spec = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', zz: 1 }, more: 1 };
   const { object, unknownFields } = conform(schema, { spec }, (metadata, path) => {
+    if (typeof metadata === 'string') return { value: metadata, unknownFields: [] };
     t.same([metadata, path], [spec.metadata, ['spec', 'metadata']]);
     return { value: { name: 'a' }, unknownFields: ['unknown field "spec.metadata.zz"'] };
   });

@@ -1,6 +1,7 @@
 /** CustomResourceDefinitions as a built-in kind. Most of their validation is in `crd/schema`. */
 import { definitionErrors, definitionWarnings, nameErrors } from '../../../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
+import { withOwnersOf } from '../../object-meta';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import type { KindRules } from '../kind-rules';
@@ -29,11 +30,7 @@ const recordStoredVersion: Fill = (crd) => {
 };
 
 const conversionWebhook = all(
-  misplaced(
-    'clientConfig',
-    clientConfig(fields({ name: required(), namespace: required() })),
-    'webhookClientConfig',
-  ),
+  misplaced('clientConfig', clientConfig, 'webhookClientConfig'),
   fields({ conversionReviewVersions: required(reviewVersions) }),
 );
 
@@ -65,9 +62,13 @@ export const crdRules: KindRules = {
   ),
   prepare: recordStoredVersion,
   checkStatus: fields({ status: fields({ acceptedNames: nameErrors }) }),
-  statusKeepsMetadata: true,
   warnings: definitionWarnings,
   overrides: {
+    prepareForStatusUpdate(crd, old) {
+      const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
+      const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
+      return isEmptied ? fill.ofObject(recordStoredVersion)(updated) : updated;
+    },
     validate: (crd, old) => [...definitionErrors(crd, old), ...webhookAndVersions(crd, '')],
   },
 };

@@ -90,22 +90,21 @@ export const servicePort = number(
   'port is not valid: must be between 1 and 65535, inclusive',
 );
 
-/** Where to call a webhook; `serviceNames` checks the name and namespace of its Service. */
-export function clientConfig(serviceNames: Check): Check {
-  return untilError(
-    object((config, at) =>
-      (config['url'] === undefined) === (config['service'] === undefined)
-        ? [requiredField(at, 'exactly one of url or service is required')]
-        : [],
-    ),
-    fields({ url, service: all(serviceNames, fields({ port: servicePort, path: servicePath })) }),
-  );
-}
-
-/** For admission webhooks, k8s reports each of these under the other's name. */
-const swappedNames = all(
+const service = all(
+  // k8s reports each of these two under the other's name.
   misplaced('namespace', required(), 'name'),
   misplaced('name', required(), 'namespace'),
+  fields({ port: servicePort, path: servicePath }),
+);
+
+/** Where to call a webhook. */
+export const clientConfig: Check = untilError(
+  object((config, at) =>
+    (config['url'] === undefined) === (config['service'] === undefined)
+      ? [requiredField(at, 'exactly one of url or service is required')]
+      : [],
+  ),
+  fields({ url, service }),
 );
 
 /** The versions of a review that a webhook understands. */
@@ -135,7 +134,7 @@ const webhook = all(
   matchSelectors,
   fields({
     reinvocationPolicy: oneOf('IfNeeded', 'Never'),
-    clientConfig: clientConfig(swappedNames),
+    clientConfig,
     matchConditions: matchConditions({ hasParams: false, isEvaluated: false }),
     admissionReviewVersions: required(reviewVersions, 'must specify one of v1, v1beta1'),
   }),
