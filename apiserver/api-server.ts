@@ -140,11 +140,7 @@ export interface ApiServer {
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const limits = { ...DEFAULT_API_SERVER_LIMITS, ...options.limits };
   const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
-  const types = loadBuiltinTypes({
-    resources: readJson(options, 'resources.json'),
-    schemas: () => readJson(options, 'schemas.json'),
-    messages: () => readJson(options, 'proto.json'),
-  });
+  const types = loadTypes(options);
   const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
   const forStorage = storageMetrics(metrics);
@@ -335,6 +331,14 @@ function openStorages(
       }
     });
   return storages;
+}
+
+function loadTypes(options: ApiServerOptions): BuiltinTypes {
+  return loadBuiltinTypes({
+    resources: readJson(options, 'resources.json'),
+    schemas: () => readJson(options, 'schemas.json'),
+    messages: () => readJson(options, 'proto.json'),
+  });
 }
 
 function readJson(options: ApiServerOptions, name: string): unknown {

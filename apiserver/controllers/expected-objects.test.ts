@@ -94,6 +94,8 @@ t.test('Secrets for tokens get one that counts as long as they are there (K68)',
     sub: 'system:serviceaccount:default:robot',
     'kubernetes.io': { secret: { name: 'key' }, serviceaccount: { name: 'robot' } },
   });
+  await api.post(secrets, secretFor('escaped', '%72obot'));
+  await t.resolves(api.untilGone(`${secrets}/escaped`), 'the account name is not URL-decoded');
   await api.delete(`${NAMESPACES}/default/serviceaccounts/robot`);
   await api.untilGone(`${secrets}/key`);
   await api.post(secrets, secretFor('lost', 'nobody'));

@@ -1,10 +1,11 @@
 /** Create (K42): admission, the server's fields, validation, then "key absent" in the store. */
+import { generateName } from '../machinery/generate-name';
 import { ApiError, forbidden, generatedNameTaken, isApiError } from '../machinery/status';
 import type { KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
 import { beforeCreate } from './before-create';
 import { claiming, type Claims } from './claims';
-import { generateName, newUid } from './generate-name';
+import { newUid } from './uid';
 import { withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import {

@@ -29,7 +29,7 @@ export {
   namespaceFinalizers,
   type PropagationPolicy,
 } from './finalizers';
-export { newUid } from './generate-name';
+export { newUid } from './uid';
 export { withMetadata, withOwnersOf, type MetaChanges } from './object-meta';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';

@@ -1,10 +1,11 @@
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
+import { generateName } from '../machinery/generate-name';
 import type { KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { beforeUpdate } from './before-update';
 import { newFinalizersText, type PropagationPolicy } from './finalizers';
-import { generateName, newUid } from './generate-name';
+import { newUid } from './uid';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import type { ResourceDefinition } from './resource';
 import { applyScale, scaleOf } from './scale';

@@ -102,7 +102,7 @@ function patchedScale(
 ): KubernetesObject {
   const paths = change.resource.definition.custom?.scale;
   const scale = patched(context, parts, { ...change, served: scaleOf(change.served, paths) });
-  checkScale(context.info.name, scale);
+  checkScale(change.resource.definition, context.info.name, scale);
   return applyScale(change.served, scale, paths);
 }
 

@@ -7,7 +7,13 @@ import { internalError, invalid } from '../../machinery/status';
 import { SCALE_KIND, scaleProblem, type ResourceDefinition } from '../../registry';
 
 /** 422 for a number of replicas that is none. */
-export function checkScale(name: string, scale: KubernetesObject): void {
+export function checkScale(
+  { custom }: ResourceDefinition,
+  name: string,
+  scale: KubernetesObject,
+): void {
+  // A custom resource reports it under its own field, when the scaled object is validated.
+  if (custom !== undefined) return;
   const problem = scaleProblem(scale);
   if (problem === undefined) return;
   const replicas = isJsonObject(scale['spec']) ? scale['spec']['replicas'] : undefined;

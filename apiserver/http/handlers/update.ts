@@ -34,7 +34,7 @@ export async function handleUpdate(
     fieldValidation: options.fieldValidation,
   });
   checkUrlMatch(context, resource, body);
-  if (isScale) checkScale(info.name, body);
+  if (isScale) checkScale(definition, info.name, body);
   const named = withUrlIdentity(context, resource, body);
   const result = await store.update(
     info.name,

@@ -12,7 +12,7 @@ import { internalError, invalid, isApiError } from '../../../../machinery/status
 import { formatTime, parseTime } from '../../../../machinery/time';
 import type { Storage, StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
-import { newUid } from '../../../generate-name';
+import { newUid } from '../../../uid';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';

@@ -1,7 +1,5 @@
-/** What the server invents for a new object: the end of its name and its uid (K42). */
+/** The uid of a new object (K42). */
 import type { Random } from '../../base/ports/random';
-
-export { generateName } from '../machinery/generate-name';
 
 /** A random uid: RFC 9562 version 4. */
 export function newUid(random: Random): string {
