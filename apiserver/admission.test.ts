@@ -151,6 +151,9 @@ t.test('K74: a runtime class says what its pods cost and where they run', async 
     nodeSelector: { vm: 'yes' },
     tolerations: [{}, {}, { key: 'vm' }],
   });
+  const tolerations = [{ operator: 'Exists' }];
+  const broad = await make(api, PODS, pod('broad', {}, { runtimeClassName: 'vm', tolerations }));
+  t.same(broad.json.spec['tolerations'], tolerations, 'a covered toleration is left out');
   const cases: readonly (readonly [object, string])[] = [
     [{ runtimeClassName: 'none' }, 'pod rejected: RuntimeClass "none" not found'],
     [

@@ -117,6 +117,22 @@ t.test('a bound pod gets the zone of its Node, and cannot outgrow it', async (t)
   });
 });
 
+t.test('resizing an init container needs a Node that declares the feature', async (t) => {
+  const feature = 'InPlacePodVerticalScalingInitContainers';
+  const init = (cpu: string) => ({
+    automountServiceAccountToken: false,
+    initContainers: [{ name: 'i', image: 'i', resources: { requests: { cpu } } }],
+  });
+  const resize = async (name: string, declaredFeatures: string[]) => {
+    const status = { allocatable: { cpu: '2' }, declaredFeatures };
+    await send('POST', NODES, { metadata: { name }, status });
+    await send('POST', PODS, pod(name, { nodeName: name, ...init('1') }));
+    return send('PATCH', `${PODS}/${name}/resize`, { spec: init('2') });
+  };
+  t.match(await resize('plain', []), { code: 403, message: `requires features ${feature} ` });
+  t.match(await resize('declaring', [feature]), { kind: 'Pod' });
+});
+
 t.test('deleted storage objects stay while they are in use', async (t) => {
   const [claims, volumes] = [`${NS}/persistentvolumeclaims`, '/api/v1/persistentvolumes'];
   const classes = '/apis/storage.k8s.io/v1/volumeattributesclasses';

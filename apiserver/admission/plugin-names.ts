@@ -41,7 +41,7 @@ const PLUGINS = {
   DenyServiceExternalIPs: 'unsupported',
   PodTopologyLabels: 'default',
   PodGroupWorkloadExists: 'inactive',
-  NodeDeclaredFeatureValidator: 'unsupported',
+  NodeDeclaredFeatureValidator: 'default',
   JobValidation: 'inactive',
   PodResizeValidator: 'default',
   MutatingAdmissionPolicy: 'unsupported',

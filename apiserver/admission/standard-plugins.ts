@@ -23,6 +23,7 @@ import { defaultTolerationSeconds } from './plugins/default-toleration-seconds';
 import { deviceAccess } from './plugins/device-access';
 import { LimitRanger } from './plugins/limit-ranger';
 import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
+import { nodeDeclaredFeatureValidator } from './plugins/node-features';
 import { taintNodesByCondition } from './plugins/node-taint';
 import { OwnerPermissions, type KindResolver } from './plugins/owner-permissions';
 import { podResizeValidator } from './plugins/pod-resize';
@@ -93,6 +94,7 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     CertificateSubjectRestriction: certificateSubjectRestriction(parts.certificates),
     DefaultIngressClass: new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
     PodTopologyLabels: podTopologyLabels(storage('nodes')),
+    NodeDeclaredFeatureValidator: nodeDeclaredFeatureValidator(storage('nodes')),
     PodResizeValidator: podResizeValidator(storage('nodes')),
     ValidatingAdmissionPolicy: new AdmissionPolicies({
       policies: storage('validatingadmissionpolicies', 'admissionregistration.k8s.io'),

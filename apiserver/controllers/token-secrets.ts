@@ -7,6 +7,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { objectAt, textAt } from '../machinery/fields';
+import { dnsSubdomainProblems } from '../machinery/name-validation';
 import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import type { KeptObject, ResourceDefinition } from '../registry';
@@ -83,8 +84,11 @@ export class TokenSecrets implements Controller {
     const secret = await this.#find(path, signal);
     if (secret === undefined) return;
     const { annotations = {}, uid, resourceVersion } = secret.metadata;
-    const account = `${place}/serviceaccounts/${encodeURIComponent(annotations[ACCOUNT] ?? '')}`;
-    const found = await this.#find(account, signal);
+    const accountName = annotations[ACCOUNT] ?? '';
+    const account = `${place}/serviceaccounts/${accountName}`;
+    // An invalid name, such as `%78` or `../x`, must not reach the URL.
+    const isValid = dnsSubdomainProblems(accountName).length === 0;
+    const found = isValid ? await this.#find(account, signal) : undefined;
     const accountUid = found?.metadata.uid;
     const isOfAnother = (annotations[ACCOUNT_UID] ?? accountUid) !== accountUid;
     if (found === undefined || isOfAnother) {

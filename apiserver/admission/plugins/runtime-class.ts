@@ -2,8 +2,7 @@
  * A pod that names a RuntimeClass costs what the class costs, and runs where the class can (K74).
  */
 import { amountsAt, type Amounts } from '../../machinery/amounts';
-import { listAt, objectAt, textAt, valueAt } from '../../machinery/fields';
-import { sameJson } from '../../machinery/json';
+import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
@@ -67,14 +66,29 @@ function placement(
       `pod.spec.nodeSelector[${key}] = ${ours}`;
     throw refusal(attributes, why);
   }
-  const tolerations = listAt(pod, 'spec', 'tolerations');
-  const added = listAt(scheduling, 'tolerations').filter(
-    (each) => !tolerations.some((known) => sameJson(known, each)),
-  );
+  const added = objectsAt(scheduling, 'tolerations');
+  const tolerations = mergeTolerations(objectsAt(pod, 'spec', 'tolerations'), added);
   return {
     ...(Object.keys(wanted).length === 0 ? {} : { nodeSelector: { ...own, ...wanted } }),
-    ...(added.length === 0 ? {} : { tolerations: [...tolerations, ...added] }),
+    ...(added.length === 0 ? {} : { tolerations }),
   };
+}
+
+/** Joins two lists, without the tolerations that the other list covers. */
+function mergeTolerations(
+  own: readonly JsonObject[],
+  added: readonly JsonObject[],
+): readonly JsonObject[] {
+  const needed = added.filter((each) => !own.some((other) => covers(other, each)));
+  return [...own.filter((each) => !needed.some((other) => covers(other, each))), ...needed];
+}
+
+function covers(broad: JsonObject, narrow: JsonObject): boolean {
+  const isEqual = (field: string): boolean => textAt(broad, field) === textAt(narrow, field);
+  const includes = (field: string): boolean => textAt(broad, field) === '' || isEqual(field);
+  const seconds = (each: JsonObject): number => numberAt(each, 'tolerationSeconds') ?? Infinity;
+  if (!includes('key') || !includes('effect') || seconds(broad) < seconds(narrow)) return false;
+  return broad['operator'] === 'Exists' || (narrow['operator'] !== 'Exists' && isEqual('value'));
 }
 
 function isSame(one: Amounts, other: Amounts): boolean {
