@@ -49,8 +49,8 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /are stored but have no effect in keelson/,
   },
   {
-    reason: 'kube-apiserver panics on selectableFields with an empty schema; keelson sends 422',
-    caseName: /^crd: .*schema(\.openAPIV3Schema)? /,
+    reason: 'kube-apiserver panics on selectableFields without a usable schema; keelson sends 422',
+    caseName: /^crd: .*(schema(\.openAPIV3Schema)?|preserve-unknown-fields) /,
     aspects: ['code'],
     at: /^422 for 500/,
     reference: /closed the connection/,
@@ -77,7 +77,7 @@ const ALLOWED: readonly AllowedDifference[] = [
   },
   {
     reason: 'keelson calls no conversion webhook, so it rejects a CRD that would need one',
-    caseName: /^webhook-crd/,
+    caseName: /^(webhook-crd|crd-converted)/,
     aspects: ['causes'],
     keelson: /does not call conversion webhooks/,
   },
