@@ -106,7 +106,9 @@ class Decoder {
       if (field === undefined) this.#addUnknown();
       else if (given !== null) {
         const decoded = this.#value(field.type, given);
-        if (!isOmitted(field, decoded)) object[name] = decoded;
+        // Only nil policies get a default; an empty list must reach validation.
+        const isKept = name === 'policies' && type.name.endsWith('HPAScalingRules');
+        if (isKept || !isOmitted(field, decoded)) object[name] = decoded;
       }
       this.#path.pop();
       this.#goPath.pop();

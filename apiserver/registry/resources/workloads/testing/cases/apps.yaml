@@ -134,3 +134,9 @@ a template with an SELinux policy may change to the gated one:
   spec: { template: { spec: { securityContext: { seLinuxChangePolicy: Recursive } } } }
   patches:
     - spec: { template: { spec: { securityContext: { seLinuxChangePolicy: MountOption } } } }
+
+an empty list of scaling policies gets no default:
+  kind: HorizontalPodAutoscaler
+  spec: { behavior: { scaleUp: { policies: [] } } }
+  causes:
+    - spec.behavior.scaleUp.policies Required
