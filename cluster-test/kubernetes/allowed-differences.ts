@@ -81,6 +81,34 @@ const ALLOWED: readonly AllowedDifference[] = [
     aspects: ['causes'],
     keelson: /does not call conversion webhooks/,
   },
+  {
+    reason: 'keelson checks admin access to devices only once the claim is otherwise valid',
+    caseName: /^resourceclaim/,
+    aspects: ['causes'],
+    at: /adminAccess Forbidden/,
+    keelson: ABSENT,
+  },
+  {
+    reason: 'kube-apiserver records an owner for the map that an ignored annotation leaves empty',
+    caseName: /^horizontalpodautoscaler-v1: \w+, metadata\.annotations/,
+    aspects: ['body'],
+    at: /fieldsV1\.f:metadata$/,
+    reference: /^\{"f:annotations":\{\}\}$/,
+  },
+  {
+    reason:
+      'a strategic merge into embedded JSON is a bare 500 there; keelson merges, then rejects',
+    caseName: /^controllerrevision: strategic, data/,
+    aspects: ['code'],
+    at: /^422 for 500 data Invalid/,
+  },
+  {
+    reason:
+      'after a strategic merge, kube-apiserver omits map keys in the path of an unknown field',
+    caseName: /^resourceslice[\w-]*: strategic, .*(attributes|capacity|counters)\..* bad key/,
+    aspects: ['warnings'],
+    at: /unknown field/,
+  },
 
   // Changed between 1.34 and 1.36.
   {
@@ -210,7 +238,7 @@ const ALLOWED: readonly AllowedDifference[] = [
   {
     reason: 'a changed spec of a claim is only immutable (pkg/apis/resource/validation)',
     changedIn: 36,
-    caseName: /^resourceclaim: (?!post)/,
+    caseName: /^resourceclaim: (?!post|create)/,
     aspects: ['causes'],
     at: /^spec\.devices\./,
     keelson: ABSENT,
@@ -247,6 +275,35 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /(spec\.|f:spec\.f:)devices$/,
     keelson: ABSENT,
     reference: /^(null|\[\]|\{\})$/,
+  },
+  {
+    reason: 'requestName is part of the key of a mapping (pkg/apis/core/validation)',
+    changedIn: 36,
+    caseName: /^pod-resources: .*requestMappings twice/,
+    aspects: ['causes'],
+    at: /requestName Duplicate/,
+  },
+  {
+    reason: 'an empty attribute name is Invalid (pkg/apis/resource/validation)',
+    changedIn: 36,
+    caseName: /^resourceclaim: .*Attribute empty/,
+    aspects: ['causes'],
+    at: /Attribute (Required|Invalid)/,
+  },
+  {
+    reason: 'a bad key is reported at its map (pkg/apis/resource/validation)',
+    changedIn: 36,
+    caseName: /^resourceslice.* bad key/,
+    aspects: ['causes'],
+    at: /\.(attributes|capacity|counters)(\[Bad key!\])? Invalid/,
+  },
+  {
+    reason: 'the status of a claim owns no metadata (pkg/registry/resource/resourceclaim)',
+    changedIn: 36,
+    caseName: /^resourceclaim: lifecycle/,
+    aspects: ['body'],
+    at: /fieldsV1\.f:metadata$/,
+    keelson: ABSENT,
   },
 ];
 
