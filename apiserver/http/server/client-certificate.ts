@@ -1,5 +1,5 @@
 /** The client's certificate as the authenticators need it (K67); TLS has verified its chain. */
-import type { VerifiedCertificate } from '../../machinery/api-handler';
+import type { ApiRequest, VerifiedCertificate } from '../../machinery/api-handler';
 
 /** What of a TLS socket is asked; node's own type would be an import of `node:tls`. */
 export interface CertifiedSocket {
@@ -7,6 +7,7 @@ export interface CertifiedSocket {
   readonly authorized: boolean;
   readonly remoteAddress?: string | undefined;
   getPeerCertificate(): {
+    readonly valid_to?: string;
     readonly subject?: { readonly CN?: string | string[]; readonly O?: string | string[] };
   };
 }
@@ -15,19 +16,34 @@ export interface CertifiedSocket {
 export interface Peer {
   /** CN and every O of its verified certificate; undefined if there is none. */
   readonly certificate: VerifiedCertificate | undefined;
-  /** Whether it presented one whose chain does not lead to the clients' CA. */
+  /** Whether it presented one that has expired or does not lead to the clients' CA. */
   readonly isCertificateWrong: boolean;
   readonly address: string;
 }
 
-const peers = new WeakMap<object, Peer>();
+/** Returns the peer at the time of a request: a connection can outlive its certificate. */
+export type PeerAt = (nowMs: number) => Peer;
 
-/** The peer of a connection. The handshake has decided who that is, so it is asked once. */
-export function peerOf(connection: object, socketOf: () => CertifiedSocket): Peer {
-  const known = peers.get(connection);
+const peers = new WeakMap<CertifiedSocket, PeerAt>();
+
+/** The peer of an open connection. Its certificate is read once. */
+export function peerOf(socket: CertifiedSocket): PeerAt {
+  const known = peers.get(socket);
   if (known !== undefined) return known;
-  const socket = socketOf();
-  const { subject } = socket.getPeerCertificate();
+  const { peer, expiresMs } = readHandshake(socket);
+  const expired = { ...peer, certificate: undefined, isCertificateWrong: true };
+  const peerAt: PeerAt = (nowMs) => (nowMs > expiresMs ? expired : peer);
+  peers.set(socket, peerAt);
+  return peerAt;
+}
+
+/** Whether an invalid certificate is the only credential. With a token, the token decides. */
+export function hasOnlyInvalidCertificate(peer: Peer, { headers }: ApiRequest): boolean {
+  return peer.isCertificateWrong && headers['authorization'] === undefined;
+}
+
+function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number } {
+  const { subject, valid_to: validTo } = socket.getPeerCertificate();
   const peer = {
     certificate:
       !socket.authorized || subject === undefined
@@ -36,8 +52,7 @@ export function peerOf(connection: object, socketOf: () => CertifiedSocket): Pee
     isCertificateWrong: !socket.authorized && subject !== undefined,
     address: socket.remoteAddress ?? '',
   };
-  peers.set(connection, peer);
-  return peer;
+  return { peer, expiresMs: validTo === undefined ? Infinity : Date.parse(validTo) };
 }
 
 /** node gives one value as a text and several as a list. */

@@ -37,7 +37,7 @@ export class Http2Connections {
   /** Takes over a connection whose client has chosen HTTP/2. */
   accept(socket: Socket & CertifiedSocket): void {
     const { clock, limits } = this.#options;
-    const peer = peerOf(socket, () => socket);
+    const peerAt = peerOf(socket);
     let queuedBytes = 0;
     const connection: Http2Connection = new Http2Connection(socket, {
       clock,
@@ -48,7 +48,7 @@ export class Http2Connections {
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
       onStream: (stream, headers) => {
         if (queuedBytes > QUEUED_BYTES_MAX) stream.reset('refusedStream');
-        return this.#serve(connection, stream, headers, peer);
+        return this.#serve(connection, stream, headers, peerAt(clock.wallMs()));
       },
       onQueued: (bytes) => (queuedBytes += bytes),
       onClose: () => this.#connections.delete(connection),

@@ -9,7 +9,7 @@ import {
 import { ABORTED } from '../../../base/async/shared-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
-import type { Peer } from './client-certificate';
+import { hasOnlyInvalidCertificate, type Peer } from './client-certificate';
 import { splitUrl } from './request-head';
 import { errorResponse } from '../encoding/respond';
 
@@ -64,7 +64,7 @@ export class Http2Exchange implements StreamReader {
   /** Has the request answered; `hangUp` is for an answer that ends its connection. */
   async serve(headers: Http2Headers, peer: Peer, hangUp: () => void): Promise<void> {
     const request = this.#request(headers, peer);
-    const answer = peer.isCertificateWrong
+    const answer = hasOnlyInvalidCertificate(peer, request)
       ? errorResponse({ request }, unauthorized())
       : await this.#options.handle(request);
     if (answer.headers['connection'] !== undefined) hangUp();

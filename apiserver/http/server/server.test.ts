@@ -55,6 +55,29 @@ t.test('a certificate of another authority is 401, whatever it says (K67)', asyn
   t.match(JSON.parse(body), { kind: 'Status', reason: 'Unauthorized', code: 401 });
 });
 
+t.test('with an invalid certificate, a token decides (K67)', async (t) => {
+  const target = await startServer(t, echo);
+  const headers = { authorization: 'Bearer token' };
+  const { status, text } = await get1(target, { pair: pki.stranger, headers });
+  t.equal(status, 200);
+  t.notMatch(text, 'jane');
+});
+
+t.test('a certificate expires on an open connection (K67)', async (t) => {
+  const target = await startServer(t, echo);
+  const session = await session2(target, { cert: pki.client.certificate, key: pki.client.key });
+  const agent = new Agent({ keepAlive: true });
+  const statuses = async () => [
+    (await get1(target, { pair: pki.client, agent })).status,
+    (await open2(session, '/')).headers[':status'],
+  ];
+  t.same(await statuses(), [200, 200]);
+  t.capture(RealClock.prototype, 'wallMs', () => Date.now() + 2 * 86_400_000);
+  t.same(await statuses(), [401, 401]);
+  session.destroy();
+  agent.destroy();
+});
+
 t.test('a body at the limit is read, one byte more is 413 (K30)', async (t) => {
   const target = await startServer(t, echo);
   t.equal((await get1(target, { method: 'POST', body: 'x'.repeat(16) })).status, 200);

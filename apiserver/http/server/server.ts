@@ -16,7 +16,12 @@ import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
-import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
+import {
+  hasOnlyInvalidCertificate,
+  peerOf,
+  type CertifiedSocket,
+  type Peer,
+} from './client-certificate';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
 import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
@@ -187,7 +192,7 @@ export class ApiHttpServer {
     response: ServerResponse,
     upgrade?: UpgradeRequest,
   ): Promise<void> {
-    const { handle, logger } = this.#options;
+    const { handle, logger, clock } = this.#options;
     const controller = new AbortController();
     this.#busy.add(controller);
     const abort = (): void => controller.abort(ABORTED);
@@ -196,9 +201,9 @@ export class ApiHttpServer {
     response.on('error', abort);
     request.on('error', abort);
     try {
-      const peer = peerOf(request.socket, () => request.socket as Socket & CertifiedSocket);
+      const peer = peerOf(request.socket as Socket & CertifiedSocket)(clock.wallMs());
       const apiRequest = requestOf(request, peer, controller.signal);
-      const answer = peer.isCertificateWrong
+      const answer = hasOnlyInvalidCertificate(peer, apiRequest)
         ? errorResponse({ request: apiRequest }, unauthorized())
         : await handle(apiRequest);
       if (
