@@ -4,10 +4,10 @@
  * port. It is never written over somebody else's file, and what kubectl has changed in ours, like
  * the namespace of a context, stays.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { writePrivateFile } from './data-dir/data-directory';
+import { dirname, join, resolve } from 'node:path';
+import { readOptionalFile, writePrivateFile } from './data-dir/data-directory';
 import { CommandError } from '../base/failure';
 
 /** What a kubeconfig says. */
@@ -42,7 +42,7 @@ interface Context extends Named {
   readonly context?: { readonly user?: string } | null;
 }
 
-/** Fails if `path`, which a user chose, is a file that keelson did not write. */
+/** Fails if `path`, which a user chose, is not writable or is a file that keelson did not write. */
 export function checkKubeconfigPath(path: string): void {
   const wanted = resolve(path);
   if (wanted === join(homedir(), '.kube', 'config')) {
@@ -51,7 +51,12 @@ export function checkKubeconfigPath(path: string): void {
         '--kubeconfig.',
     );
   }
-  if (existsSync(wanted) && !isOurs(readFileSync(wanted, 'utf8'))) {
+  try {
+    accessSync(dirname(wanted), constants.W_OK);
+  } catch (error) {
+    throw new CommandError(`Cannot write the kubeconfig ${wanted}: ${(error as Error).message}`);
+  }
+  if (!isOurs(readOptionalFile(wanted) ?? MARK)) {
     throw new CommandError(
       `Will not overwrite ${wanted}, which keelson did not write. Move it, or choose another ` +
         'file with --kubeconfig.',

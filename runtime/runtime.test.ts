@@ -1,12 +1,16 @@
 /** Starts replicas, API servers and clusters as a library, without the CLI in this process. */
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
+import { storeError } from '../store';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
 import { dataPaths, requireClusterFile } from './data-dir/data-directory';
+import { checkEtcdAccess } from './etcd/check-access';
 import { pkiPaths, readPem } from './pki/pki';
 import { startReplica } from './replica/start-replica';
 
@@ -73,4 +77,34 @@ t.test('a replica and an API server run in process, also after a failed start', 
   await api.close();
   await replica.close();
   await t.resolves(Promise.all([api.ended, replica.ended]));
+});
+
+t.test('a configuration error ends the start although restarts are on', async (t) => {
+  const options = { ...clusterOptions(t), restart: true };
+  const missing = join(options.dataDir, 'missing', 'file');
+  const auditPolicyFile = join(options.dataDir, 'policy.yaml');
+  writeFileSync(
+    auditPolicyFile,
+    '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}',
+  );
+  await t.rejects(startCluster({ ...options, kubeconfig: missing }), /kubeconfig .*file: ENOENT/);
+  await t.rejects(
+    startCluster({ ...options, auditPolicyFile, auditLogPath: missing }),
+    /audit log .*file: ENOENT/,
+  );
+  const member = dataPaths(options.dataDir).member('replica-1');
+  mkdirSync(member, { recursive: true });
+  writeFileSync(join(member, 'member.json'), '{');
+  await t.rejects(startCluster({ ...options, apiservers: 0 }), /member.json is corrupt/);
+});
+
+t.test('an etcd that is down is retried, one that rejects the client is not', async (t) => {
+  const errors = [
+    storeError('STORE_UNREACHABLE', 'ECONNREFUSED'),
+    storeError('STORE_INVALID', 'user name is empty'),
+    storeError('STORE_UNREACHABLE', 'unable to verify the first certificate'),
+  ];
+  const kv = { get: () => Promise.reject(errors.shift()!) };
+  await t.rejects(checkEtcdAccess(kv, context.clock), /user name is empty. Check --etcd/);
+  await t.rejects(checkEtcdAccess(kv, context.clock), /first certificate. Check --etcd/);
 });

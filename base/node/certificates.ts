@@ -7,7 +7,7 @@
  * An authority is renewed with its key and name kept, so that certificates it signed before stay
  * valid; a leaf is renewed with a new key.
  */
-import { createPrivateKey, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, createPublicKey, webcrypto, X509Certificate } from 'node:crypto';
 import type * as X509 from '@peculiar/x509';
 
 /** A certificate and its private key, both PEM. */
@@ -47,20 +47,18 @@ export async function createAuthority(request: AuthorityRequest): Promise<Certif
   return { certificate: await signAuthority(request, keys), key: await exportKey(keys.privateKey) };
 }
 
-/** The same authority, by name and key, with a new end. */
+/** The same CA, by name and key, with a new validity. Without a certificate, `request` names it. */
 export async function renewAuthority(
-  authority: CertifiedKey,
+  authority: { readonly key: string; readonly certificate: string | undefined },
   request: AuthorityRequest,
 ): Promise<CertifiedKey> {
-  const spki = new X509Certificate(authority.certificate).publicKey.export({
-    format: 'der',
-    type: 'spki',
-  });
+  const spki = createPublicKey(authority.key).export({ format: 'der', type: 'spki' });
   const keys = {
     privateKey: await importKey(authority.key),
     publicKey: await webcrypto.subtle.importKey('spki', spki, KEY_ALGORITHM, true, ['verify']),
   };
-  const commonName = commonNameOf(authority.certificate);
+  const commonName =
+    authority.certificate === undefined ? request.commonName : commonNameOf(authority.certificate);
   return { certificate: await signAuthority({ ...request, commonName }, keys), key: authority.key };
 }
 
@@ -108,6 +106,8 @@ export interface CertificateDemand {
   readonly authority: string;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
+  /** It must already be valid at this time. */
+  readonly validFromMs?: number;
   /** It must last at least until then. */
   readonly validUntilMs: number;
 }
@@ -123,6 +123,8 @@ export function certificateFault(
     if (!certificate.checkPrivateKey(createPrivateKey(pair.key))) return 'private key mismatch';
     if (!certificate.verify(authority.publicKey)) return 'signed by a different CA';
     if (Date.parse(certificate.validTo) < demand.validUntilMs) return 'expired or expiring soon';
+    if (Date.parse(certificate.validFrom) > (demand.validFromMs ?? Infinity))
+      return 'not yet valid';
     const missing = [
       ...demand.dnsNames.filter((name) => certificate.checkHost(name) === undefined),
       ...demand.ipAddresses.filter((ip) => certificate.checkIP(ip) === undefined),

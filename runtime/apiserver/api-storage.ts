@@ -1,6 +1,7 @@
 /** Where an API server keeps its objects: with our replicas, or in an etcd. */
 import type { Kv } from '../../store';
 import { createKvClient } from '../../store/wire';
+import { checkEtcdAccess } from '../etcd/check-access';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type { StoreOptions } from '../options';
 import type { ServiceContext } from '../service';
@@ -9,6 +10,8 @@ import { openStoreAccess } from '../store-access';
 /** An open one. */
 export interface ApiStorage {
   readonly kv: Kv;
+  /** Rejects if the storage does not accept this server's credentials. */
+  checkAccess?(): Promise<void>;
   /** Reads the certificate files again, after they were renewed. */
   renew(): void;
   close(): void;
@@ -51,6 +54,7 @@ function etcd(servers: EtcdServers, context: ServiceContext): ApiStorage {
   const compactor = new EtcdCompactor({ kv, clock, logger });
   return {
     kv,
+    checkAccess: () => checkEtcdAccess(kv, clock),
     renew: () => undefined,
     close: () => {
       compactor.stop();

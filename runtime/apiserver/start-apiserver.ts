@@ -121,7 +121,8 @@ async function assemble(
   const address = await listen(server, options.listen);
   defer(() => server.close());
   defer(() => api.close());
-  await api.start(advertisedAddress(address, networkInterfaces()));
+  const advertised = advertisedAddress(address, networkInterfaces());
+  await Promise.all([storage.checkAccess?.(), api.start(advertised)]);
   return {
     addresses: [address],
     ended: api.run(),

@@ -5,9 +5,9 @@
  */
 import { resolve } from 'node:path';
 import { assert } from '../../base/assert';
-import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
+import type { Cancel } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import {
   dataPaths,
@@ -22,6 +22,7 @@ import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import { Supervisor } from '../supervisor/supervisor';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
+import { awaitFirstStart } from './first-start';
 import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerAddress,
@@ -100,6 +101,7 @@ class SupervisedCluster implements Cluster {
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
+  #cancelRenewal: Cancel | undefined;
   #closing: Promise<void> | undefined;
   /** Why the last change could not be written down. */
   #notNoted = '';
@@ -140,12 +142,7 @@ class SupervisedCluster implements Cluster {
       this.#log(`not ready yet; see the logs in ${this.#paths.logs}`),
     );
     this.#stop.signal.addEventListener('abort', slow, { once: true });
-    const failures = await this.#startProcesses();
-    if (this.#isStopping()) return undefined;
-    const problem = failures.find((failure) => failure !== undefined);
-    if (problem !== undefined && !this.#options.restart) {
-      throw new CommandError(`API server failed to start: ${problem}`);
-    }
+    await this.#startProcesses();
     await this.#apiServersReady();
     slow();
     if (this.#isStopping()) return undefined;
@@ -170,8 +167,8 @@ class SupervisedCluster implements Cluster {
     this.#supervisor.killAll();
   }
 
-  /** Resolves when each was ready or failed once, with why API servers failed. */
-  async #startProcesses(): Promise<readonly (string | undefined)[]> {
+  /** Resolves when each was ready or failed once; rejects if the cluster cannot serve. */
+  async #startProcesses(): Promise<void> {
     const members = this.#etcd === undefined ? this.#cluster.members : [];
     const replicas = members.map((member) => this.#startReplica(member));
     const apiServers = apiServerNames(this.#options).map((name, index) => {
@@ -179,8 +176,11 @@ class SupervisedCluster implements Cluster {
       const spec = apiServerSpec(this.#context, { name, index }, known);
       return this.#supervisor.start(spec, [apiServerAddress(this.#options, index)]);
     });
-    await Promise.all(replicas);
-    return (await Promise.all(apiServers)).map(({ failure }) => failure);
+    try {
+      await awaitFirstStart(replicas, apiServers);
+    } catch (error) {
+      if (!this.#isStopping()) throw error;
+    }
   }
 
   get #cluster(): ClusterFile {
@@ -207,7 +207,7 @@ class SupervisedCluster implements Cluster {
     });
   }
 
-  /** Also those that failed at first and came up at a later try. */
+  /** One may have exited again while the others were starting. */
   async #apiServersReady(): Promise<void> {
     const names = apiServerNames(this.#options);
     while (!this.#isStopping() && !names.every((name) => this.#supervisor.isReady(name))) {
@@ -258,14 +258,14 @@ class SupervisedCluster implements Cluster {
 
   /** Certificates are renewed while the cluster runs: its processes read them anew. */
   #watchCertificates(): void {
-    const cancel = this.#clock.after(RENEWAL_CHECK_MS, () => {
+    if (this.#isStopping()) return;
+    this.#cancelRenewal = this.#clock.after(RENEWAL_CHECK_MS, () => {
       void this.#renewCertificates()
         .catch((error: unknown) => {
           this.#log(`certificate renewal failed: ${String(error)}`);
         })
         .then(() => this.#watchCertificates());
     });
-    this.#stop.signal.addEventListener('abort', cancel, { once: true });
   }
 
   async #renewCertificates(): Promise<void> {
@@ -328,6 +328,7 @@ class SupervisedCluster implements Cluster {
   /** API servers first: while they finish what they do, the store still answers. */
   async #stopAll(): Promise<void> {
     this.#stop.abort();
+    this.#cancelRenewal?.();
     for (const wake of this.#waiters.splice(0)) wake();
     this.#members?.stop();
     this.#front?.close();

@@ -106,15 +106,20 @@ export function writePrivateFile(path: string, text: string): void {
   closeSync(directory);
 }
 
-/** Reads `cluster.json`; undefined if there is none. */
-export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
-  let text: string;
+/** Reads a file; undefined if it does not exist. An unreadable file is an error. */
+export function readOptionalFile(path: string): string | undefined {
   try {
-    text = readFileSync(paths.cluster, 'utf8');
+    return readFileSync(path, 'utf8');
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return undefined;
-    throw new CommandError(`Cannot read ${paths.cluster}: ${(error as Error).message}`);
+    throw new CommandError(`Cannot read ${path}: ${(error as Error).message}`);
   }
+}
+
+/** Reads `cluster.json`; undefined if there is none. */
+export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
+  const text = readOptionalFile(paths.cluster);
+  if (text === undefined) return undefined;
   const cluster = parseClusterFile(text);
   if (cluster === undefined) {
     throw new CommandError(

@@ -13,31 +13,28 @@ import { isIP } from 'node:net';
 import { basename, join } from 'node:path';
 import { utf8 } from '../../base/encoding/bytes';
 import {
-  certificateEndMs,
   certificateFault,
-  createAuthority,
   issueCertificate,
   RealDisk,
-  renewAuthority,
   type CertificateRequest,
   type CertifiedKey,
   type TlsIdentity,
 } from '../../base/node';
 import { CommandError } from '../../base/failure';
-import { makePrivateDirectory, type ClusterFile } from '../data-dir/data-directory';
+import {
+  makePrivateDirectory,
+  readOptionalFile,
+  type ClusterFile,
+} from '../data-dir/data-directory';
+import { loadAuthority, type CertificatePaths } from './authority';
 import type { ServiceAccountKeyPaths } from './service-account-keys';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-const AUTHORITY_DAYS = 3650;
 const LEAF_DAYS = 365;
 /** A leaf with less left than this is made again. */
 const RENEW_BEFORE_MS = (LEAF_DAYS * DAY_MS) / 3;
 
-/** Files of one certificate: `NAME.crt` and `NAME.key`. */
-export interface CertificatePaths {
-  readonly certificate: string;
-  readonly key: string;
-}
+export type { CertificatePaths };
 
 /** All certificates of a cluster, by path. */
 export interface PkiPaths {
@@ -233,13 +230,9 @@ async function ensureAuthority(
   nowMs: number,
   made: MadePair[],
 ): Promise<CertifiedKey> {
-  const request = { commonName, validDays: AUTHORITY_DAYS, nowMs };
-  const existing = readPair(path);
-  if (existing && certificateEndMs(existing.certificate) >= nowMs + LEAF_DAYS * DAY_MS) {
-    return existing;
-  }
-  const pair = await (existing ? renewAuthority(existing, request) : createAuthority(request));
-  made.push({ path, pair });
+  const untilMs = nowMs + LEAF_DAYS * DAY_MS;
+  const { pair, isChanged } = await loadAuthority(path, { commonName, nowMs, untilMs });
+  if (isChanged) made.push({ path, pair });
   return pair;
 }
 
@@ -257,6 +250,7 @@ async function ensureLeaf(
           authority: authority.certificate,
           dnsNames: request.dnsNames,
           ipAddresses: request.ipAddresses,
+          validFromMs: request.nowMs,
           validUntilMs: request.nowMs + RENEW_BEFORE_MS,
         });
   if (fault !== undefined) made.push({ path, pair: await issueCertificate(authority, request) });
@@ -274,13 +268,7 @@ async function writePairs(directory: string, made: readonly MadePair[]): Promise
 }
 
 function readPair(path: CertificatePaths): CertifiedKey | undefined {
-  try {
-    return {
-      certificate: readFileSync(path.certificate, 'utf8'),
-      key: readFileSync(path.key, 'utf8'),
-    };
-  } catch {
-    // Missing, or one of the two is: made again, as if neither were there.
-    return undefined;
-  }
+  const certificate = readOptionalFile(path.certificate);
+  const key = readOptionalFile(path.key);
+  return certificate === undefined || key === undefined ? undefined : { certificate, key };
 }

@@ -3,9 +3,8 @@
  * the public keys that are accepted. So a signing key is replaced by deleting it: the next start
  * makes another one, and its tokens are good beside those of the old one (docs/operations.md).
  */
-import { readFileSync } from 'node:fs';
 import { createSigningKey, publicKeyOf } from '../../base/node';
-import { writePrivateFile } from '../data-dir/data-directory';
+import { readOptionalFile, writePrivateFile } from '../data-dir/data-directory';
 
 /** Where the keys are, PEM. */
 export interface ServiceAccountKeyPaths {
@@ -15,19 +14,10 @@ export interface ServiceAccountKeyPaths {
 
 /** Makes the signing key if there is none. Only at start: API servers read it once. */
 export function ensureSigningKey(paths: ServiceAccountKeyPaths): void {
-  if (readIfThere(paths.signingKey) !== undefined) return;
+  if (readOptionalFile(paths.signingKey) !== undefined) return;
   const key = createSigningKey();
-  const before = readIfThere(paths.publicKeys) ?? '';
+  const before = readOptionalFile(paths.publicKeys) ?? '';
   // The public half first: a token is never signed with a key that nobody accepts.
   writePrivateFile(paths.publicKeys, publicKeyOf(key) + before);
   writePrivateFile(paths.signingKey, key);
-}
-
-function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    // Missing, or not to be read: then writing fails too, and says why.
-    return undefined;
-  }
 }
