@@ -116,7 +116,9 @@ class NodeHttp2Connection implements Http2Connection {
     // After a stall of this process a sign may have come and not been read: so that comes first.
     const timer = setTimeout(() => setImmediate(judge), PING_TIMEOUT_MS);
     timer.unref();
-    session.ping(() => {
+    session.ping((error) => {
+      // A closing session cancels the ping without sending it.
+      if (error !== null) return;
       isAlive = true;
       clearTimeout(timer);
     });

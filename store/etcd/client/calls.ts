@@ -83,14 +83,22 @@ export class EtcdCalls {
     );
     const onAbort = (): void => messages.end();
     signal.addEventListener('abort', onAbort, { once: true });
+    // A closing connection has no keepalive, so a stream that stayed on it could hang unnoticed.
+    const stopListening = this.#members.onLeave((reason) => messages.end(lost(reason, false)));
     // Not finished: etcd ends a watch when there is nothing more to come.
     request.write(frameMessage(method.request, message));
     try {
       yield* messages;
     } finally {
+      stopListening();
       signal.removeEventListener('abort', onAbort);
       request.cancel();
     }
+  }
+
+  /** Ends all streams, and sends further calls to the next member. */
+  failOver(reason: string): void {
+    this.#members.leaveCurrent(reason);
   }
 
   close(): void {

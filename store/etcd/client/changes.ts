@@ -43,6 +43,8 @@ export class EtcdChanges implements WatchFeedState {
   readonly #logger: Logger;
   readonly #closed = new AbortController();
   readonly #waiters = new Set<Waiter>();
+  /** When a watch last got a response, or was moved for lack of one. */
+  #activeMs = 0;
   #revision = 0 as Revision;
   #compactRevision = 0 as Revision;
 
@@ -85,6 +87,7 @@ export class EtcdChanges implements WatchFeedState {
   /** Resolves when all events up to `revision` were told. */
   reached(revision: Revision, timeoutMs = REACHED_TIMEOUT_MS): Promise<void> {
     if (this.#revision >= revision) return Promise.resolve();
+    const startMs = this.#calls.clock.monotonicMs();
     return new Promise((resolve, reject) => {
       const waiter = {
         revision,
@@ -95,6 +98,7 @@ export class EtcdChanges implements WatchFeedState {
       };
       const cancel = this.#calls.clock.after(timeoutMs, () => {
         this.#waiters.delete(waiter);
+        if (timeoutMs >= REACHED_TIMEOUT_MS) this.#failOverIfSilent(startMs);
         reject(storeError('STORE_TIMEOUT', 'Watch progress request timed out'));
       });
       this.#waiters.add(waiter);
@@ -103,6 +107,13 @@ export class EtcdChanges implements WatchFeedState {
 
   close(): void {
     this.#closed.abort();
+  }
+
+  /** A member can respond to reads and pings while its watch delivers nothing. */
+  #failOverIfSilent(sinceMs: number): void {
+    if (this.#activeMs > sinceMs) return;
+    this.#activeMs = this.#calls.clock.monotonicMs();
+    this.#calls.failOver('the watch stopped delivering events');
   }
 
   /** Old events, as many as etcd gives at once. */
@@ -135,6 +146,7 @@ export class EtcdChanges implements WatchFeedState {
       { createRequest },
       this.#closed.signal,
     )) {
+      this.#activeMs = this.#calls.clock.monotonicMs();
       if (response.canceled) throw this.#noted(failureOfWatch(response));
       for (const event of response.events) events.push(eventOf(event));
       if (response.fragment || events.length === 0) continue;

@@ -15,7 +15,7 @@ import type { Http2Client } from '../../../base/ports/http2-client';
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from '../../command';
-import type { StoreError } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type {
   CountResult,
   GetResult,
@@ -52,7 +52,7 @@ export interface EtcdKvOptions {
   readonly logger: Logger;
   /** Members, any of them will do: `http://host:port` or `https://host:port`. */
   readonly endpoints: readonly string[];
-  /** Told of a bug: the process must end. */
+  /** Called on a bug, or when etcd's revision goes back: the process must end. */
   readonly fail: (error: unknown) => void;
 }
 
@@ -63,10 +63,14 @@ const ANY_KEY = Uint8Array.of(0);
 export class EtcdKv implements TxnKv {
   readonly #calls: EtcdCalls;
   readonly #watches: EtcdWatches;
+  readonly #fail: (error: unknown) => void;
   #seenRevision = 0 as Revision;
+  /** Set once etcd's revision has gone back. Reads and writes fail from then on. */
+  #rollback: StoreError | undefined;
 
   constructor(options: EtcdKvOptions) {
     const { logger, fail } = options;
+    this.#fail = fail;
     this.#calls = new EtcdCalls({ ...options, random: options.random.fork('members') });
     this.#watches = new EtcdWatches({
       calls: this.#calls,
@@ -190,10 +194,12 @@ export class EtcdKv implements TxnKv {
   }
 
   async #txn(txn: Txn): Promise<TxnResult> {
-    refuse(checkTxn(txn));
+    refuse(this.#rollback ?? checkTxn(txn));
     await this.#watches.opened();
     const isWrite = !isReadOnly(txn);
+    const known = this.#knownRevision();
     const result = txnResult(await this.#calls.ask(KV.txn, txnRequest(txn), { isWrite }));
+    if (isWrite) this.#detectRollback(known, result.revision);
     this.#see(result.revision);
     if (isWrite) await this.#watches.told(result.revision);
     return result;
@@ -204,12 +210,31 @@ export class EtcdKv implements TxnKv {
     { serializable = false, ...options }: ReadOptions,
   ): Promise<Of<typeof KV.range.response>> {
     const asked = { ...request, revision: options.revision, serializable };
+    const known = this.#knownRevision();
     const answer = await this.#calls.ask(KV.range, asked, { signal: options.signal });
     const found = revisionOf(answer.header);
     // This member lags behind what the caller has seen (S50).
     if (serializable && found < this.#seenRevision) return this.#range(request, options);
+    if (!serializable) this.#detectRollback(known, found);
+    refuse(this.#rollback);
     this.#see(found);
     return answer;
+  }
+
+  #knownRevision(): Revision {
+    return Math.max(this.#seenRevision, this.#watches.localRevision()) as Revision;
+  }
+
+  /** A linearizable response is never older than what was known before its request. */
+  #detectRollback(known: Revision, found: Revision): void {
+    if (found >= known || this.#rollback !== undefined) return;
+    this.#rollback = storeError(
+      'STORE_CORRUPT',
+      `etcd's revision went back from ${known} to ${found}, so cached data is invalid. ` +
+        'Restart all clients, or restore etcd with --bump-revision and --mark-compacted.',
+    );
+    // Outside the request, whose caller would catch what `fail` throws.
+    queueMicrotask(() => this.#fail(this.#rollback));
   }
 
   #see(revision: Revision): void {

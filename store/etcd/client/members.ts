@@ -2,7 +2,7 @@
  * The member of an etcd cluster that a client talks to: one that lives, and the next when it dies,
  * falls silent or cannot serve. Nothing is dialled unless somebody waits for it.
  */
-import { delay, type Clock } from '../../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Http2Client, Http2Connection } from '../../../base/ports/http2-client';
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
@@ -26,6 +26,7 @@ export class EtcdMembers {
   readonly #options: EtcdMembersOptions;
   /** Why each endpoint was of no use when it was last tried. */
   readonly #reasons = new Map<string, string>();
+  readonly #leaveListeners = new Set<(reason: string) => void>();
   #current: Http2Connection | undefined;
   #dialling: Promise<boolean> | undefined;
   #next: number;
@@ -60,6 +61,18 @@ export class EtcdMembers {
     this.#options.logger.info('disconnecting from an etcd endpoint', { reason });
     this.#current = undefined;
     connection.close();
+    for (const listener of this.#leaveListeners) listener(reason);
+  }
+
+  /** Leaves the member in use, if any. */
+  leaveCurrent(reason: string): void {
+    if (this.#current !== undefined) this.leave(this.#current, reason);
+  }
+
+  /** Calls `listener` whenever a member is left, until cancelled. */
+  onLeave(listener: (reason: string) => void): Cancel {
+    this.#leaveListeners.add(listener);
+    return () => this.#leaveListeners.delete(listener);
   }
 
   close(): void {
