@@ -138,7 +138,7 @@ t.test('log lines have time, level, message and fields, in both forms', async (t
     });
     logger.debug('d');
     logger.info('two\nlines', { text: 'a b', none: undefined, count: 3 });
-    logger.warn('w');
+    logger.warn('w\r\x1b', { path: '/\x1b[31m', agent: 'ü\x7f\x9b\u202e' });
     logger.error('e');
     await writer.flush(30_000);
     closeSync(fd);
@@ -157,6 +157,11 @@ t.test('log lines have time, level, message and fields, in both forms', async (t
   const human = await lines('human', 'debug');
   t.equal(human.length, 4, 'a line feed makes no second line');
   t.equal(human[1], '1970-01-01T00:00:00.000Z INFO  two\\nlines member=m1 text="a b" count=3');
+  t.match(
+    human[2],
+    String.raw`w\u000d\u001b member=m1 path="/\u001b[31m" agent="ü\u007f\u009b\u202e"`,
+  );
+  t.match(json[1], String.raw`"agent":"ü\u007f\u009b\u202e"`);
   t.equal((await lines('human', 'error')).length, 1);
 });
 

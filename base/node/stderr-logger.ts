@@ -58,11 +58,11 @@ export class StderrLogger implements Logger {
   #write(level: LogLevel, message: string, fields: LogFields = {}): void {
     const time = new Date(this.#options.wallMs()).toISOString();
     const all = { ...this.#fields, ...fields };
-    this.#options.writer.write(
+    const line =
       this.#options.format === 'json'
         ? JSON.stringify({ time, level, message, ...all })
-        : humanLine(time, level, message, all),
-    );
+        : humanLine(time, level, message, all);
+    this.#options.writer.write(escapeControls(line));
   }
 }
 
@@ -83,5 +83,13 @@ function humanLine(time: string, level: LogLevel, message: string, fields: LogFi
 }
 
 function quoteIfNeeded(value: string): string {
-  return /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value);
+  return /^[^\s"=\p{Cc}]+$/u.test(value) ? value : JSON.stringify(value);
+}
+
+/** Escapes what a terminal would interpret. `JSON.stringify` only covers U+0000 to U+001F. */
+function escapeControls(line: string): string {
+  return line.replace(
+    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
