@@ -106,6 +106,7 @@ export class Cacher implements Storage {
   }
 
   problem(): string | undefined {
+    if (this.#reflector.isStale) return `the watch of ${this.resource.resource} has stalled`;
     return this.#cache.problem();
   }
 

@@ -109,7 +109,7 @@ t.test('K7: while N is awaited, progress is asked for every 100 ms', async (t) =
   writeElsewhere(subject);
   clock.advance(100);
   t.equal((await list).resourceVersion, '2');
-  clock.advance(10_000);
+  clock.advance(5_000);
   await settled();
   t.equal(kv.calls.progress, 3, 'and no longer than that');
   await subject.close();

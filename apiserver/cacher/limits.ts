@@ -25,8 +25,10 @@ export interface CacherLimits {
   readonly watcherQueueBytesMax: number;
   readonly slowWatcherGraceMs: number;
   readonly bookmarkPeriodMs: number;
-  /** An idle cache learns this often how far the store is; well below what compaction keeps. */
+  /** A cache checks its freshness this often; well below what compaction keeps. */
   readonly idleProgressMs: number;
+  /** A cache whose check has not passed after this long reloads and fails readiness. */
+  readonly staleAfterMs: number;
   /** What could not be decoded is tried again this often: its key may be back (K81). */
   readonly decodeAgainMs: number;
   /** Pairs read at a time when the cache is filled. */
@@ -51,7 +53,8 @@ export const DEFAULT_CACHER_LIMITS: CacherLimits = {
   watcherQueueBytesMax: 64 * 1024 * 1024,
   slowWatcherGraceMs: 1_000,
   bookmarkPeriodMs: 60_000,
-  idleProgressMs: 60_000,
+  idleProgressMs: 10_000,
+  staleAfterMs: 20_000,
   decodeAgainMs: 5_000,
   listPageSize: 10_000,
   retryMsMin: 50,

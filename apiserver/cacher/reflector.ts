@@ -1,8 +1,8 @@
 /**
  * Keeps a watch cache equal to the store: one list at a revision R, then one watch from R + 1, for
  * as long as it runs. The store's watch survives changes of leader and replica by itself; if it
- * ends all the same, the reflector watches again from the last revision it knows, and only when
- * that is compacted away it lists anew (the cache is not ready meanwhile, K21).
+ * ends all the same, the reflector watches again from the last revision it knows. It lists again
+ * if that is compacted or the watch stalls (the cache is not ready meanwhile, K21).
  */
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
@@ -15,6 +15,7 @@ import { groupResourceName } from '../machinery/object';
 import { revisionAfter, type KvResource } from '../storage/index';
 import type { CacherLimits } from './limits';
 import type { Processed, WatchCache } from './watch-cache';
+import { startWatchdog } from './watchdog';
 
 /** What the reflector tells its cacher. */
 export interface ReflectorTarget {
@@ -44,9 +45,17 @@ export interface ReflectorOptions {
 export class Reflector {
   readonly #options: ReflectorOptions;
   #watch: KvWatch | undefined;
+  #stopWatchdog: Cancel | undefined;
+  #mustList = true;
+  #isStale = false;
 
   constructor(options: ReflectorOptions) {
     this.#options = options;
+  }
+
+  /** Whether the last freshness check failed. A reload alone does not show that the watch works. */
+  get isStale(): boolean {
+    return this.#isStale;
   }
 
   /** The store's present revision, which then comes through the cache as well. */
@@ -59,29 +68,31 @@ export class Reflector {
 
   /** Runs until the signal aborts. Fails only for a bug. */
   async run(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#listAndWatch(signal);
+    } finally {
+      this.#stopWatchdog?.();
+    }
+  }
+
+  async #listAndWatch(signal: AbortSignal): Promise<void> {
     const { target, clock, limits, logger, resource } = this.#options;
-    let mustList = true;
     let retryMs = limits.retryMsMin;
     while (!signal.aborted) {
       try {
-        if (mustList) {
+        if (this.#mustList) {
           await this.#list(signal);
           if (isAborted(signal)) return;
-          mustList = false;
+          this.#mustList = false;
+          this.#stopWatchdog = this.#startWatchdog();
           target.filled();
         }
         await this.#follow(signal, () => (retryMs = limits.retryMsMin));
-        if (target.cache.hasBecomeDecodable()) {
-          mustList = true;
-          target.lost();
-        }
+        if (target.cache.hasBecomeDecodable()) this.#reload();
       } catch (error) {
         if (error instanceof InvariantError) throw error;
         if (isAborted(signal)) return;
-        if (hasCode(error, 'STORE_COMPACTED') && !mustList) {
-          mustList = true;
-          target.lost();
-        }
+        if (hasCode(error, 'STORE_COMPACTED')) this.#reload();
         logger.warn('watch cache lost its watch of the store', {
           resource: groupResourceName(resource.resource),
           error: error instanceof Error ? error.message : String(error),
@@ -92,6 +103,34 @@ export class Reflector {
       await delay(clock, retryMs, signal);
       retryMs = Math.min(retryMs * 2, limits.retryMsMax);
     }
+  }
+
+  #startWatchdog(): Cancel {
+    const { target, clock, limits, logger, resource } = this.#options;
+    return startWatchdog({
+      clock,
+      limits,
+      cache: target.cache,
+      requestProgress: () => this.requestProgress(),
+      onFresh: () => (this.#isStale = false),
+      onStale: () => {
+        logger.warn('watch cache failed its freshness check, reloading', {
+          resource: groupResourceName(resource.resource),
+          revision: target.cache.revision,
+        });
+        this.#isStale = true;
+        this.#reload();
+      },
+    });
+  }
+
+  /** Takes the cache out of service until the loop has listed again. */
+  #reload(): void {
+    if (this.#mustList) return;
+    this.#mustList = true;
+    this.#stopWatchdog?.();
+    this.#watch?.close();
+    this.#options.target.lost();
   }
 
   /** Reads the whole resource at one revision, page by page. */
@@ -120,11 +159,6 @@ export class Reflector {
     const startRevision = revisionAfter(target.cache.revision);
     const watch = resource.kv.watch(resource.keys.rangeOf(WHOLE), { startRevision, signal });
     this.#watch = watch;
-    // A resource that nobody writes would stay at its revision until that is compacted away, and
-    // then lose its history and its watchers whenever a replica dies. So it asks now and then; an
-    // answer that does not come is no loss, since the watch itself says when it fails.
-    const askProgress = (): void => void watch.requestProgress().catch(() => undefined);
-    const stopAsking = every(clock, limits.idleProgressMs, askProgress);
     const stopTrying = every(clock, limits.decodeAgainMs, () => {
       if (target.cache.hasBecomeDecodable()) watch.close();
     });
@@ -139,7 +173,6 @@ export class Reflector {
         target.changed(target.cache.process(events), batch.revision);
       }
     } finally {
-      stopAsking();
       stopTrying();
       this.#watch = undefined;
       watch.close();
