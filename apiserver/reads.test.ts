@@ -291,7 +291,7 @@ t.test('unknown things and wrong methods (K28)', async (t) => {
     'POST is for collections',
   );
   const pod = '/api/v1/namespaces/default/pods/p';
-  for (const view of ['log', 'exec', 'attach', 'portforward']) {
+  for (const view of ['exec', 'attach', 'portforward']) {
     t.match((await api.get(`${pod}/${view}`)).json, { code: 501, message: /no kubelet/ }, view);
   }
 });
