@@ -36,10 +36,15 @@ export function updateErrors(
   const target = typeof update.target === 'object' ? 'object' : update.target;
   const existing =
     definition.custom === undefined
-      ? allErrors(definition, { object: old, old, target })
+      ? allErrors(definition, { object: writtenBack(definition, old), old, target })
       : validateMetadata(definition, old);
   const excused = new Set(existing.map(identityOf));
   return errors.filter((error) => !excused.has(identityOf(error)));
+}
+
+/** The object after a client has read it and sent it back, which conversion may not preserve. */
+function writtenBack({ conversion }: ResourceDefinition, old: KubernetesObject): KubernetesObject {
+  return conversion?.toStored(conversion.fromStored(old)) ?? old;
 }
 
 /** Throws the 422 for these errors, if there are any. */

@@ -40,6 +40,19 @@ namespace:
     causes:
       - status.Phase Invalid
 node:
+  - create: { metadata: { annotations: { scheduler.alpha.kubernetes.io/taints: '[' } } }
+    causes:
+      - metadata.annotations Invalid
+  - create:
+      {
+        metadata:
+          {
+            annotations:
+              { scheduler.alpha.kubernetes.io/preferAvoidPods: '{"preferAvoidPods":[{}]}' },
+          },
+      }
+    causes:
+      - metadata.annotations.scheduler.alpha.kubernetes.io/preferAvoidPods[0].PodSignature Required
   - create: { spec: { podCIDRs: null } }
     result: { spec: { podCIDRs: [192.0.2.0/24] } }
   - create: { spec: { podCIDR: null, configSource: {} } }

@@ -1,12 +1,29 @@
 /** Nodes (k8s: core/validation, registry/core/node). */
-import { duplicateField, invalidField } from '../../../machinery/field-error';
-import { objectAt, textAt, textsAt, valueAt, withoutFields } from '../../../machinery/fields';
+import { duplicateField, invalidField, requiredField } from '../../../machinery/field-error';
+import {
+  isTrueAt,
+  objectAt,
+  textAt,
+  textsAt,
+  valueAt,
+  withoutFields,
+} from '../../../machinery/fields';
+import { parseJsonText } from '../../../machinery/json';
 import type { JsonObject } from '../../../machinery/object';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import type { KindRules } from '../kind-rules';
 import { allChanges, forbiddenValue, onChange, type ChangeCheck } from '../validation/change';
-import { all, each, fields, isUnset, object, text, type Check } from '../validation/check';
+import {
+  all,
+  each,
+  fields,
+  isUnset,
+  misplaced,
+  object,
+  text,
+  type Check,
+} from '../validation/check';
 import { cidr, cidrWarnings, parseCidr } from '../validation/cidrs';
 import { uniqueItems, warningsAt } from '../validation/lists';
 import { amountErrors } from '../validation/quantities';
@@ -76,6 +93,35 @@ const swap = object((node) =>
   ),
 );
 
+/** An annotation of JSON, which predates the fields that replaced it. */
+function jsonAnnotation(key: string, malformedAt: string, check: Check): Check {
+  return object((node) => {
+    const source = textAt(node, 'metadata', 'annotations', key);
+    if (source === '') return [];
+    const parsed = parseJsonText(source);
+    if (parsed.kind === 'invalid') return [invalidField(malformedAt, key, parsed.message)];
+    return check(parsed.value, `metadata.annotations.${key}`);
+  });
+}
+
+const avoidedPod = object((entry, at) => {
+  const owner = valueAt(entry, 'podSignature', 'podController');
+  if (owner === undefined) return [requiredField(`${at}.PodSignature`, '')];
+  const path = `${at}.PodSignature.PodController.Controller`;
+  return isTrueAt(owner, 'controller')
+    ? []
+    : [invalidField(path, false, 'must point to a controller')];
+});
+
+const annotations = all(
+  jsonAnnotation('scheduler.alpha.kubernetes.io/taints', 'metadata.annotations', taints),
+  jsonAnnotation(
+    'scheduler.alpha.kubernetes.io/preferAvoidPods',
+    'metadata.annotations.AvoidPods',
+    misplaced('preferAvoidPods', each(avoidedPod)),
+  ),
+);
+
 function setOnce(field: string, shown: string): ChangeCheck {
   const detail = `node updates may not change ${shown} except from "" to valid`;
   const change = onChange(`spec.${field}`, forbiddenValue(detail));
@@ -103,6 +149,7 @@ export const nodeRules: KindRules = {
   prepare: fill.inside('spec', fill.without('configSource')),
   initialStatus: statusOf,
   check: all(
+    annotations,
     // k8s reports taints under metadata.
     object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
     nodeStatus,
@@ -114,7 +161,7 @@ export const nodeRules: KindRules = {
     setOnce('providerID', 'providerID'),
     onChange('spec.externalID', forbiddenValue('may not be updated')),
   ),
-  checkStatus: all(nodeStatus, fields({ status: fields({ addresses: uniqueItems }) })),
+  checkStatus: all(annotations, nodeStatus, fields({ status: fields({ addresses: uniqueItems }) })),
   warnings: (node) => [
     ...warningsAt(node, 'spec.externalID', (_, at) => [
       `${at}: this field is deprecated, and is unused by Kubernetes`,
