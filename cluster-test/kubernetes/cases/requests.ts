@@ -1,10 +1,13 @@
 /** Options and edge cases of the generic verbs, which no sample's fields reach. */
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
+import { pemRequest, STAFF_REQUEST } from '../../../apiserver/testing/certificate-requests';
 import { isolated, type Step, type Suite } from './case';
 
 const MAPS = '/api/v1/namespaces/$NS/configmaps';
 const MAP = `${MAPS}/a`;
 const PODS = '/api/v1/namespaces/$NS/pods';
+const CSRS = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
+const FLOW = '/apis/flowcontrol.apiserver.k8s.io/v1';
 const NAMESPACE = '/api/v1/namespaces/$NS';
 
 const get = (path: string): Step => ({ method: 'GET', path });
@@ -21,6 +24,22 @@ const watchPods = {
   until: '"DELETED".*\\n',
 };
 const owner = { apiVersion: 'v1', kind: 'Pod', name: 'a', uid: 'u' };
+
+const csrSpec = { request: pemRequest(STAFF_REQUEST), signerName: 'a.example/b', usages: ['any'] };
+
+function decide(subresource: string, ...types: readonly string[]): Step {
+  const conditions = types.map((type) => ({ type, status: 'True' }));
+  return patch(`${CSRS}/$NS/${subresource}`, { status: { conditions } });
+}
+
+const TOKEN_SPECS: readonly JsonObject[] = [
+  {},
+  { audiences: ['a'], expirationSeconds: 600 },
+  { expirationSeconds: 599 },
+  { expirationSeconds: 2 ** 33 },
+  { boundObjectRef: { apiVersion: 'v1', kind: 'Secret', name: 'absent' } },
+  { boundObjectRef: { apiVersion: 'v1', kind: 'ConfigMap', name: 'a' } },
+];
 
 const METADATA: readonly JsonObject[] = [
   { namespace: 'other' },
@@ -115,6 +134,22 @@ const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
     put(`${NAMESPACE}/finalize`, named({ name: '$NS' })),
     remove(NAMESPACE),
     get(NAMESPACE),
+  ],
+  'request a token': TOKEN_SPECS.map((spec) =>
+    post(`${NAMESPACE}/serviceaccounts/default/token`, { spec }),
+  ),
+  'review own rules': [post('/apis/authorization.k8s.io/v1/selfsubjectrulesreviews', { spec: {} })],
+  'approve a certificate': [
+    post(CSRS, { ...named({ name: '$NS' }), spec: csrSpec }),
+    decide('status', 'Approved'),
+    decide('approval', 'Approved', 'Denied'),
+    decide('approval', 'Approved'),
+    decide('approval', 'Denied'),
+    patch(`${CSRS}/$NS/status`, { status: { certificate: 'YWJj' } }),
+  ],
+  'change mandatory flow control objects': [
+    patch(`${FLOW}/flowschemas/catch-all?dryRun=All`, { spec: { matchingPrecedence: 5 } }),
+    patch(`${FLOW}/prioritylevelconfigurations/exempt?dryRun=All`, { spec: { limited: {} } }),
   ],
   'delete protected objects': [
     remove('/api/v1/namespaces/default?dryRun=All'),
