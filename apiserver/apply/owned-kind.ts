@@ -38,8 +38,9 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
   for (const path of kind.unowned ?? []) {
     const [name = '', inner] = path.split('.');
     const value = part[name];
-    if (!isJsonObject(value) || (inner !== undefined && value[inner] === undefined)) continue;
-    const rest = inner === undefined ? {} : withoutFields(value, inner);
+    if (inner === undefined) part[name] = undefined;
+    if (inner === undefined || !isJsonObject(value) || value[inner] === undefined) continue;
+    const rest = withoutFields(value, inner);
     // An object that only held the ignored field is not owned in its place.
     part[name] = Object.keys(rest).length === 0 ? undefined : rest;
   }

@@ -44,7 +44,7 @@ const ALLOWED: readonly AllowedDifference[] = [
   // Deliberate, against every version.
   {
     reason: 'keelson warns that it stores these kinds without acting on them',
-    caseName: /webhook|^apiservice|^flowschema|^prioritylevel/,
+    caseName: /webhook|^apiservice|^flowschema|^prioritylevel|flow control/,
     aspects: ['warnings'],
     at: /are stored but have no effect in keelson/,
   },
@@ -54,6 +54,13 @@ const ALLOWED: readonly AllowedDifference[] = [
     aspects: ['code'],
     at: /^422 for 500/,
     reference: /closed the connection/,
+  },
+  {
+    reason: 'DeleteOptions of another kind are a bare 500 there; keelson sends 400',
+    caseName: /^request: delete/,
+    aspects: ['code'],
+    at: /^400 for 500/,
+    reference: /^no kind "\w+" is registered/,
   },
   {
     reason: 'an update that repeats a node port is a bare 500 there; keelson sends 422',

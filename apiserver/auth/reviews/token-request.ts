@@ -46,7 +46,7 @@ export function tokenRequest(parts: TokenRequestParts): Review {
     const completed = completeRequest(request, { audiences: parts.tokens.audiences, nowMs });
     refuse([...lifetimeProblems(lifetimeOf(completed)), ...identityProblems(request)]);
     const account = await find(parts, 'serviceaccounts', { namespace, name });
-    const object = await request.admit(completed);
+    const object = await request.admit(withAccountUid(completed, account));
     const expirationSeconds = lifetimeOf(object);
     const bound = await boundObjects(parts, request, objectAt(object, 'spec', 'boundObjectRef'));
     const now = Math.floor(nowMs / 1000);
@@ -68,6 +68,17 @@ export function tokenRequest(parts: TokenRequestParts): Review {
       },
     };
   };
+}
+
+/** A uid in the request is a precondition. */
+function withAccountUid(request: KubernetesObject, account: KubernetesObject): KubernetesObject {
+  const { uid = '', name = '' } = account.metadata;
+  const asked = request.metadata.uid ?? uid;
+  if (asked === uid) return { ...request, metadata: { ...request.metadata, uid } };
+  const why =
+    `the UID in the token request (${asked}) does not match ` +
+    `the UID of the service account (${uid})`;
+  throw conflict({ group: 'authentication.k8s.io', resource: 'TokenRequest' }, name, why);
 }
 
 /** The request with all that its sender left open: admission sees what is going to be signed. */

@@ -138,6 +138,9 @@ const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
   'request a token': TOKEN_SPECS.map((spec) =>
     post(`${NAMESPACE}/serviceaccounts/default/token`, { spec }),
   ),
+  'request a token for another uid': [
+    post(`${NAMESPACE}/serviceaccounts/default/token`, { metadata: { uid: 'other' } }),
+  ],
   'review own rules': [post('/apis/authorization.k8s.io/v1/selfsubjectrulesreviews', { spec: {} })],
   'approve a certificate': [
     post(CSRS, { ...named({ name: '$NS' }), spec: csrSpec }),
