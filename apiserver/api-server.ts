@@ -248,6 +248,7 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
     ...{ definitions, storages, types, clock, logger, discovery, openapi, forStores },
     readApiFile: options.readApiFile,
     resources: assembly.resources,
+    metrics: parts.metrics,
   });
   parts.runBeside((signal) => custom.run(signal));
   const checks = healthChecks({ ...assembly, kv, clock });

@@ -363,3 +363,15 @@ t.test('a store is waited for as long as it answers others, else for 7 s (K41)',
   isLost = () => true;
   t.same(await create(8, () => Promise.resolve()), [0, 0, 0, 0, 0, 0, 504, 504]);
 });
+
+t.test('rejected requests share one counter per verb and code', async (t) => {
+  const noDeletes: Authorizer = {
+    authorize: async ({ verb }) => ({ isAllowed: verb !== 'delete', reason: '' }),
+  };
+  const api = await startTestApi(t, { authorizer: () => noDeletes });
+  await api.delete(`${CM}/a`);
+  await api.delete('/api/v1/nodes/a');
+  t.same((await api.get('/metrics')).text.match(/^.*verb="DELETE".*$/gm), [
+    'apiserver_request_total{verb="DELETE",group="",version="",resource="",subresource="",scope="",component="apiserver",dry_run="",code="403"} 2',
+  ]);
+});

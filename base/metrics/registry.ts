@@ -1,5 +1,5 @@
 /** A private prom-client registry. The global one belongs to the program that embeds keelson. */
-import { Registry } from 'prom-client';
+import { Registry, type Metric } from 'prom-client';
 import {
   Counter,
   Gauge,
@@ -7,6 +7,7 @@ import {
   type HistogramOptions,
   type MetricOptions,
 } from './instruments';
+import { readAllSeries, type StoredSeries } from './sync-read';
 
 /** The metrics of one server. Declaring a name twice throws. */
 export class MetricsRegistry {
@@ -33,6 +34,16 @@ export class MetricsRegistry {
   /** Returns the same samples as {@link scrape}, synchronously. */
   expose(): string {
     return this.#metrics.map((metric) => metric.expose()).join('');
+  }
+
+  /** Removes the series that match. One that is used again restarts from zero. */
+  removeSeries(matches: (name: string, series: StoredSeries) => boolean): void {
+    for (const { name } of this.#registry.getMetricsAsArray()) {
+      const metric = this.#registry.getSingleMetric(name) as Metric;
+      for (const series of readAllSeries(metric)) {
+        if (matches(name, series)) metric.remove(series.labels);
+      }
+    }
   }
 
   #add<T extends Counter | Gauge | Histogram>(metric: T): T {

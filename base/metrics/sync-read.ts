@@ -31,6 +31,11 @@ export function readSeries(metric: Metric, values: readonly string[]): StoredSer
   return hashMap[key.join('')];
 }
 
+/** Returns every series of a metric. */
+export function readAllSeries(metric: Metric): readonly StoredSeries[] {
+  return Object.values((metric as unknown as Internals).hashMap);
+}
+
 /** Returns a metric in the Prometheus text format. */
 export function readText(metric: Metric): string {
   const { name, help, type, upperBounds, hashMap } = metric as unknown as Internals;

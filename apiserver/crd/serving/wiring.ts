@@ -1,4 +1,5 @@
 /** Custom resources wired into one API server: where their objects are, and who hears of them. */
+import type { MetricsRegistry } from '../../../base/metrics';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { ResourceTable } from '../../controllers';
@@ -16,6 +17,7 @@ import {
 } from '../../served-resources';
 import { CustomResources } from './custom-resources';
 import { customDocuments } from './openapi-documents';
+import { pruneMetrics } from './prune-metrics';
 
 /** The parts of the server that custom resources are built from or appear in. */
 export interface Surroundings {
@@ -25,6 +27,7 @@ export interface Surroundings {
   readonly types: BuiltinTypes;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
   readonly readApiFile: (name: string) => string;
   readonly forStores: StoreOptions;
   readonly discovery: DiscoveryEndpoint;
@@ -55,6 +58,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
       parts.discovery.replaceResources(all);
       parts.openapi.replaceCustom(() => customDocuments(served, shared));
       parts.resources.replace(all);
+      pruneMetrics(parts.metrics, all);
     },
   });
 }

@@ -26,6 +26,9 @@ interface TargetSeries {
   readonly responseSizes: HistogramSeries;
 }
 
+/** Bounds the lookup cache, which would otherwise keep the targets of deleted CRDs. */
+const TARGETS_MAX = 4_096;
+
 /** The outermost stage. It keeps each target's series: finding them costs more than counting. */
 export class RequestMeter {
   readonly #parts: MeasureParts;
@@ -41,11 +44,17 @@ export class RequestMeter {
     const startMs = clock.monotonicMs();
     const response = await next(context);
     const seconds = (clock.monotonicMs() - startMs) / 1000;
-    const target = this.#target(context.info);
     const dryRun = context.request.query.get('dryRun') === 'All' ? 'All' : '';
+    logRequest(this.#parts, context, { status: response.status, seconds });
+    if (context.record.annotations['authorization.k8s.io/decision'] !== 'allow') {
+      // Anyone can send these, so they get no resource labels and no histograms.
+      const labels = [...targetLabels(context.info, false), dryRun, String(response.status)];
+      this.#parts.metrics.requests.increment(labels);
+      return response;
+    }
+    const target = this.#target(context.info);
     this.#count(target, dryRun, response.status);
     target.durations.observe(seconds);
-    logRequest(this.#parts, context, { status: response.status, seconds });
     if (isLongRunning(context.info)) return response;
     target.sliDurations.observe(seconds);
     return withSize(response, (bytes) => target.responseSizes.observe(bytes));
@@ -64,6 +73,7 @@ export class RequestMeter {
       sliDurations: metrics.sliDurations.series(labels),
       responseSizes: metrics.responseSizes.series(labels),
     };
+    if (this.#targets.size >= TARGETS_MAX) this.#targets.clear();
     this.#targets.set(key, series);
     return series;
   }
