@@ -1,7 +1,12 @@
 /**
  * A `node:http2` server session on a socket from a shared port. Node implements the protocol; this
  * adds the limits it lacks: held headers, reset and SETTINGS floods, and clients that never close.
+ *
+ * Node sends all queued frames before it resets a stream. Inside nghttp2's read callbacks, that can
+ * free the stream being read and corrupt the heap. Ticks and promises run inside those callbacks
+ * too, so every reset waits for `setImmediate`.
  */
+/* eslint-disable no-restricted-globals -- leaves nghttp2's callbacks */
 import {
   constants,
   performServerHandshake,
@@ -48,6 +53,8 @@ export class Http2Connection {
   readonly #options: Http2ConnectionOptions;
   readonly #session: ServerHttp2Session;
   readonly #resets: TokenBucket;
+  readonly #closeSession: () => void;
+  #isClosing = false;
   #openStreams = 0;
   #heldHeaderBytes = 0;
   #lastActiveMs: number;
@@ -60,6 +67,9 @@ export class Http2Connection {
     this.#lastActiveMs = options.clock.monotonicMs();
     const session = performServerHandshake(socket, sessionOptions(options));
     this.#session = session;
+    // After its own `close`, which a client's GOAWAY also calls, Node resets new streams at once.
+    this.#closeSession = session.close.bind(session);
+    session.close = () => this.close();
     session.setLocalWindowSize(WINDOW_BYTES);
     // Protocol and network errors concern the client only; 'close' follows.
     session.on('error', ignore);
@@ -81,7 +91,10 @@ export class Http2Connection {
 
   /** Sends GOAWAY, and closes when the open requests have ended. */
   close(): void {
-    this.#session.close();
+    if (this.#isClosing || this.#session.destroyed) return;
+    this.#isClosing = true;
+    this.#session.goaway();
+    this.#endIfDrained();
   }
 
   /** Closes at once. */
@@ -102,8 +115,8 @@ export class Http2Connection {
       native.respond({ ':status': 431 }, { endStream: true });
       return;
     }
-    if (this.#heldHeaderBytes + headerBytes > HELD_HEADER_BYTES_MAX) {
-      native.close(constants.NGHTTP2_REFUSED_STREAM);
+    if (this.#isClosing || this.#heldHeaderBytes + headerBytes > HELD_HEADER_BYTES_MAX) {
+      setImmediate(() => native.close(constants.NGHTTP2_REFUSED_STREAM));
       return;
     }
     const { clock, onStream, separator } = this.#options;
@@ -114,9 +127,19 @@ export class Http2Connection {
       this.#heldHeaderBytes -= headerBytes;
       this.#lastActiveMs = clock.monotonicMs();
       if (native.aborted || native.rstCode !== constants.NGHTTP2_NO_ERROR) this.#countReset();
+      this.#endIfDrained();
     });
     const stream = new Http2Stream(native, this.#options);
     stream.attach(onStream(stream, joinHeaders(raw, separator)));
+  }
+
+  #endIfDrained(): void {
+    if (!this.#isClosing || this.#openStreams > 0) return;
+    setImmediate(() => {
+      // Closed first, so that Node leaves the socket open for the client to read the rest.
+      this.#closeSession();
+      this.#session.destroy();
+    });
   }
 
   /** Also counts resets that a client provokes with invalid frames, which nghttp2 does not. */
@@ -130,7 +153,7 @@ export class Http2Connection {
     const isIdle = this.#openStreams === 0;
     const leftMs = isIdle ? this.#lastActiveMs + idleMs - clock.monotonicMs() : idleMs;
     if (leftMs <= 0) this.close();
-    if (isIdle && (this.#session.closed || this.#session.destroyed)) {
+    if (isIdle && (this.#isClosing || this.#session.destroyed)) {
       this.#after(FLUSH_MS, () => this.destroy());
     } else this.#after(Math.min(leftMs, FLUSH_MS), () => this.#checkIdle());
   }

@@ -23,11 +23,12 @@ async function startEcho(t: Test, { isMasked = false } = {}): Promise<number> {
   let queuedBytes = 0;
   const server = createServer((socket) => {
     sockets.add(socket);
-    new Http2Connection(isMasked ? withMaskedAuthority(socket) : socket, {
+    const connection = new Http2Connection(isMasked ? withMaskedAuthority(socket) : socket, {
       clock: new RealClock(),
       onClose: () => sockets.delete(socket),
       onQueued: (bytes) => (queuedBytes += bytes),
       onStream: (stream, headers) => {
+        if (headers['x-close'] !== undefined) connection.close();
         const duplex = new StreamDuplex(stream);
         duplex.on('error', () => undefined);
         stream.respond({ ':status': '200', 'x-long': 'y'.repeat(300) });
@@ -229,6 +230,29 @@ t.test('floods end the connection', async (t) => {
   ];
   for (const [name, ...frames] of cases) {
     t.match(await outcomeOf(port, frames, -1), /^(GOAWAY|closed)/, name);
+  }
+});
+
+t.test('a request that crosses a GOAWAY is not served, and does not crash Node', async (t) => {
+  const port = await startEcho(t);
+  const cases: readonly Case[] = [
+    ["the server's GOAWAY", open(POST + field('x-close', 'yes'))],
+    ["the client's GOAWAY", open(), frame(FRAME.goAway, 0, 0, '00'.repeat(8))],
+  ];
+  for (const [name, ...frames] of cases) {
+    const outcomes = new Set<string>();
+    // Heap corruption takes some rounds to show.
+    for (let i = 0; i < 200; i++) {
+      const socket = connect(port, '127.0.0.1');
+      socket.write(Buffer.concat([PREFACE, ...frames, request(GET, 3), lastData('6f6b')]));
+      let bodies = '';
+      const parse = frameParser(({ type, payload }) => {
+        if (type === FRAME.data) bodies += payload.toString();
+      });
+      await once(socket.on('data', parse), 'close');
+      outcomes.add(bodies);
+    }
+    t.same([...outcomes], ['ok'], name);
   }
 });
 

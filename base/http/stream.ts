@@ -102,20 +102,21 @@ export class Http2Stream {
 
   /** Sends `100 Continue`. */
   sendContinue(): void {
-    if (!this.#native.closed) this.#native.additionalHeaders({ ':status': 100 });
+    if (this.#canSend) this.#native.additionalHeaders({ ':status': 100 });
   }
 
   /** Sends the response headers. */
   respond(headers: OutgoingHttpHeaders, { hasTrailers = false } = {}): void {
     const native = this.#native;
-    if (native.closed) return;
+    if (!this.#canSend) return;
     native.respond(headers, { waitForTrailers: hasTrailers });
     if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
   }
 
   /** Queues a chunk of the response. The caller must not change it afterwards. */
   write(chunk: Uint8Array): void {
-    if (this.#isEnding || this.#native.writableEnded || chunk.length === 0) return;
+    if (this.#isEnding || !this.#canSend || this.#native.writableEnded) return;
+    if (chunk.length === 0) return;
     this.#queue.push(chunk);
     this.#report();
     this.#scheduleFlush();
@@ -123,7 +124,7 @@ export class Http2Stream {
 
   /** Ends the response. Without an earlier `respond`, `trailers` are its only headers. */
   end(trailers?: OutgoingHttpHeaders): void {
-    if (this.#isEnding || this.#native.closed) return;
+    if (this.#isEnding || !this.#canSend) return;
     this.#isEnding = true;
     this.#trailers = trailers;
     if (!this.hasResponded) this.#native.respond(trailers, { endStream: true });
@@ -135,10 +136,17 @@ export class Http2Stream {
   reset(code: keyof typeof RESET_CODES): void {
     if (this.#isClosed) return;
     const native = this.#native;
-    // `close` would first end the response normally, so that a truncated one could look complete.
-    if (native.headersSent) native.destroy(new Error(`The stream was reset: ${code}`));
-    else native.close(RESET_CODES[code]);
+    // Never inside nghttp2's callbacks: see `connection.ts`.
+    setImmediate(() => {
+      // `close` would first end the response normally, so a truncated one could look complete.
+      if (native.headersSent) native.destroy(new Error(`The stream was reset: ${code}`));
+      else native.close(RESET_CODES[code]);
+    });
     this.#close();
+  }
+
+  get #canSend(): boolean {
+    return !this.#isClosed && !this.#native.closed;
   }
 
   #receive(chunk: Buffer): void {
@@ -159,7 +167,7 @@ export class Http2Stream {
 
   #flush(): void {
     const native = this.#native;
-    if (native.closed) return;
+    if (!this.#canSend) return;
     const chunks = this.#queue.peek(BATCH_BYTES);
     const count = chunks.length;
     const batch = count > SEPARATE_CHUNKS_MAX ? this.#join(chunks) : chunks;
