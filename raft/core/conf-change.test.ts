@@ -107,6 +107,20 @@ t.test('the bytes are those of conf-change.proto, and come back', (t) => {
   t.end();
 });
 
+t.test('an incomplete change is rejected, not encoded as another change', (t) => {
+  const cases = {
+    transition: { transition: undefined },
+    changes: { changes: undefined },
+    kind: { changes: [{ type: 'remove', memberId: A }] },
+    memberId: { changes: [{ kind: 'addLearner', id: A }] },
+  };
+  for (const [name, fields] of Object.entries(cases)) {
+    const incomplete = { ...change(['remove', A]), ...fields } as unknown as ConfChange;
+    t.throws(() => encodeConfChange(incomplete), { message: `${name} is missing` });
+  }
+  t.end();
+});
+
 t.test('bytes that this version does not know are a RangeError, not a guess', (t) => {
   const good = encodeConfChange(change(['addVoter', A]));
   const bad: readonly (readonly number[])[] = [
