@@ -223,7 +223,9 @@ export class TestCluster implements RunningCluster {
   }
 
   #startApiServer({ name, url }: ApiServerPlace): void {
-    this.#run(name, 'apiserver', () => ['--listen', url.replace('https://', '')]);
+    // The checker must know every write to the PodDisruptionBudgets that a workload uses.
+    const controllers = '--controllers=*,-disruption-budgets';
+    this.#run(name, 'apiserver', () => ['--listen', url.replace('https://', ''), controllers]);
   }
 
   #run(name: string, role: ChildSpec['role'], args: () => readonly string[]): void {
