@@ -1,4 +1,4 @@
-/** The real server's responses, from a cache on disk where possible. It starts on the first miss. */
+/** The real server's responses, from a disk cache where possible. It starts on the first miss. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { featureGatesFor } from './allowed-differences';

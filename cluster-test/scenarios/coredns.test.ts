@@ -111,6 +111,8 @@ t.test('CoreDNS by kubectl and by client-node', async (t) => {
         ...[first, second, third].map((name) => `add ${name}`),
         `update ${second}`,
         `update ${second}`,
+        // Even a forced deletion sets the deletionTimestamp first.
+        `update ${third}`,
         `delete ${third}`,
       ],
     );
