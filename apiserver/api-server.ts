@@ -251,7 +251,6 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
     metrics: parts.metrics,
   });
   parts.runBeside((signal) => custom.run(signal));
-  const checks = healthChecks({ ...assembly, kv, clock });
   const tokens = options.serviceAccountTokens;
   const authenticators = [assembly.loopback, ...options.authenticators(parts)];
   const handlerParts = {
@@ -266,7 +265,7 @@ function assemble(options: ApiServerOptions, assembly: Assembly): ApiHandler {
     }),
   };
   const router = new Router(handlerParts, { builtin: resources, custom }, [
-    healthEndpoint(checks),
+    healthEndpoint(healthChecks({ ...assembly, kv, clock })),
     metricsEndpoint(requestMetrics.registry),
     versionEndpoint(types.kubernetesVersion),
     discoveryEndpoint(discovery),

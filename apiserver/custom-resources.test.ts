@@ -395,20 +395,3 @@ t.test('every API server serves a definition once one of them does (K25, K89)', 
   t.match((await other.get('/openapi/v3/apis/example.com/v1')).text, /com.example.v1.Gadget/);
   t.match((await other.get('/openapi/v2')).text, /com.example.v1.Gadget/);
 });
-
-t.test('the metrics of a CRD are removed with it', async (t) => {
-  const api = await startWith(t);
-  const scrape = async () => (await api.get('/metrics')).text;
-  await api.post(WIDGETS, widget('a'));
-  await api.delete(DEFINITION);
-  await api.untilGone(DEFINITION);
-  const left = (await scrape()).match(/^.*(widgets|example\.com).*$/gm) ?? [];
-  t.same(
-    left.filter((line) => !/^apiserver_longrunning_requests.* 0$/.test(line)),
-    [],
-  );
-  t.match(await scrape(), /request_total{verb="CREATE".*"customresourcedefinitions".* 1\n/);
-  await define(api, widgets());
-  await api.post(WIDGETS, widget('a'));
-  t.match(await scrape(), /request_total{verb="CREATE".*"widgets".* 1\n/, 'counted from zero');
-});

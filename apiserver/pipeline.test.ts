@@ -366,7 +366,7 @@ t.test('a store is waited for as long as it answers others, else for 7 s (K41)',
 
 t.test('rejected requests share one counter per verb and code', async (t) => {
   const noDeletes: Authorizer = {
-    authorize: async ({ verb }) => ({ isAllowed: verb !== 'delete', reason: '' }),
+    authorize: ({ verb }) => Promise.resolve({ isAllowed: verb !== 'delete', reason: '' }),
   };
   const api = await startTestApi(t, { authorizer: () => noDeletes });
   await api.delete(`${CM}/a`);

@@ -46,9 +46,9 @@ t.test('a cache that cannot get the current revision stops serving', async (t) =
   t.notOk(subject.storage.isReady());
 });
 
-const HARMLESS: Record<string, (subject: CachedSubject) => Promise<void>> = {
+const HARMLESS: Record<string, (subject: CachedSubject) => Promise<void> | void> = {
   'an idle store': (subject) => pass(subject, 100),
-  'an outage of 19 s': async (subject) => failProgress(subject, 19),
+  'an outage of 19 s': (subject) => failProgress(subject, 19),
   'a process that is suspended during a check': async (subject) => {
     subject.kv.hold();
     await createPods(subject.storage, 'ns/a');

@@ -234,7 +234,7 @@ export class EtcdKv implements TxnKv {
         'Restart all clients, or restore etcd with --bump-revision and --mark-compacted.',
     );
     // Outside the request, whose caller would catch what `fail` throws.
-    queueMicrotask(() => this.#fail(this.#rollback));
+    void Promise.reject(this.#rollback).catch(this.#fail);
   }
 
   #see(revision: Revision): void {
