@@ -1,22 +1,22 @@
 /**
- * An exclusive hold on a directory that ends with the process, however it ends. The guard is a
- * local socket named after the directory's device and inode: the kernel lets one process bind it
- * and frees it at its death, so a stale file never locks anybody out. (Of file locks Node offers
- * none, and LevelDB's own vanish when any descriptor of its LOCK file is closed; this guard also
- * lies outside LevelDB's directory.)
+ * An exclusive lock on a directory that ends with the process, however it ends. It has two guards:
+ * a kernel lock on the file `lock`, which also names the holder, and a local socket named after the
+ * directory's device and inode. The socket is all that 0.1.0 and platforms without file locks have;
+ * it does not hold across network namespaces, or between Node.js 20 and later versions.
  *
  * Linux: a socket in the abstract namespace, which is atomic and leaves no file. Elsewhere
  * (macOS): a socket file in the directory for temporary files; one that nobody answers on is
  * stale and replaced, which two processes starting in the same millisecond could both do.
- * A second file, `lock`, only tells people who holds the directory.
  */
 import { randomBytes } from 'node:crypto';
-import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { closeSync, ftruncateSync, writeFileSync } from 'node:fs';
+import { readFile, rename, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DirectoryLock } from '../ports/disk';
 import { systemCode } from './errors';
+import { tryLockFile } from './file-lock';
 
 /** Where the guard lives: `abstract` needs Linux. */
 export type LockGuard = 'abstract' | 'file';
@@ -32,23 +32,39 @@ export async function lockDirectory(
   guard: LockGuard = DEFAULT_LOCK_GUARD,
 ): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {
   const { dev, ino } = await stat(directory);
-  const name = `keelson-${dev}-${ino}`;
+  const socket = await lockName(`keelson-${dev}-${ino}`, guard);
+  let file: DirectoryLock | undefined;
+  try {
+    file = socket && lockHolderFile(join(directory, HOLDER_FILE));
+  } finally {
+    if (file === undefined) await socket?.release();
+  }
+  if (socket === undefined || file === undefined) return { heldBy: await readHolder(directory) };
+  return { release: () => file.release().finally(() => socket.release()) };
+}
+
+/** Locks a name among the processes of this network namespace; undefined if it is taken. */
+export async function lockName(
+  name: string,
+  guard: LockGuard = DEFAULT_LOCK_GUARD,
+): Promise<DirectoryLock | undefined> {
   const server =
     guard === 'abstract' ? await bind(`\0${name}`) : await bindFile(join(tmpdir(), `${name}.sock`));
-  if (server === undefined) return { heldBy: await readHolder(directory) };
-  const holderFile = join(directory, HOLDER_FILE);
+  return server && { release: () => new Promise((resolve) => server.close(() => resolve())) };
+}
+
+function lockHolderFile(path: string): DirectoryLock | undefined {
+  const fd = tryLockFile(path);
+  if (fd === undefined) return undefined;
   try {
-    await writeFile(holderFile, `${describeSelf()}\n`, { mode: 0o600 });
+    ftruncateSync(fd);
+    writeFileSync(fd, `${describeSelf()}\n`);
   } catch (error) {
-    server.close();
+    closeSync(fd);
     throw error;
   }
-  return {
-    release: async () => {
-      await rm(holderFile, { force: true });
-      await new Promise<void>((resolve) => server.close(() => resolve()));
-    },
-  };
+  let releasing: Promise<void> | undefined;
+  return { release: () => (releasing ??= rm(path, { force: true }).finally(() => closeSync(fd))) };
 }
 
 function describeSelf(): string {

@@ -25,6 +25,8 @@ export {
 export { http2Client, type Http2ClientTls } from './http2-client';
 export { LineWriter, type LineWriterOptions } from './line-writer';
 export { installNativeCrc32 } from './native-crc32';
+export { lockDirectory, lockName } from './directory-lock';
+export { withFileLock } from './file-lock';
 export { RealClock } from './real-clock';
 export { realCredentials } from './real-credentials';
 export { RealDisk } from './real-disk';

@@ -203,6 +203,16 @@ for (const guard of guards) {
   });
 }
 
+t.test('a lock holds without a shared socket', { skip: guards.length < 2 }, async (t) => {
+  const directory = temporaryDirectory(t);
+  const first = await lockDirectory(directory, 'abstract');
+  t.match(await lockDirectory(directory, 'file'), { heldBy: `process ${process.pid}` });
+  if ('release' in first) await first.release();
+  const second = await lockDirectory(directory, 'file');
+  t.ok('release' in second, 'the failed attempt released its socket');
+  if ('release' in second) await second.release();
+});
+
 t.test('a lock file that a dead process left behind locks nobody out', async (t) => {
   const { disk, root } = newDisk(t);
   writeFileSync(join(root, 'lock'), 'process 1, started once\n');

@@ -104,6 +104,8 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
   [/^@peculiar\//, /^base\/node\/certificates\.ts$/],
+  [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
+  [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\//],

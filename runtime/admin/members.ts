@@ -15,7 +15,7 @@ import {
   freeAddress,
   readClusterFile,
   requireClusterFile,
-  writeClusterFile,
+  updateClusterFile,
   type ClusterMember,
 } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
@@ -128,17 +128,17 @@ async function makeCertificate(dataDir: string, member: ClusterMember): Promise<
 }
 
 function noteAdded(dataDir: string, member: ClusterMember): void {
-  const paths = dataPaths(dataDir);
-  const cluster = requireClusterFile(paths);
-  const others = cluster.members.filter(({ name }) => name !== member.name);
-  writeClusterFile(paths, { ...cluster, members: [...others, member] });
+  updateClusterFile(dataPaths(dataDir), (cluster) => ({
+    ...cluster,
+    members: [...cluster.members.filter(({ name }) => name !== member.name), member],
+  }));
 }
 
 function noteRemoved(dataDir: string, name: string): void {
-  const paths = dataPaths(dataDir);
-  const cluster = requireClusterFile(paths);
-  const members = cluster.members.filter((member) => member.name !== name);
-  if (members.length < cluster.members.length) writeClusterFile(paths, { ...cluster, members });
+  updateClusterFile(dataPaths(dataDir), (cluster) => ({
+    ...cluster,
+    members: cluster.members.filter((member) => member.name !== name),
+  }));
 }
 
 /** Also of one whose removal got as far as the cluster and no further. */

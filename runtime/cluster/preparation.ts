@@ -10,6 +10,7 @@ import {
   newCluster,
   probePort,
   readClusterFile,
+  updateClusterFile,
   writeClusterFile,
   type ClusterFile,
   type DataPaths,
@@ -81,8 +82,12 @@ export async function ensureClusterFile(
   if (existing === undefined) {
     const { random } = systemRandom();
     const count = isInEtcd ? 0 : (options.replicas ?? DEFAULT_REPLICAS);
-    const cluster = await newCluster(count, LOOPBACK, random);
-    return kept(paths, cluster, isInEtcd);
+    const cluster: ClusterFile = {
+      ...(await newCluster(count, LOOPBACK, random)),
+      storage: isInEtcd ? 'etcd' : undefined,
+    };
+    writeClusterFile(paths, cluster);
+    return cluster;
   }
   if (existing.storage === 'etcd' && options.storage === undefined) {
     throw new CommandError(
@@ -90,7 +95,7 @@ export async function ensureClusterFile(
         "--etcd-servers, or --storage=keelson to return to the replicas' old data.",
     );
   }
-  if (isInEtcd) return kept(paths, existing, true);
+  if (isInEtcd) return setStorage(paths, 'etcd');
   if (existing.members.length === 0) {
     throw new CommandError(
       `The cluster in ${paths.root} was created without replicas. Use a new --data-dir, and ` +
@@ -104,18 +109,12 @@ export async function ensureClusterFile(
         `${count}. Omit --replicas, or use a different --data-dir.`,
     );
   }
-  return existing.storage === 'etcd' ? kept(paths, existing, false) : existing;
+  return existing.storage === 'etcd' ? setStorage(paths, undefined) : existing;
 }
 
-/** Writes down where the objects are, so that nobody takes old ones for the present. */
-function kept(
-  paths: DataPaths,
-  { clusterId, members }: ClusterFile,
-  isInEtcd: boolean,
-): ClusterFile {
-  const cluster = { clusterId, members, ...(isInEtcd ? { storage: 'etcd' as const } : {}) };
-  writeClusterFile(paths, cluster);
-  return cluster;
+/** Records where the objects are, so that the replicas' old data is not served by mistake. */
+function setStorage(paths: DataPaths, storage: ClusterFile['storage']): ClusterFile {
+  return updateClusterFile(paths, (cluster) => ({ ...cluster, storage }));
 }
 
 /** Fails if a port that was asked for cannot be had. */

@@ -7,7 +7,7 @@ import { existsSync, renameSync, statSync } from 'node:fs';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import {
   readClusterFile,
-  writeClusterFile,
+  updateClusterFile,
   type ClusterFile,
   type ClusterMember,
   type DataPaths,
@@ -69,12 +69,12 @@ export class UpMembers {
   noteStarted(isReady: (name: string) => boolean): void {
     const isNew = ({ name, hasStarted }: ClusterMember): boolean => !hasStarted && isReady(name);
     if (!this.#cluster.members.some(isNew)) return;
-    // Somebody may have added or removed members since the last look.
-    const now = this.#read() ?? this.#cluster;
-    const members = now.members.map((member) =>
-      isNew(member) ? { ...member, hasStarted: true } : member,
-    );
-    writeClusterFile(this.#options.paths, { ...now, members });
+    updateClusterFile(this.#options.paths, (cluster) => ({
+      ...cluster,
+      members: cluster.members.map((member) =>
+        isNew(member) ? { ...member, hasStarted: true } : member,
+      ),
+    }));
     this.#look();
   }
 

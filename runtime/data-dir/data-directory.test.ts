@@ -8,6 +8,7 @@ import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { parse, stringify } from 'yaml';
 import { certificateFault, parseAddress, publicKeyOf, type HostPort } from '../../base/node';
+import { tryLockFile } from '../../base/node/file-lock';
 import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/testing/manual-clock';
 import { addMember } from '../admin/members';
@@ -25,6 +26,7 @@ import {
   probePort,
   readClusterFile,
   requireClusterFile,
+  updateClusterFile,
   writeClusterFile,
   type ClusterFile,
   type ClusterMember,
@@ -45,6 +47,10 @@ t.test('a cluster is written once and read back; members keep their ports', asyn
   t.throws(() => requireClusterFile(paths), /no cluster.json.*Run `keelson up` first/);
   const made = await cluster();
   writeClusterFile(paths, made);
+  updateClusterFile(paths, (current) => {
+    t.equal(tryLockFile(`${paths.cluster}.lock`), undefined, 'an update excludes other writers');
+    return current;
+  });
   t.same(requireClusterFile(paths), made);
   t.same(
     made.members.map((member) => member.name),

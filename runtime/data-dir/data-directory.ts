@@ -23,7 +23,7 @@ import {
 import { createServer, type AddressInfo } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
-import { formatAddress, systemCode } from '../../base/node';
+import { formatAddress, systemCode, withFileLock } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
 
@@ -44,7 +44,7 @@ export interface ClusterFile {
   readonly clusterId: string;
   readonly members: readonly ClusterMember[];
   /** Its objects are in an etcd now: what its replicas have, if it has any, is old. */
-  readonly storage?: 'etcd';
+  readonly storage?: 'etcd' | undefined;
 }
 
 /** Where things are in a data directory. */
@@ -97,7 +97,6 @@ export function makePrivateDirectory(path: string): void {
  * name: else a power cut could leave the name with nothing behind it.
  */
 export function writePrivateFile(path: string, text: string): void {
-  // `keelson up` and `keelson member` may both write cluster.json.
   const aside = `${path}.${process.pid}.tmp`;
   writeFileSync(aside, text, { mode: 0o600, flush: true });
   renameSync(aside, path);
@@ -139,7 +138,19 @@ export function requireClusterFile(paths: DataPaths): ClusterFile {
   );
 }
 
-/** Writes `cluster.json`. */
+/** Changes `cluster.json` under a lock: `keelson up` and `keelson member` both write it. */
+export function updateClusterFile(
+  paths: DataPaths,
+  change: (cluster: ClusterFile) => ClusterFile,
+): ClusterFile {
+  return withFileLock(`${paths.cluster}.lock`, () => {
+    const cluster = change(requireClusterFile(paths));
+    writeClusterFile(paths, cluster);
+    return cluster;
+  });
+}
+
+/** Writes the first `cluster.json`; changes go through {@link updateClusterFile}. */
 export function writeClusterFile(paths: DataPaths, cluster: ClusterFile): void {
   writePrivateFile(paths.cluster, `${JSON.stringify(cluster, undefined, 2)}\n`);
 }

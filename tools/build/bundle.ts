@@ -10,7 +10,12 @@ import { buildSync } from 'esbuild';
 const BUNDLE = 'dist/bin/main.js';
 
 /** Packages with native code, which cannot be bundled. */
-const EXTERNAL_PACKAGES = ['classic-level', '@node-rs/bcrypt', '@node-rs/crc32'];
+const EXTERNAL_PACKAGES = [
+  'classic-level',
+  'fs-native-extensions',
+  '@node-rs/bcrypt',
+  '@node-rs/crc32',
+];
 
 /** Writes the bundle, and beside it the licences of the packages in it. */
 export function bundleCommand(): void {

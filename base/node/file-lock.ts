@@ -1,0 +1,52 @@
+/**
+ * Advisory locks on files. The kernel ties one to the open file, so it holds across containers and
+ * ends with the process. Where the addon has no binary for the platform, every lock is granted.
+ */
+import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
+import { systemCode } from './errors';
+
+/** fs-native-extensions 1.5, which has no types. 1.6.0 crashes Node.js 20 when it is loaded. */
+interface Addon {
+  tryLock(fd: number): boolean;
+  waitForLockSync(fd: number): void;
+}
+
+/**
+ * Opens and locks a file; undefined if it is locked already. Closing the descriptor unlocks it.
+ * The holder may delete the file first.
+ */
+export function tryLockFile(path: string): number | undefined {
+  for (;;) {
+    const fd = openSync(path, 'a', 0o600);
+    let isHeld = false;
+    try {
+      if (loadAddon()?.tryLock(fd) === false) return undefined;
+      // The previous holder may have deleted the file between our open and our lock.
+      isHeld = statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
+      if (isHeld) return fd;
+    } finally {
+      if (!isHeld) closeSync(fd);
+    }
+  }
+}
+
+/** Runs a short critical section, blocking the thread until the lock is free. The file stays. */
+export function withFileLock<T>(path: string, run: () => T): T {
+  const fd = openSync(path, 'a', 0o600);
+  try {
+    loadAddon()?.waitForLockSync(fd);
+    return run();
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function loadAddon(): Addon | undefined {
+  try {
+    return require('fs-native-extensions') as Addon;
+  } catch (error) {
+    const code = systemCode(error);
+    if (code === 'ADDON_NOT_FOUND' || code === 'CANNOT_LOAD') return undefined;
+    throw error;
+  }
+}
