@@ -1,11 +1,13 @@
 /** Starts replicas, API servers and clusters as a library, without the CLI in this process. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { utf8 } from '../base/encoding/bytes';
 import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
-import { storeError } from '../store';
+import { storeError, type Revision } from '../store';
+import { createKvClient } from '../store/wire';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
@@ -13,6 +15,7 @@ import { dataPaths, requireClusterFile } from './data-dir/data-directory';
 import { checkEtcdAccess } from './etcd/check-access';
 import { pkiPaths, readPem } from './pki/pki';
 import { startReplica } from './replica/start-replica';
+import { openStoreAccess } from './store-access';
 
 const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
 
@@ -107,4 +110,76 @@ t.test('an etcd that is down is retried, one that rejects the client is not', as
   const kv = { get: () => Promise.reject(errors.shift()!) };
   await t.rejects(checkEtcdAccess(kv, context.clock), /user name is empty. Check --etcd/);
   await t.rejects(checkEtcdAccess(kv, context.clock), /first certificate. Check --etcd/);
+});
+
+/** A prepared directory `a`, with helpers that take the names of its siblings. */
+async function siblings(t: Test, replicas: number) {
+  const options = { ...clusterOptions(t), replicas, apiservers: 0 };
+  const at = (name: string) => ({ ...options, dataDir: join(options.dataDir, name) });
+  const prepare = async (name: string) => (await prepareCluster(at(name))).close();
+  await prepare('a');
+  return {
+    at,
+    prepare,
+    copy: (from: string, to: string) =>
+      cpSync(at(from).dataDir, at(to).dataDir, { recursive: true }),
+    addresses: (name: string) => [...openStoreAccess(at(name)).endpoints].sort(),
+  };
+}
+
+t.test('a copy runs beside its original as an independent cluster', async (t) => {
+  const { at, copy, addresses } = await siblings(t, 3);
+  const start = async (name: string) => {
+    const cluster = await startCluster(at(name));
+    const kv = createKvClient({ ...context, ...openStoreAccess(at(name)) });
+    const close = () => Promise.resolve(kv.close()).then(cluster.close);
+    const create = (key: string) => kv.optimisticPut(utf8(key), utf8(name), 0 as Revision);
+    return { kv, close, create };
+  };
+  const first = await start('a');
+  await first.create('before');
+  await first.close();
+  const original = addresses('a');
+  copy('a', 'b');
+  t.throws(() => openStoreAccess(at('b')), /is a copy of/);
+
+  const b = await start('b');
+  const a = await start('a');
+  t.same(addresses('a'), original);
+  t.match(await b.create('before'), { succeeded: false }, 'the copy has the data');
+  t.match(await b.create('after'), { succeeded: true });
+  t.match(await a.create('after'), { succeeded: true }, 'and does not write to the original');
+  const { members } = await b.kv.memberList();
+  t.same(members.map(({ address }) => address).sort(), addresses('b'));
+  const crossed = createKvClient({
+    ...context,
+    ...openStoreAccess(at('a')),
+    endpoints: addresses('b'),
+  });
+  t.match(await crossed.endpointStatus(), [{ reachable: false, reason: /certificate/ }]);
+  crossed.close();
+  await Promise.all([a.close(), b.close()]);
+});
+
+t.test('a moved directory keeps its ports unless a copy of it is running', async (t) => {
+  const { at, prepare, copy, addresses } = await siblings(t, 1);
+  const original = addresses('a');
+  const replicaAt = (name: string) =>
+    startReplica({ ...at(name), name: 'replica-1', profile: 'up' }, context);
+  await (await replicaAt('a')).close();
+  copy('a', 'b');
+  copy('a', 'c');
+  renameSync(at('a').dataDir, at('moved').dataDir);
+
+  const starting = await prepareCluster(at('moved'));
+  await prepare('b');
+  await starting.close();
+  t.notSame(addresses('b'), original, 'beside a cluster that does not listen yet');
+
+  const replica = await replicaAt('moved');
+  await prepare('c');
+  await prepare('moved');
+  await replica.close();
+  t.notSame(addresses('c'), original, 'beside a replica without a supervisor');
+  t.same(addresses('moved'), original);
 });

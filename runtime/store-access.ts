@@ -1,6 +1,7 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
 import { CommandError } from '../base/failure';
 import { WsNetwork, type WsNetworkLimits } from '../base/node';
+import { redirectsOf, rejectCopy } from './data-dir/copies';
 import { dataPaths, requireClusterFile, type ClusterMember } from './data-dir/data-directory';
 import type { StoreOptions } from './options';
 import { peerNameOf, pkiPaths, readIdentity } from './pki/pki';
@@ -33,6 +34,7 @@ function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimit
       `The cluster in ${paths.root} uses an external etcd: use etcdctl instead.`,
     );
   }
+  rejectCopy(paths, cluster);
   const pki = pkiPaths(paths.pki);
   const identity = (): ReturnType<typeof readIdentity> =>
     readIdentity(pki.storeClient, pki.storeAuthority.certificate);
@@ -43,6 +45,7 @@ function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimit
       peerName: peerNameOf(cluster.clusterId),
     },
     limits,
+    redirects: redirectsOf(cluster),
   });
   return {
     network,

@@ -44,6 +44,8 @@ export interface WsNetworkOptions {
         readonly peerName: string;
       };
   readonly limits?: Partial<WsNetworkLimits>;
+  /** Addresses to dial in place of others. */
+  readonly redirects?: ReadonlyMap<string, string> | undefined;
   /** Who is served beside WebSockets where this network listens. */
   readonly web?: WebHandler;
 }
@@ -60,6 +62,7 @@ const PROTOCOLS = new Map(
 /** A network of WebSockets. */
 export class WsNetwork implements Network {
   #security: WsNetworkOptions['security'];
+  readonly #redirects: WsNetworkOptions['redirects'];
   readonly #web: WebHandler | undefined;
   #secureContext: SecureContext | undefined;
   readonly #limits: WsNetworkLimits;
@@ -71,6 +74,7 @@ export class WsNetwork implements Network {
   constructor(options: WsNetworkOptions) {
     this.#security = options.security;
     this.#web = options.web;
+    this.#redirects = options.redirects;
     this.#limits = { ...WS_NETWORK_LIMITS, ...options.limits };
   }
 
@@ -113,7 +117,7 @@ export class WsNetwork implements Network {
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
     let webSocket: WebSocket;
     try {
-      webSocket = this.#connect(address, protocol);
+      webSocket = this.#connect(this.#redirects?.get(address) ?? address, protocol);
     } catch (error) {
       // Of an address like 10.0.0.256:1, which may stand in a list of members.
       if (error instanceof SyntaxError) return unusableLink(address, handler, error.message);

@@ -9,6 +9,7 @@ import { delay } from '../../base/ports/clock';
 import { isStoreError, type MemberInfo, type MemberList } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { LOOPBACK } from '../cluster/options';
+import { redirectsOf } from '../data-dir/copies';
 import {
   checkMemberName,
   dataPaths,
@@ -116,6 +117,10 @@ async function newMember(
     throw new CommandError(`Adding ${name} with --endpoints requires --address.`);
   }
   const taken = new Set(members.map((member) => member.address));
+  if (options.endpoints === undefined) {
+    const redirects = redirectsOf(requireClusterFile(dataPaths(options.dataDir)));
+    for (const former of redirects.keys()) taken.add(former);
+  }
   const address = options.address ?? (await freeAddress(LOOPBACK, random, taken));
   return { name, memberId: randomHexId(random), address, hasStarted: false, joins: true };
 }

@@ -12,6 +12,7 @@ import type { DirectoryLock } from '../../base/ports/disk';
 import {
   dataPaths,
   makePrivateDirectory,
+  requireClusterFile,
   type ClusterFile,
   type ClusterMember,
   type DataPaths,
@@ -42,6 +43,7 @@ import {
   takeDirectory,
 } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
+import { claimIdentity, publishAddresses } from './separate-copy';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
 
@@ -102,6 +104,7 @@ class SupervisedCluster implements Cluster {
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
   #cancelRenewal: Cancel | undefined;
+  #identityLock: DirectoryLock | undefined;
   #closing: Promise<void> | undefined;
   /** Why the last change could not be written down. */
   #notNoted = '';
@@ -128,11 +131,20 @@ class SupervisedCluster implements Cluster {
 
   async prepare(): Promise<void> {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
-    this.#members = this.#followMembers(await ensureClusterFile(this.#options, this.#paths));
-    await awaitFormer(this.#paths, { clock: this.#clock, say: this.#log });
-    await checkPorts(this.#options);
-    await this.#ensureCertificates();
-    ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
+    const cluster = await ensureClusterFile(this.#options, this.#paths);
+    if (this.#etcd === undefined) {
+      this.#identityLock = await claimIdentity(this.#paths, cluster, this.#log);
+    }
+    try {
+      this.#members = this.#followMembers(requireClusterFile(this.#paths));
+      await awaitFormer(this.#paths, { clock: this.#clock, say: this.#log });
+      await checkPorts(this.#options);
+      await this.#ensureCertificates();
+      ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
+    } catch (error) {
+      await this.#identityLock?.release();
+      throw error;
+    }
   }
 
   async start(): Promise<ClusterInfo | undefined> {
@@ -159,7 +171,9 @@ class SupervisedCluster implements Cluster {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#stopAll().finally(() => this.#lock.release());
+    this.#closing ??= this.#stopAll()
+      .finally(() => this.#identityLock?.release())
+      .finally(() => this.#lock.release());
     return this.#closing;
   }
 
@@ -178,6 +192,7 @@ class SupervisedCluster implements Cluster {
     });
     try {
       await awaitFirstStart(replicas, apiServers);
+      if (this.#etcd === undefined) await publishAddresses(this.#paths, this.#cluster);
     } catch (error) {
       if (!this.#isStopping()) throw error;
     }

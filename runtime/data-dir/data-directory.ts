@@ -37,12 +37,18 @@ export interface ClusterMember {
   readonly hasStarted: boolean;
   /** It was added to a running cluster: it begins with a snapshot, not with the first members. */
   readonly joins?: boolean;
+  /** Its addresses in the directories that this one was copied from. */
+  readonly formerAddresses?: readonly string[];
 }
 
 /** `cluster.json`. */
 export interface ClusterFile {
   readonly clusterId: string;
   readonly members: readonly ClusterMember[];
+  /** Where `keelson up` last ran its replicas. A copy still has the original's path. */
+  readonly directory?: string;
+  /** Set when a copy became a cluster of its own; it keeps the original's cluster id. */
+  readonly copyId?: string;
   /** Its objects are in an etcd now: what its replicas have, if it has any, is old. */
   readonly storage?: 'etcd' | undefined;
 }
@@ -211,6 +217,8 @@ function parseClusterFile(text: string): ClusterFile | undefined {
     const value = JSON.parse(text) as Partial<ClusterFile>;
     const isWhole =
       isHexId(value.clusterId) &&
+      typeof (value.directory ?? '') === 'string' &&
+      (value.copyId === undefined || isHexId(value.copyId)) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&
       [undefined, 'etcd'].includes(value.storage) &&
@@ -220,6 +228,7 @@ function parseClusterFile(text: string): ClusterFile | undefined {
           isHexId(member.memberId) &&
           typeof member.address === 'string' &&
           typeof member.hasStarted === 'boolean' &&
+          Array.isArray(member.formerAddresses ?? []) &&
           (member.joins === undefined || typeof member.joins === 'boolean')
         );
       });

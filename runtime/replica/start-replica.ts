@@ -9,6 +9,7 @@ import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
 import { LevelHome } from '../../store/engine/level-home';
 import { Replica, type ReplicaConfig } from '../../store/replica';
+import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
 import type { NamedMember, RetentionOptions } from '../options';
@@ -42,6 +43,7 @@ export const PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST }
 interface Membership {
   readonly config: ReplicaConfig;
   readonly directory: string;
+  readonly redirects?: ReadonlyMap<string, string>;
   readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
 }
 
@@ -63,7 +65,7 @@ async function assemble(
   defer: Defer,
 ): Promise<Omit<RunningService, 'close'>> {
   const { clock, random, logger } = context;
-  const { config, directory, tls } = membershipOf(options);
+  const { config, directory, tls, redirects } = membershipOf(options);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const metrics = new ReplicaMetrics(clock);
   const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
@@ -75,7 +77,11 @@ async function assemble(
   const etcd = new EtcdFace();
   const peerName = peerNameOf(config.clusterId);
   const security = identity && ({ kind: 'mutualTls', identity, peerName } as const);
-  const network = new WsNetwork({ security: security ?? { kind: 'plaintext' }, web: etcd });
+  const network = new WsNetwork({
+    security: security ?? { kind: 'plaintext' },
+    web: etcd,
+    redirects,
+  });
   const replica = await openReplica({
     config: {
       ...config,
@@ -146,6 +152,7 @@ function membershipOf(options: StartReplicaOptions): Membership {
     return membershipByFlags(options);
   const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
+  rejectCopy(paths, cluster);
   const own = cluster.members.find((member) => member.name === options.name);
   if (own === undefined) {
     const names = cluster.members.map((member) => member.name).join(', ');
@@ -165,6 +172,7 @@ function membershipOf(options: StartReplicaOptions): Membership {
       isJoining: own.joins === true,
     },
     directory: paths.member(own.name),
+    redirects: redirectsOf(cluster),
     tls: { pair: pki.member(own.name), authority: pki.storeAuthority.certificate },
   };
 }

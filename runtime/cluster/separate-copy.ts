@@ -1,0 +1,114 @@
+/**
+ * Makes a copied data directory an independent cluster. It gets new ports, and a new store CA so
+ * that TLS rejects any connection between the two. Its WAL and state are not rewritten: replicas
+ * find each other through `redirectsOf` until `publishAddresses` has updated the membership.
+ */
+import { existsSync, lstatSync, realpathSync, rmSync } from 'node:fs';
+import { randomHexId } from '../../base/encoding/hex-id';
+import { CommandError } from '../../base/failure';
+import { lockDirectory, lockName, parseAddress, RealDisk, systemRandom } from '../../base/node';
+import type { DirectoryLock } from '../../base/ports/disk';
+import { findOriginal, instanceId, redirectsOf } from '../data-dir/copies';
+import {
+  freeAddress,
+  probePort,
+  updateClusterFile,
+  type ClusterFile,
+  type ClusterMember,
+  type DataPaths,
+} from '../data-dir/data-directory';
+import { pkiPaths } from '../pki/pki';
+import { LOOPBACK } from './options';
+
+/**
+ * Makes this directory the only one that runs under its identity, separating it if it is a copy.
+ * The lock decides between copies whose original is unknown, even if they start at the same time.
+ */
+export async function claimIdentity(
+  paths: DataPaths,
+  cluster: ClusterFile,
+  log: (line: string) => void,
+): Promise<DirectoryLock> {
+  const original = findOriginal(paths, cluster);
+  if (original === undefined && !(await runsElsewhere(paths, cluster))) {
+    const directory = realpathSync(paths.root);
+    if (cluster.directory !== directory) {
+      updateClusterFile(paths, (current) => ({ ...current, directory }));
+    }
+    const lock = await lockName(`keelson-${instanceId(cluster)}`);
+    if (lock !== undefined) return lock;
+  }
+  const separated = await separate(paths, cluster);
+  log(
+    `${paths.root} is a copy of ${original ?? 'a running cluster'}; it is now independent, ` +
+      'with new replica ports and store certificates',
+  );
+  return claimIdentity(paths, separated, log);
+}
+
+/** Replaces the original's addresses in a running copy's membership. Idempotent. */
+export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): Promise<void> {
+  const redirects = redirectsOf(cluster);
+  if (redirects.size === 0) return;
+  // Loaded only when needed, like all users of the store client.
+  const admin = require('../admin/members') as typeof import('../admin/members');
+  const dataDir = paths.root;
+  for (const member of (await admin.listMembers({ dataDir })).members) {
+    const address = redirects.get(member.address);
+    if (address !== undefined) await admin.moveMember(member.name, { dataDir, address });
+  }
+}
+
+/** Finds what takes no identity lock, such as 0.1.0: a member responds, but not from here. */
+async function runsElsewhere(paths: DataPaths, { members }: ClusterFile): Promise<boolean> {
+  const taken = new Set<string>();
+  for (const member of members) {
+    if (await isPortTakenByOther(paths, member)) taken.add(member.address);
+  }
+  if (taken.size === 0) return false;
+  const { clusterStatus } = require('../admin/status') as typeof import('../admin/status');
+  const { responses } = await clusterStatus({ dataDir: paths.root });
+  return responses.some(({ address, reachable }) => reachable && taken.has(address));
+}
+
+async function isPortTakenByOther(paths: DataPaths, member: ClusterMember): Promise<boolean> {
+  const at = parseAddress(member.address);
+  if (at === undefined || !existsSync(paths.member(member.name))) return false;
+  if ((await probePort(at.host, at.port)) !== 'EADDRINUSE') return false;
+  const lock = await lockDirectory(paths.member(member.name));
+  if ('heldBy' in lock) return false;
+  await lock.release();
+  return true;
+}
+
+/** `cluster.json` changes last, so an interrupted separation is repeated. */
+async function separate(paths: DataPaths, cluster: ClusterFile): Promise<ClusterFile> {
+  rejectLinks([paths.pki, ...cluster.members.map(({ name }) => paths.member(name))]);
+  const { random } = systemRandom();
+  const addressesOf = ({ address, formerAddresses = [] }: ClusterMember): string[] => [
+    ...formerAddresses,
+    address,
+  ];
+  const taken = new Set(cluster.members.flatMap(addressesOf));
+  const members: ClusterMember[] = [];
+  for (const member of cluster.members) {
+    const address = await freeAddress(LOOPBACK, random, taken);
+    taken.add(address);
+    members.push({ ...member, address, formerAddresses: addressesOf(member) });
+  }
+  const { certificate, key } = pkiPaths(paths.pki).storeAuthority;
+  for (const file of [certificate, key, paths.up]) rmSync(file, { force: true });
+  if (existsSync(paths.pki)) await new RealDisk(paths.pki).syncDirectory('');
+  const directory = realpathSync(paths.root);
+  const copyId = randomHexId(random);
+  return updateClusterFile(paths, (current) => ({ ...current, members, directory, copyId }));
+}
+
+function rejectLinks(directories: readonly string[]): void {
+  const link = directories.find((path) => existsSync(path) && lstatSync(path).isSymbolicLink());
+  if (link === undefined) return;
+  throw new CommandError(
+    `${link} is a symbolic link, so this copy may share files with its original. Copy the ` +
+      'directory again with cp -RL.',
+  );
+}

@@ -1,0 +1,47 @@
+/** Recognizes a copied data directory, whose addresses and certificates lead to the original. */
+import { existsSync, statSync } from 'node:fs';
+import { CommandError } from '../../base/failure';
+import { dataPaths, readClusterFile, type ClusterFile, type DataPaths } from './data-directory';
+
+/** What a directory shares with its copies until they are separated from it. */
+export function instanceId({ clusterId, copyId }: ClusterFile): string {
+  return copyId ?? clusterId;
+}
+
+/** The directory that this one is a copy of. A moved directory has none. */
+export function findOriginal(paths: DataPaths, cluster: ClusterFile): string | undefined {
+  const { directory = paths.root } = cluster;
+  if (directory === paths.root) return undefined;
+  let original: ClusterFile | undefined;
+  try {
+    original = readClusterFile(dataPaths(directory));
+  } catch {
+    // Unreadable, as another user's is: it is recognized only while it runs.
+    return undefined;
+  }
+  if (original === undefined || instanceId(original) !== instanceId(cluster)) return undefined;
+  const here = statSync(paths.root);
+  const there = statSync(directory);
+  return here.dev === there.dev && here.ino === there.ino ? undefined : directory;
+}
+
+/** Throws for a copy that was not separated yet. One without member data is a client's set-up. */
+export function rejectCopy(paths: DataPaths, cluster: ClusterFile): void {
+  const original = findOriginal(paths, cluster);
+  if (original === undefined) return;
+  if (!cluster.members.some(({ name }) => existsSync(paths.member(name)))) return;
+  throw new CommandError(
+    `${paths.root} is a copy of ${original} and still has its addresses. Run \`keelson up\` on ` +
+      'it first, which makes it an independent cluster.',
+  );
+}
+
+/** Current addresses by former address: a copy's WAL and state still name the original's. */
+export function redirectsOf({ members }: ClusterFile): ReadonlyMap<string, string> {
+  const redirects = new Map<string, string>();
+  for (const { address, formerAddresses = [] } of members) {
+    for (const former of formerAddresses) redirects.set(former, address);
+  }
+  for (const { address } of members) redirects.delete(address);
+  return redirects;
+}
