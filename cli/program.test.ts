@@ -4,6 +4,7 @@ import t from 'tap';
 import { InvariantError } from '../base/assert';
 import { storeError } from '../store';
 import { advertisedAddress } from '../runtime/apiserver/advertised';
+import { byteSize } from './flags/parsers';
 import { buildProgram } from './program';
 import { CommandError, describeFailure } from '../base/failure';
 import { renderTable } from '../base/table';
@@ -73,7 +74,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['kv list --order up', /--order.*ascend or descend/],
     ['kv put key', /missing required argument 'value'/],
     ['kv compact 0', /Must be an integer from 1 to/],
-    ['replica --name a --quota-bytes 2GB', /Must be an integer from 1048576 to/],
+    ['replica --name a --quota-bytes 2kB', /at least 1048576 bytes/],
     ['kv put key value --lease 12', /--lease.*16 lower-case hex/],
     ['kv frobnicate', /unknown command 'frobnicate'/],
     ['lease grant 9000000001', /integer from 1 to 9000000000/],
@@ -133,6 +134,16 @@ t.test('failures are sentences; only bugs say that they are', (t) => {
   t.match(describeFailure(new TypeError('x is not a function')), /this is a bug in keelson/);
   t.match(describeFailure(new InvariantError('a fact holds')), /this is a bug in keelson/);
   t.equal(describeFailure('odd'), 'odd');
+  t.end();
+});
+
+t.test('sizes have decimal or binary units', (t) => {
+  const size = byteSize(1);
+  t.same(['2GiB', '2 gib', '2Gi', '2147483648'].map(size), Array(4).fill(2 ** 31));
+  t.same(['1.5GB', '1500M'].map(size), [1.5e9, 1.5e9]);
+  for (const text of ['', '0', '-1GB', '2iB', '1,5GB', '1.2.3GB', '2GBs', '99999TiB']) {
+    t.throws(() => size(text), /Must be a size/, text);
+  }
   t.end();
 });
 

@@ -7,6 +7,7 @@ import { packageVersion } from '../base/node/package-info';
 import { registerApiServer } from './commands/apiserver/command';
 import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
+import { registerDown } from './commands/down/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerMember } from './commands/member/command';
@@ -18,6 +19,7 @@ import { registerTransfer } from './commands/transfer-leadership/command';
 import { registerUp } from './commands/up/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
+import { print } from './output/print';
 
 /** The whole command line, ready to parse. */
 export function buildProgram(): Command {
@@ -41,6 +43,7 @@ export function buildProgram(): Command {
       '\nGet started with `keelson up`. Run `keelson <command> --help` for details.',
     );
   registerUp(program);
+  registerDown(program);
   registerDemo(program);
   registerStatus(program);
   registerTransfer(program);
@@ -54,5 +57,9 @@ export function buildProgram(): Command {
   registerVerify(program);
   registerClusterTest(program);
   registerMigrate(program);
+  program
+    .command('version')
+    .description('Print the version.')
+    .action(() => print(packageVersion()));
   return program;
 }

@@ -1,5 +1,5 @@
 /** Starts replicas, API servers and clusters as a library, without the CLI in this process. */
-import { cpSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -95,6 +95,7 @@ t.test('a configuration error ends the start although restarts are on', async (t
     startCluster({ ...options, auditPolicyFile, auditLogPath: missing }),
     /audit log .*file: ENOENT/,
   );
+  t.notOk(existsSync(join(options.dataDir, '.gitignore')), 'it would hide policy.yaml');
   const member = dataPaths(options.dataDir).member('replica-1');
   mkdirSync(member, { recursive: true });
   writeFileSync(join(member, 'member.json'), '{');

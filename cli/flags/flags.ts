@@ -1,7 +1,7 @@
 /** Flags that several commands share. */
 import { Option } from 'commander';
 import { LOG_LEVELS } from '../../base/node';
-import { addressList, trueOrFalse, wholeNumber } from './parsers';
+import { addressList, byteSize, trueOrFalse, wholeNumber } from './parsers';
 
 /** Where clusters live if `--data-dir` does not say so. */
 export const DEFAULT_DATA_DIR = '.keelson';
@@ -12,9 +12,9 @@ export const DEFAULT_API_PORT = 6443;
 export function retentionOptions(): readonly Option[] {
   return [
     new Option(
-      '--quota-bytes <n>',
-      'storage quota per replica; above it, writes that add data are rejected (default: 2 GiB)',
-    ).argParser(wholeNumber(1024 ** 2, Number.MAX_SAFE_INTEGER)),
+      '--quota-bytes <size>',
+      'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
+    ).argParser(byteSize(1024 ** 2)),
     new Option(
       '--compaction-keep-revisions <n>',
       'revisions of history that compaction keeps (default: the last 5 minutes)',

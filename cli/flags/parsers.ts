@@ -1,4 +1,5 @@
 /** Parsers for flag values. Commander adds the flag's name to their error messages. */
+import { parse as parseBytes } from 'bytes-iec';
 import { InvalidArgumentError } from 'commander';
 import { isHexId } from '../../base/encoding/hex-id';
 import { parseAddress } from '../../base/node';
@@ -11,6 +12,20 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
     const value = Number(text);
     if (!/^\d+$/.test(text) || value < min || value > max) {
       throw new InvalidArgumentError(`Must be an integer from ${min} to ${max}.`);
+    }
+    return value;
+  };
+}
+
+/** A size of at least `min` bytes: `1048576`, `2GiB`, `500MB`, or as in Kubernetes `2Gi`. */
+export function byteSize(min: number): (text: string) => number {
+  return (text) => {
+    const withoutB = /^([\d.]+ ?(?:[kmgt]i?)?)b?$/i.exec(text)?.[1];
+    const value = withoutB === undefined ? null : parseBytes(`${withoutB}B`);
+    if (value === null || !Number.isSafeInteger(value) || value < min) {
+      throw new InvalidArgumentError(
+        `Must be a size such as 2GiB or 500MB, at least ${min} bytes.`,
+      );
     }
     return value;
   };

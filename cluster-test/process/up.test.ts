@@ -270,6 +270,25 @@ t.test('several API servers: the front port hands connections to the living ones
   }
 });
 
+t.test('up --detach returns when ready, and down stops it', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-test-'));
+  const up = () => keelson(['up', '-d', '--replicas=1', '--apiservers=0', '--data-dir', directory]);
+  const down = () => keelson(['down', '--data-dir', directory]);
+  const read = (name: string) => readFileSync(join(directory, name), 'utf8');
+  t.teardown(() => down().then(() => rmSync(directory, { recursive: true, force: true })));
+  t.match(await up(), { exitCode: 0, stdout: /Ready in .*keelson down/ });
+  const { pid, processes } = JSON.parse(read('up.json')) as {
+    pid: number;
+    processes: [{ pid: number }];
+  };
+  t.match(await up(), { exitCode: 1, stderr: `locked by another keelson up (process ${pid}` });
+  t.equal(read('.gitignore'), '*\n');
+  t.match(await down(), { exitCode: 0, stdout: 'stopped' });
+  t.notOk(isAlive(processes[0].pid));
+  t.match(await down(), { exitCode: 0, stdout: 'not running' });
+  t.match(await keelson(['version']), { exitCode: 0, stdout: /^\d+\.\d+\.\d+/ });
+});
+
 t.test('bad input gets one sentence that names it', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-test-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));

@@ -17,6 +17,7 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { withWholePaths, type EtcdServers } from '../etcd/servers';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
@@ -132,6 +133,7 @@ class SupervisedCluster implements Cluster {
   async prepare(): Promise<void> {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
     const cluster = await ensureClusterFile(this.#options, this.#paths);
+    ensureGitIgnore(this.#paths, cluster);
     if (this.#etcd === undefined) {
       this.#identityLock = await claimIdentity(this.#paths, cluster, this.#log);
     }
@@ -252,6 +254,7 @@ class SupervisedCluster implements Cluster {
   #noteChange(): void {
     this.#members?.noteStarted((name) => this.#supervisor.isReady(name));
     this.#upFile.write({
+      pid: process.pid,
       kubeconfig: this.#kubeconfig,
       processes: this.#supervisor.processes,
       ...(this.#front === undefined ? {} : { front: this.#front.address }),

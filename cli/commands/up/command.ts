@@ -19,8 +19,9 @@ export function registerUp(program: Command): void {
     .description(
       'Run a local cluster.\n\n' +
         'Starts replicas and API servers, restarts any that exit, and writes a kubeconfig. Stop ' +
-        'it with Ctrl-C or SIGTERM; data persists across runs.',
+        'it with Ctrl-C, SIGTERM or keelson down; data persists across runs.',
     )
+    .option('-d, --detach', 'run in the background, and return once the cluster is ready')
     .option(
       '--replicas <n>',
       'number of store replicas in a new cluster: 1, 3, 5 or 7 (default: 3)',

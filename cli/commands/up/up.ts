@@ -1,35 +1,56 @@
-/** `keelson up`: runs a supervised cluster in the foreground until a signal stops it. */
+/** `keelson up`: runs a supervised cluster until a signal stops it. */
+import { describeFailure } from '../../../base/failure';
 import { LineWriter } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { onParentGone, onTerminalGone } from '../../../runtime/supervisor/child-channel';
+import { isDetached, reportStart, startDetached } from './detach';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
-/** Runs the cluster. The first signal stops it gracefully; a second one kills its processes. */
-export async function runUp(flags: ClusterOptions): Promise<void> {
+/** Runs the cluster in this process, or with `--detach` in a background process. */
+export async function runUp(flags: ClusterOptions & { readonly detach?: boolean }): Promise<void> {
+  if (flags.detach === true && !isDetached()) return startDetached(flags.dataDir);
+  try {
+    await supervise(flags);
+  } catch (error) {
+    reportStart({ kind: 'failed', message: describeFailure(error) });
+    throw error;
+  }
+}
+
+/** The first signal stops it gracefully; a second one kills its processes. */
+async function supervise(flags: ClusterOptions): Promise<void> {
   const startMs = performance.now();
   const out = new LineWriter({
     fd: 1,
     describeDropped: (n) => `(${n} lines dropped: stdout is blocked)`,
   });
+  const log = (line: string): void => {
+    out.write(line);
+    reportStart({ kind: 'line', line });
+  };
   const nodeArgs = [...process.execArgv, process.argv[1] as string];
-  const cluster = await prepareCluster(flags, { log: (line) => out.write(line), nodeArgs });
+  const cluster = await prepareCluster(flags, { log, nodeArgs });
   let signals = 0;
+  let outlivesParent = false;
   const stopRequested = new Promise<undefined>((resolve) => {
-    onStopRequest(() => {
+    const stop = (): void => {
       signals += 1;
       if (signals === 1) out.write('stopping');
       else cluster.kill();
       resolve(undefined);
-    });
+    };
+    onStopRequest(stop, () => outlivesParent);
   });
   try {
     const info = await Promise.race([cluster.start(), stopRequested]);
     if (info === undefined) return;
-    for (const line of banner(info, flags, performance.now() - startMs)) out.write(line);
+    for (const line of banner(info, flags, performance.now() - startMs)) log(line);
+    outlivesParent = isDetached();
+    reportStart({ kind: 'ready' });
     await stopRequested;
   } finally {
     await cluster.close();
@@ -38,28 +59,33 @@ export async function runUp(flags: ClusterOptions): Promise<void> {
   }
 }
 
-function onStopRequest(stop: () => void): void {
+function onStopRequest(stop: () => void, outlivesParent: () => boolean): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, stop);
   onTerminalGone(stop);
-  onParentGone(stop);
+  onParentGone(() => {
+    if (!outlivesParent()) stop();
+  });
   // The IPC channel alone must not keep this process alive.
   process.channel?.unref();
 }
 
 function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): Generator<string> {
   const seconds = (elapsedMs / 1000).toFixed(1);
+  const stop = isDetached()
+    ? `Run \`keelson down --data-dir ${quoteForShell(flags.dataDir)}\``
+    : 'Press Ctrl-C';
   yield `keelson ${packageVersion()}: cluster ${info.clusterId} in ${info.dataDir}`;
   for (const { name, addresses, pid } of info.processes) {
     yield `  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`;
   }
   if (flags.etcdServers !== undefined) yield `  storage: etcd at ${flags.etcdServers.join(' ')}`;
   if (info.api === undefined) {
-    yield `Ready in ${seconds} s, without an API server. Press Ctrl-C to stop.`;
+    yield `Ready in ${seconds} s, without an API server. ${stop} to stop.`;
     return;
   }
   const front = flags.apiservers > 1 ? ' (load balancer for all API servers)' : '';
   yield `Ready in ${seconds} s. Kubernetes API: ${info.api.url}${front}`;
-  yield 'Press Ctrl-C to stop; data is kept. For kubectl:';
+  yield `${stop} to stop; data is kept. For kubectl:`;
   yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
 }
 

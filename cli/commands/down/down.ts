@@ -1,0 +1,8 @@
+/** `keelson down`: stops the `keelson up` that runs on a data directory. */
+import { stopCluster } from '../../../runtime/cluster/stop-cluster';
+import { print } from '../../output/print';
+
+/** Stops the cluster. One that is not running is no error. */
+export async function runDown(dataDir: string): Promise<void> {
+  print((await stopCluster(dataDir)) ? 'stopped' : 'not running');
+}

@@ -1,0 +1,52 @@
+/** `keelson up --detach`: runs the same command line in a new session and reports its start. */
+import { spawn } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
+import { print } from '../../output/print';
+
+const DETACHED_VARIABLE = 'KEELSON_DETACHED';
+
+type StartEvent =
+  | { readonly kind: 'line'; readonly line: string }
+  | { readonly kind: 'failed'; readonly message: string }
+  | { readonly kind: 'ready' };
+
+/** Whether this is the background process. */
+export function isDetached(): boolean {
+  return process.env[DETACHED_VARIABLE] !== undefined;
+}
+
+/** Reports to the command that started this background process, if it is still waiting. */
+export function reportStart(event: StartEvent): void {
+  if (isDetached() && process.connected) process.send?.(event, undefined, {}, () => undefined);
+}
+
+/** Resolves when the background process is ready; rejects once it has exited. */
+export function startDetached(dataDir: string): Promise<void> {
+  const { logs } = dataPaths(dataDir);
+  makePrivateDirectory(logs);
+  const logFile = join(logs, 'up.log');
+  const log = openSync(logFile, 'a', 0o600);
+  const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
+    detached: true,
+    stdio: ['ignore', log, log, 'ipc'],
+    env: { ...process.env, [DETACHED_VARIABLE]: '1' },
+  });
+  closeSync(log);
+  let failure = `The cluster stopped before it was ready; see ${logFile}.`;
+  return new Promise((resolve, reject) => {
+    child.on('error', reject);
+    child.on('close', () => reject(new CommandError(failure)));
+    child.on('message', (event: StartEvent) => {
+      if (event.kind === 'line') print(event.line);
+      else if (event.kind === 'failed') failure = event.message;
+      else {
+        child.disconnect();
+        child.unref();
+        resolve();
+      }
+    });
+  });
+}

@@ -1,0 +1,58 @@
+/** Stops a cluster from another process. Only the lock is trusted: `up.json` may be a copy's. */
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { lockDirectory, RealClock } from '../../base/node';
+import { delay } from '../../base/ports/clock';
+import { dataPaths, requireClusterFile } from '../data-dir/data-directory';
+
+/** Longer than the supervisor's grace periods together. */
+const TIMEOUT_MS = 30_000;
+const POLL_MS = 50;
+
+/** Sends SIGTERM to the supervisor and waits for it. Returns false if none was running. */
+export async function stopCluster(dataDir: string): Promise<boolean> {
+  const paths = dataPaths(dataDir);
+  requireClusterFile(paths);
+  const holder = await holderOf(paths.root);
+  if (holder === undefined) return false;
+  const pid = Number(/^process (\d+)/.exec(holder)?.[1] ?? 0);
+  if (pid === 0 || !mayHaveOpen(pid, join(paths.root, 'lock'))) {
+    throw new CommandError(
+      `Cannot stop the cluster in ${paths.root} (${holder}): it belongs to another container, ` +
+        'another user or keelson 0.1.0. Send it SIGTERM where it runs.',
+    );
+  }
+  process.kill(pid, 'SIGTERM');
+  const clock = new RealClock();
+  const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
+  while ((await holderOf(paths.root)) !== undefined) {
+    if (clock.monotonicMs() > deadlineMs) {
+      throw new CommandError(`Process ${pid} did not stop within ${TIMEOUT_MS / 1000} s.`);
+    }
+    await delay(clock, POLL_MS);
+  }
+  return true;
+}
+
+async function holderOf(directory: string): Promise<string | undefined> {
+  const lock = await lockDirectory(directory);
+  if ('heldBy' in lock) return lock.heldBy ?? 'unknown process';
+  await lock.release();
+  return undefined;
+}
+
+/** On Linux, a PID from another PID namespace can name an unrelated process in this one. */
+function mayHaveOpen(pid: number, file: string): boolean {
+  if (process.platform !== 'linux') return true;
+  try {
+    const { dev, ino } = statSync(file);
+    return readdirSync(`/proc/${pid}/fd`).some((fd) => {
+      const open = statSync(`/proc/${pid}/fd/${fd}`, { throwIfNoEntry: false });
+      return open?.dev === dev && open.ino === ino;
+    });
+  } catch {
+    // No such process, or another user's.
+    return false;
+  }
+}
