@@ -6,6 +6,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealDisk, systemRandom } from '../../base/node';
+import type { OnProgress } from '../../store/backup/progress';
 import { planRestore, restoreMember } from '../../store/backup/restore';
 import { LOOPBACK } from '../cluster/options';
 import {
@@ -36,12 +37,13 @@ export interface RestoredCluster {
 export async function restoreCluster(
   path: string,
   options: RestoreOptions,
+  onProgress?: OnProgress,
 ): Promise<RestoredCluster> {
   installNativeCrc32();
   const { root } = dataPaths(options.dataDir);
   const building = dataPaths(`${root}.restoring`);
   checkTarget(root, building.root);
-  const plan = await planRestore(path, options.bumpRevision);
+  const plan = await planRestore(path, options.bumpRevision, onProgress);
   const cluster = await newCluster(options.replicas, LOOPBACK, systemRandom().random);
   makePrivateDirectory(building.root);
   try {
@@ -50,7 +52,9 @@ export async function restoreCluster(
       const identity = { clusterId: cluster.clusterId, memberId, name };
       makePrivateDirectory(directory);
       await withMemberStorage(directory, identity, (member) =>
-        restoreMember(member, plan, cluster.members),
+        restoreMember(member, plan, cluster.members, (step, bytes) =>
+          onProgress?.(`${step} ${name}`, bytes),
+        ),
       );
       writeMemberFile(directory, identity);
     }

@@ -1,5 +1,6 @@
 /** Saves and inspects snapshot files. */
 import { installNativeCrc32, RealClock } from '../../base/node';
+import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
 import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
@@ -21,19 +22,25 @@ export interface SnapshotSummary {
 export async function saveSnapshot(
   path: string,
   options: StoreOptions & { readonly serializable?: boolean },
+  onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
   const { network, endpoints } = openStoreAccess(options);
   const { serializable = false } = options;
   const clock = new RealClock();
-  return summaryOf(await downloadSnapshot(path, { network, clock, endpoints, serializable }));
+  return summaryOf(
+    await downloadSnapshot(path, { network, clock, endpoints, serializable, onProgress }),
+  );
 }
 
 /** Verifies a whole snapshot file; throws if it is corrupt. */
-export async function inspectSnapshot(path: string): Promise<SnapshotSummary> {
+export async function inspectSnapshot(
+  path: string,
+  onProgress?: OnProgress,
+): Promise<SnapshotSummary> {
   installNativeCrc32();
   const file = await openSnapshotFile(path);
-  return summaryOf({ file, check: await checkSnapshotFile(file) });
+  return summaryOf({ file, check: await checkSnapshotFile(file, onProgress) });
 }
 
 function summaryOf({ file, check }: CheckedSnapshot): SnapshotSummary {

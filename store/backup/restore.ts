@@ -5,6 +5,7 @@ import type { Revision } from '..';
 import { StateRestore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
+import type { OnProgress } from './progress';
 
 /** A verified snapshot, and the revision at which the new cluster starts. */
 export interface RestorePlan {
@@ -14,9 +15,13 @@ export interface RestorePlan {
 }
 
 /** Verifies the whole file before anything is written. */
-export async function planRestore(path: string, bumpRevision: number): Promise<RestorePlan> {
+export async function planRestore(
+  path: string,
+  bumpRevision: number,
+  onProgress?: OnProgress,
+): Promise<RestorePlan> {
   const file = await openSnapshotFile(path);
-  const { header, keys } = await checkSnapshotFile(file);
+  const { header, keys } = await checkSnapshotFile(file, onProgress);
   const revision = header.applied.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) {
     throw new CommandError(
@@ -32,6 +37,7 @@ export async function restoreMember(
   member: OfflineMember,
   { file, revision }: RestorePlan,
   members: ConstructorParameters<typeof StateRestore>[0]['members'],
+  onProgress?: OnProgress,
 ): Promise<void> {
   const restore = new StateRestore({
     engine: await member.engines.open(),
@@ -40,6 +46,11 @@ export async function restoreMember(
     members,
     revision,
   });
-  for await (const piece of readState(file)) await restore.write(piece);
+  let bytes = 0;
+  for await (const piece of readState(file)) {
+    await restore.write(piece);
+    bytes += piece.length;
+    onProgress?.('restoring', bytes);
+  }
   await createLog(walOptions(member), (await restore.finish()) as SnapshotMeta);
 }

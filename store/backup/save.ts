@@ -6,6 +6,7 @@ import { isStoreError } from '..';
 import { SnapshotCheck } from '../state';
 import { openRemoteSnapshot, type SnapshotReading } from '../wire';
 import { writeSnapshotFile, type SnapshotFile } from './snapshot-file';
+import type { OnProgress } from './progress';
 
 /** Where to get the snapshot. */
 export interface SaveOptions {
@@ -14,6 +15,7 @@ export interface SaveOptions {
   readonly endpoints: readonly string[];
   /** Accept one replica's possibly stale state; works without quorum. */
   readonly serializable: boolean;
+  readonly onProgress?: OnProgress | undefined;
 }
 
 /** A snapshot file whose contents passed all checks. */
@@ -52,14 +54,14 @@ export async function downloadSnapshot(
 async function saveFrom(
   address: string,
   path: string,
-  { network, clock, serializable }: SaveOptions,
+  { network, clock, serializable, onProgress }: SaveOptions,
 ): Promise<CheckedSnapshot> {
   const options = { network, clock, address, serializable, silenceMs: SILENCE_MS };
   const reading = await openRemoteSnapshot(options);
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
     const check = new SnapshotCheck(reading.header);
-    const bytes = await writeSnapshotFile(path, head, checkedPieces(reading, check));
+    const bytes = await writeSnapshotFile(path, head, checkedPieces(reading, check, onProgress));
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {
     reading.close();
@@ -70,11 +72,13 @@ async function saveFrom(
 async function* checkedPieces(
   reading: SnapshotReading,
   check: SnapshotCheck,
+  onProgress?: OnProgress,
 ): AsyncGenerator<Uint8Array> {
   for (;;) {
     const piece = await reading.next();
     if (piece === undefined) break;
     check.look(piece);
+    onProgress?.('saving', check.offset);
     yield piece;
   }
   check.finish();

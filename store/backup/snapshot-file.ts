@@ -21,6 +21,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
 import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
+import type { OnProgress } from './progress';
 
 const MAGIC = utf8('keelsnap');
 const VERSION = 1;
@@ -149,7 +150,10 @@ export async function* readState({
 }
 
 /** Reads all of a file; fails with the place of the first damage. */
-export async function checkSnapshotFile(file: SnapshotFile): Promise<SnapshotCheck> {
+export async function checkSnapshotFile(
+  file: SnapshotFile,
+  onProgress?: OnProgress,
+): Promise<SnapshotCheck> {
   const { path, header, bytes, paddingBytes } = file;
   const start = stateOffset(header);
   const hash = createHash('sha256').update(encodeHead(file, versionOf(file)));
@@ -158,6 +162,7 @@ export async function checkSnapshotFile(file: SnapshotFile): Promise<SnapshotChe
     for await (const piece of readState(file)) {
       hash.update(piece);
       check.look(piece);
+      onProgress?.('checking', check.offset);
     }
     check.finish();
   } catch (error) {

@@ -6,6 +6,7 @@ import { isStoreError } from '..';
 import { META_KEYS } from '../mvcc';
 import { SnapshotCheck, StateStore } from '../state';
 import type { OfflineMember } from './offline-member';
+import type { OnProgress } from './progress';
 
 /** What an intact member holds. */
 export interface VerifiedMember {
@@ -22,13 +23,16 @@ const STATE_REMEDY =
   'latest backup (keelson snapshot restore)';
 
 /** Reads every record; throws a `CommandError` that names the corruption and its remedy. */
-export async function verifyMember(member: OfflineMember): Promise<VerifiedMember> {
+export async function verifyMember(
+  member: OfflineMember,
+  onProgress?: OnProgress,
+): Promise<VerifiedMember> {
   const log = await inspectLog(member.disk, 'wal');
   if (log.damage !== undefined) {
     const { name, at, what } = log.damage;
     throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
   }
-  const state = await verifyState(member);
+  const state = await verifyState(member, onProgress);
   checkBothFit(log, state);
   return { revision: state.revision, keys: state.keys, lastIndex: log.log.lastIndex() };
 }
@@ -41,7 +45,10 @@ interface SoundState {
   readonly keys: number;
 }
 
-async function verifyState({ disk, engines, clusterId }: OfflineMember): Promise<SoundState> {
+async function verifyState(
+  { disk, engines, clusterId }: OfflineMember,
+  onProgress?: OnProgress,
+): Promise<SoundState> {
   // Opening would make a new one.
   if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) {
     throw damagedState('the database is missing');
@@ -51,7 +58,7 @@ async function verifyState({ disk, engines, clusterId }: OfflineMember): Promise
     if (engine.getSync(META_KEYS.applied) === undefined)
       throw damagedState('the database is empty');
     const store = await StateStore.open({ engine, clusterId });
-    const { keys } = await readAll(store);
+    const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
     return { index: store.applied().index, installedIndex, revision: store.revision(), keys };
   } catch (error) {
@@ -62,13 +69,14 @@ async function verifyState({ disk, engines, clusterId }: OfflineMember): Promise
 }
 
 /** As a snapshot would be taken and received: every record, and all of them together. */
-async function readAll(store: StateStore): Promise<SnapshotCheck> {
+async function readAll(store: StateStore, onProgress?: OnProgress): Promise<SnapshotCheck> {
   const source = store.export();
   const check = new SnapshotCheck(source.header);
   for (;;) {
     const piece = await source.next(1024 * 1024);
     if (piece === undefined) break;
     check.look(piece);
+    onProgress?.('verifying', check.offset);
   }
   check.finish();
   source.close();

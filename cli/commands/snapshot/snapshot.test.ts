@@ -243,3 +243,16 @@ t.test('a restored cluster elects a leader and goes on above the old revisions',
   await ended;
   await disk.close();
 });
+
+t.test('restore and verify show progress on a terminal, and clear it', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  const dataDir = join(root, 'restored');
+  t.intercept(process.stderr, 'isTTY', { value: true });
+  const writes = t.capture(process.stderr, 'write', () => true);
+  await runSnapshotRestore(path, { dataDir, replicas: 1, bumpRevision: 1 });
+  await runVerify(dataDir);
+  t.same(
+    writes().map(({ args }) => String(args[0]).replace('\r\u001b[K', '')),
+    ['checking: 0 MiB', 'restoring replica-1: 0 MiB', '', 'verifying: 0 MiB', ''],
+  );
+});

@@ -5,6 +5,7 @@ import {
   type SnapshotSummary,
 } from '../../../runtime/admin/snapshot';
 import type { StoreOptions } from '../../../runtime/options';
+import { withProgress } from '../../output/progress-line';
 
 /** The form of the answer. */
 export interface SnapshotOutputFlags {
@@ -18,12 +19,12 @@ export interface SnapshotSaveFlags extends StoreOptions, SnapshotOutputFlags {
 
 /** Saves a snapshot and prints its summary. */
 export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): Promise<void> {
-  printSummary(await saveSnapshot(path, flags), flags, 'saved');
+  printSummary(await withProgress((show) => saveSnapshot(path, flags, show)), flags, 'saved');
 }
 
 /** Verifies a snapshot and prints its summary. */
 export async function runSnapshotInspect(path: string, flags: SnapshotOutputFlags): Promise<void> {
-  printSummary(await inspectSnapshot(path), flags, 'is valid');
+  printSummary(await withProgress((show) => inspectSnapshot(path, show)), flags, 'is valid');
 }
 
 function printSummary(

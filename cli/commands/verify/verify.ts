@@ -5,6 +5,7 @@ import { withStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
 import { verifyMember } from '../../../store/backup/verify';
 import { print } from '../../output/print';
+import { withProgress } from '../../output/progress-line';
 
 /** Checks one member's directory, or all members of a cluster. Exits with 1 if any check fails. */
 export async function runVerify(directory: string): Promise<void> {
@@ -14,7 +15,9 @@ export async function runVerify(directory: string): Promise<void> {
   for (const root of roots) {
     const name = basename(root);
     try {
-      const { revision, keys, lastIndex } = await withStoppedMember(root, 'verify', verifyMember);
+      const { revision, keys, lastIndex } = await withStoppedMember(root, 'verify', (member) =>
+        withProgress((show) => verifyMember(member, show)),
+      );
       print(`${name}: ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
