@@ -116,6 +116,45 @@ t.test('token requests that cannot be are refused as in Kubernetes (K68)', async
   t.equal((await as(api, MASTER, ['GET', `${ACCOUNTS}/a/token`])).status, 405);
 });
 
+t.test('metadata and references in reviews and token requests (K68, K70)', async (t) => {
+  const api = await startGuarded(t);
+  const post = (path: string, body: object) => as(api, MASTER, ['POST', path], { body });
+  const { uid } = (await post(ACCOUNTS, { metadata: { name: 'a' } })).json.metadata;
+  await make(api, '/api/v1/namespaces/default/pods', {
+    metadata: { name: 'p' },
+    spec: { serviceAccountName: 'a', nodeName: 'absent', containers: [{ name: 'c', image: 'i' }] },
+  });
+  const token = `${ACCOUNTS}/a/token`;
+  const reviews = '/apis/authorization.k8s.io/v1';
+  const access = {
+    metadata: { namespace: 'other', uid: 'u' },
+    spec: { user: 'u', resourceAttributes: { namespace: 'default' } },
+  };
+  const cases: [string, object, object][] = [
+    [token, {}, { metadata: { uid } }],
+    [token, { metadata: { uid } }, { kind: 'TokenRequest' }],
+    [token, { metadata: { uid: 'other' } }, { code: 409 }],
+    [token, { metadata: { name: 'b' } }, { code: 422, details: { name: 'a' } }],
+    [token, { metadata: { namespace: 'other' } }, { code: 400 }],
+    [token, { spec: { boundObjectRef: { name: 'p' } } }, { code: 400 }],
+    [token, { spec: { boundObjectRef: { kind: 'Pod' } } }, { code: 400 }],
+    [`${ACCOUNTS}/absent/token`, { spec: { expirationSeconds: 1 } }, { code: 404 }],
+    [`${reviews}/subjectaccessreviews`, access, { status: { allowed: false } }],
+    [`${reviews}/namespaces/default/localsubjectaccessreviews`, access, { code: 400 }],
+  ];
+  for (const [path, body, expected] of cases) {
+    t.has((await post(path, body)).json, expected, `${path} ${JSON.stringify(body)}`);
+  }
+
+  const rules = await post(`${reviews}/selfsubjectrulesreviews`, { spec: { namespace: 'a' } });
+  t.strictSame(rules.json.spec, {});
+
+  const bound = await post(token, { spec: { boundObjectRef: { kind: 'Pod', name: 'p' } } });
+  const { text } = await whoIs(api, reviewed(bound).status.token);
+  t.match(text, 'node-name":["absent"]');
+  t.notMatch(text, 'node-uid');
+});
+
 t.test('TokenReview tells whose token it is and for whom (K68, K70)', async (t) => {
   const api = await startGuarded(t);
   const { token } = await newToken(api, 'robot', { audiences: ['vault'] });

@@ -117,7 +117,7 @@ function userOf({ jti, 'kubernetes.io': about }: TokenClaims): UserInfo {
       ? {}
       : {
           [`authentication.kubernetes.io/${kind}-name`]: [ref.name],
-          [`authentication.kubernetes.io/${kind}-uid`]: [ref.uid],
+          ...(ref.uid !== '' && { [`authentication.kubernetes.io/${kind}-uid`]: [ref.uid] }),
         };
   return {
     name: serviceAccountUser({ namespace, name: serviceaccount.name }),

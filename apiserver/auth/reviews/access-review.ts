@@ -33,8 +33,7 @@ export function localSubjectAccessReview(authorizer: Authorizer): Review {
       ...subjectProblems(spec),
       ...placeProblems(spec, namespace),
     ]);
-    const local = { ...object, metadata: { ...object.metadata, namespace } };
-    return answer(authorizer, local, subjectOf(spec));
+    return answer(authorizer, object, subjectOf(spec));
   };
 }
 

@@ -18,7 +18,7 @@ export function selfSubjectRulesReview(authorizer: Authorizer): Review {
       resourceRules: rules.filter((rule) => !isAboutPaths(rule)).map(resourceRule),
       ...(problems.length === 0 ? {} : { evaluationError: problems.join(', ') }),
     };
-    return { ...object, status };
+    return { ...object, metadata: {}, spec: {}, status };
   };
 }
 

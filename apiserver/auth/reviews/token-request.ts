@@ -7,6 +7,7 @@ import { invalidField, type FieldError } from '../../machinery/field-error';
 import {
   JsonNumber,
   type GroupResource,
+  type Json,
   type JsonObject,
   type KubernetesObject,
 } from '../../machinery/object';
@@ -27,6 +28,8 @@ export interface TokenRequestParts {
   readonly newId: () => string;
 }
 
+const GROUP = 'authentication.k8s.io';
+
 const LIFETIME_SECONDS = 3_600;
 const LIFETIME_SECONDS_MIN = 600;
 const LIFETIME_SECONDS_MAX = 2 ** 32;
@@ -43,12 +46,15 @@ export function tokenRequest(parts: TokenRequestParts): Review {
   return async (request) => {
     const { name, namespace } = request;
     const nowMs = parts.clock.wallMs();
-    const completed = completeRequest(request, { audiences: parts.tokens.audiences, nowMs });
-    refuse([...lifetimeProblems(lifetimeOf(completed)), ...identityProblems(request)]);
+    reject(name, nameProblems(request));
     const account = await find(parts, 'serviceaccounts', { namespace, name });
-    const object = await request.admit(withAccountUid(completed, account));
+    checkAccountUid(request, account);
+    const { audiences } = parts.tokens;
+    const completed = completeRequest(request, account, { audiences, nowMs });
+    reject('', lifetimeProblems(lifetimeOf(completed)));
+    const object = await request.admit(completed);
     const expirationSeconds = lifetimeOf(object);
-    const bound = await boundObjects(parts, request, objectAt(object, 'spec', 'boundObjectRef'));
+    const bound = await boundObjects(parts, request, valueAt(object, 'spec', 'boundObjectRef'));
     const now = Math.floor(nowMs / 1000);
     const claims: TokenClaims = {
       aud: textsAt(object, 'spec', 'audiences'),
@@ -70,26 +76,21 @@ export function tokenRequest(parts: TokenRequestParts): Review {
   };
 }
 
-/** A uid in the request is a precondition. */
-function withAccountUid(request: KubernetesObject, account: KubernetesObject): KubernetesObject {
-  const { uid = '', name = '' } = account.metadata;
-  const asked = request.metadata.uid ?? uid;
-  if (asked === uid) return { ...request, metadata: { ...request.metadata, uid } };
-  const why =
-    `the UID in the token request (${asked}) does not match ` +
-    `the UID of the service account (${uid})`;
-  throw conflict({ group: 'authentication.k8s.io', resource: 'TokenRequest' }, name, why);
-}
-
 /** The request with all that its sender left open: admission sees what is going to be signed. */
 function completeRequest(
-  { object, name, namespace }: ReviewRequest,
+  { object, namespace }: ReviewRequest,
+  account: KubernetesObject,
   { audiences, nowMs }: { readonly audiences: readonly string[]; readonly nowMs: number },
 ): KubernetesObject {
   const given = textsAt(object, 'spec', 'audiences');
   return {
     ...object,
-    metadata: { ...object.metadata, name, namespace, creationTimestamp: formatTime(nowMs) },
+    metadata: {
+      ...object.metadata,
+      ...referenceTo(account),
+      namespace,
+      creationTimestamp: formatTime(nowMs),
+    },
     spec: {
       ...objectAt(object, 'spec'),
       audiences: given.length === 0 ? audiences : given,
@@ -102,15 +103,18 @@ function completeRequest(
 async function boundObjects(
   parts: TokenRequestParts,
   { name, namespace }: ReviewRequest,
-  ref: JsonObject,
+  ref: Json | undefined,
 ): Promise<Pick<TokenClaims['kubernetes.io'], 'pod' | 'secret' | 'node'>> {
+  if (ref === undefined) return {};
   const kind = textAt(ref, 'kind');
-  if (kind === '') return {};
-  const resource = textAt(ref, 'apiVersion') === 'v1' ? BOUND_KINDS.get(kind) : undefined;
+  const apiVersion = textAt(ref, 'apiVersion');
+  const groupVersion = apiVersion.includes('/') ? apiVersion : `/${apiVersion}`;
+  // Only the group must match, so the version may be left out.
+  const resource = groupVersion.startsWith('/') ? BOUND_KINDS.get(kind) : undefined;
   if (resource === undefined) {
-    const type = `${textAt(ref, 'apiVersion')}, Kind=${kind}`;
-    throw badRequest(`cannot bind token to object of type ${type}`);
+    throw badRequest(`cannot bind token to object of type ${groupVersion}, Kind=${kind}`);
   }
+  if (textAt(ref, 'name') === '') throw badRequest('Name parameter required.');
   const place = kind === 'Node' ? '' : namespace;
   const found = await find(parts, resource, { namespace: place, name: textAt(ref, 'name') });
   const spec = objectAt(found, 'spec');
@@ -131,15 +135,15 @@ async function boundObjects(
   return { [kind.toLowerCase()]: referenceTo(found), ...(await nodeOf(parts, spec)) };
 }
 
-/** The node that a pod runs on, if it is known. */
+/** The node that a pod is bound to. It has no UID if the Node does not exist. */
 async function nodeOf(
   { storageOf }: TokenRequestParts,
   podSpec: JsonObject,
 ): Promise<{ readonly node?: TokenReference }> {
   const name = textAt(podSpec, 'nodeName');
   if (name === '') return {};
-  const node = await storageOf({ group: '', resource: 'nodes' }).get(name, { kind: 'any' });
-  return node === undefined ? {} : { node: referenceTo(node.object) };
+  const node = await storageOf({ group: '', resource: 'nodes' }).get(name, { kind: 'consistent' });
+  return { node: node === undefined ? { name, uid: '' } : referenceTo(node.object) };
 }
 
 async function find(
@@ -176,19 +180,25 @@ function lifetimeProblems(seconds: number): readonly FieldError[] {
   return [];
 }
 
-/** The body may repeat what the URL says, and nothing else. */
-function identityProblems({ object, name, namespace }: ReviewRequest): readonly FieldError[] {
-  const expected = { name, namespace };
-  return (['name', 'namespace'] as const).flatMap((field) => {
-    const given = object.metadata[field] ?? '';
-    if (given === '' || given === expected[field]) return [];
-    const text = `must match the service account ${field} if specified`;
-    return [invalidField(`metadata.${field}`, given, text)];
-  });
+function nameProblems({ object, name }: ReviewRequest): readonly FieldError[] {
+  const given = object.metadata.name ?? name;
+  if (given === name) return [];
+  return [invalidField('metadata.name', given, 'must match the service account name if specified')];
 }
 
-function refuse(errors: readonly FieldError[]): void {
+/** A UID in the request guards against an account that was recreated under the same name. */
+function checkAccountUid({ object }: ReviewRequest, account: KubernetesObject): void {
+  const { name, uid } = referenceTo(account);
+  const given = object.metadata.uid ?? uid;
+  if (given === uid) return;
+  const why =
+    `the UID in the token request (${given}) does not match ` +
+    `the UID of the service account (${uid})`;
+  throw conflict({ group: GROUP, resource: 'TokenRequest' }, name, why);
+}
+
+function reject(name: string, errors: readonly FieldError[]): void {
   if (errors.length === 0) return;
   const causes = errors.map((error) => ({ ...error }));
-  throw invalid({ group: 'authentication.k8s.io', kind: 'TokenRequest' }, '', causes);
+  throw invalid({ group: GROUP, kind: 'TokenRequest' }, name, causes);
 }

@@ -5,6 +5,7 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import { objectAt } from '../../machinery/fields';
 import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
+import { withMetadata } from '../../registry';
 import { KindCodec } from '../../schema';
 import { readObject } from '../encoding/body';
 import { PLAIN } from '../encoding/negotiate';
@@ -13,7 +14,7 @@ import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import { parseWriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
-import { writeContext } from './write-context';
+import { checkNamespace, withNamespace, writeContext } from './write-context';
 
 /** Answers the review of the body. */
 export async function handleReview(
@@ -24,13 +25,17 @@ export async function handleReview(
   const representation = representationFor(context, PLAIN);
   const options = parseWriteOptions(context.request.query, 'CreateOptions');
   const { fieldValidation, isDryRun } = options;
-  const object = await readObject(context, parts.limits.requestBodyBytesMax, {
+  const body = await readObject(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
     kind,
     fieldValidation,
   });
   const { user, info } = context;
   const { namespace, name } = info;
+  const scope = { isNamespaced: namespace !== '' };
+  checkNamespace(scope, body, namespace);
+  const sent = info.subresource === '' ? withoutSystemFields(body) : body;
+  const object = withNamespace(scope, sent, namespace);
   // The tokens that this server fills Secrets with are nobody's request, as in Kubernetes.
   const admit = async (completed: KubernetesObject): Promise<KubernetesObject> =>
     parts.isOwn(context.request)
@@ -50,6 +55,17 @@ export async function handleReview(
   const metadata = { ...objectAt(result, 'metadata'), managedFields };
   const document = new KindCodec(parts.types, kind).marshal({ ...result, metadata });
   return documentResponse(context, representation, { status: 201, document });
+}
+
+/** As in any create. A subresource keeps them, because they refer to its parent. */
+function withoutSystemFields(object: KubernetesObject): KubernetesObject {
+  return withMetadata(object, {
+    uid: undefined,
+    creationTimestamp: undefined,
+    deletionTimestamp: undefined,
+    deletionGracePeriodSeconds: undefined,
+    selfLink: undefined,
+  });
 }
 
 /** Kubernetes responds to these with a new object, which has no managers. */

@@ -32,7 +32,7 @@ export function writeContext(
 
 /** K42, K43: an object that names a namespace must name the URL's. */
 export function checkNamespace(
-  { isNamespaced }: ResourceDefinition,
+  { isNamespaced }: Pick<ResourceDefinition, 'isNamespaced'>,
   { metadata }: KubernetesObject,
   namespace: string,
 ): void {
@@ -45,7 +45,7 @@ export function checkNamespace(
 
 /** The object in the URL's namespace, or without one if its resource has cluster scope. */
 export function withNamespace(
-  definition: ResourceDefinition,
+  definition: Pick<ResourceDefinition, 'isNamespaced'>,
   object: KubernetesObject,
   namespace: string,
 ): KubernetesObject {
