@@ -63,12 +63,27 @@ function structSchema(table: TypeTable, clientNode: ClientNode, name: string): S
     ...(required.length > 0 && { required: required.map((field) => field.name) }),
     ...(fields.length > 0 && { properties }),
     ...mergeExtensions(typeOf(table, name)),
+    ...(typeOf(table, name).union && { 'x-kubernetes-unions': [unionOf(fields)] }),
   };
+}
+
+function unionOf(fields: readonly TableField[]): object {
+  const members = fields.filter((field) => field.discriminator !== true);
+  return {
+    discriminator: fields.find((field) => field.discriminator)?.name,
+    'fields-to-discriminateBy': Object.fromEntries(
+      members.map(({ name }) => [name, capitalize(name)]),
+    ),
+  };
+}
+
+function capitalize(word: string): string {
+  return word.charAt(0).toUpperCase() + word.slice(1);
 }
 
 /** client-node calls `core.v1.Pod` `V1Pod`, and adds the group where two have the name. */
 function modelOf(clientNode: ClientNode, qualified: string): Model | undefined {
-  const parts = qualified.split('.').map((part) => part.charAt(0).toUpperCase() + part.slice(1));
+  const parts = qualified.split('.').map(capitalize);
   return clientNode.model(parts.join('')) ?? clientNode.model(parts.slice(1).join(''));
 }
 

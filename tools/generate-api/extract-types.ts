@@ -115,6 +115,7 @@ class TypeExtractor implements TypeTable {
       underlying: underlying === 'struct' ? underlying : this.#resolve(underlying, scope),
       fields,
       ...(markers.has('enum') && { enum: [...new Set(values)].sort() }),
+      ...(markers.has('union') && { union: true }),
       ...(markers.has('protobuf.nullable') && { wrapped: true }),
       ...mergeAttributes(markers),
     };
@@ -138,6 +139,7 @@ class TypeExtractor implements TypeTable {
       ...(options.includes('omitempty') && { omitempty: true }),
       ...(options.includes('omitzero') && { omitzero: true }),
       ...((markers.has('required') || !isOptional) && { required: true }),
+      ...(markers.has('unionDiscriminator') && { discriminator: true }),
       ...(defaultText !== undefined && { default: this.#defaultValue(defaultText, scope) }),
       ...mergeAttributes(markers),
       ...(patchStrategy !== undefined && { patchStrategy }),

@@ -28,6 +28,8 @@ export interface MergeAttributes {
 /** A field, with what only OpenAPI needs. */
 export interface TableField extends FieldFacts, MergeAttributes {
   readonly required?: true;
+  /** Its value names the member of a union that is set. */
+  readonly discriminator?: true;
   readonly default?: unknown;
 }
 
@@ -35,6 +37,7 @@ export interface TableField extends FieldFacts, MergeAttributes {
 export interface TableType extends TypeFacts, MergeAttributes {
   readonly fields: readonly TableField[];
   readonly enum?: readonly string[];
+  readonly union?: true;
 }
 
 /** A Go package. */

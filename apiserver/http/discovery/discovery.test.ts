@@ -300,6 +300,14 @@ t.test('OpenAPI schemas carry patch keys, list types and texts (K60)', (t) => {
     'x-kubernetes-patch-merge-key': 'name',
     'x-kubernetes-patch-strategy': 'merge',
   });
+  t.has(components.schemas['io.k8s.api.core.v1.SeccompProfile'], {
+    'x-kubernetes-unions': [
+      {
+        discriminator: 'type',
+        'fields-to-discriminateBy': { localhostProfile: 'LocalhostProfile' },
+      },
+    ],
+  });
   t.strictSame(podSpec?.required, ['containers']);
   t.match(podSpec?.properties?.['resourceClaims'], { 'x-kubernetes-patch-merge-key': 'name' });
   const port = components.schemas['io.k8s.apimachinery.pkg.util.intstr.IntOrString'];
