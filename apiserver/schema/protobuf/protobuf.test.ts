@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { Root, Writer } from 'protobufjs';
 import t from 'tap';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { packageRoot } from '../../../base/node/package-info';
 import { canonicalJson } from '../../machinery/json';
 import {
   apiVersionOf,
@@ -215,8 +216,12 @@ t.test('the bytes of kubectl 1.36 say what its JSON says (K31, T2)', (t) => {
 });
 
 // The folder `testdata/HEAD` of the Go module k8s.io/api: every kind, with every field set.
-const fixtures = process.env['KEELSON_API_FIXTURES'] ?? '';
-const skip = !existsSync(fixtures) && 'KEELSON_API_FIXTURES does not name k8s.io/api/testdata/HEAD';
+const fixtures =
+  process.env['KEELSON_API_FIXTURES'] ??
+  join(packageRoot(), '../shared/cases/kubernetes-api-fixtures');
+const skip =
+  !existsSync(fixtures) &&
+  `${fixtures} is absent: set KEELSON_API_FIXTURES to k8s.io/api/testdata/HEAD`;
 
 t.test("Kubernetes' fixtures decode to their JSON and encode to their bytes", { skip }, (t) => {
   const names = readdirSync(fixtures).filter((name) => /\.v\d+\.\w+\.pb$/.test(name));
