@@ -46,7 +46,7 @@ function generatedLabels({ name = '', uid = '' }: ObjectMeta): Readonly<Record<s
 /** Unless the client brings its own selector, a job's pods are those with the job's uid. */
 function withGeneratedSelector(job: KubernetesObject): KubernetesObject {
   if (isTrueAt(job, 'spec', 'manualSelector')) return job;
-  const { name = '', uid = '', labels } = job.metadata;
+  const { name = '', uid = '', labels, generateName } = job.metadata;
   const generated = generatedLabels(job.metadata);
   const labelled = ensured('template', ensured('metadata', ensured('labels', absent(generated))));
   const selecting = ensured(
@@ -54,11 +54,13 @@ function withGeneratedSelector(job: KubernetesObject): KubernetesObject {
     ensured('matchLabels', absent({ [`${PREFIX}controller-uid`]: uid })),
   );
   const prepared = { ...job, spec: selecting(labelled(objectAt(job, 'spec'))) };
-  // A job that inherits its template's labels gets the generated ones with them.
+  // A job that inherits its template's labels gets the generated ones with them: in k8s
+  // the two share one map, unless the job was copied to generate its name.
   const inherits =
     labels === undefined
       ? labelValueProblems(name).length === 0
-      : labels === valueAt(job, 'spec', 'template', 'metadata', 'labels');
+      : generateName === undefined &&
+        labels === valueAt(job, 'spec', 'template', 'metadata', 'labels');
   return inherits ? withMetadata(prepared, { labels: { ...generated, ...labels } }) : prepared;
 }
 

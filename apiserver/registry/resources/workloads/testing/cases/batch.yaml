@@ -3,6 +3,11 @@ a Job inherits its template's labels with the generated ones:
   metadata: { name: heir }
   has: { metadata.labels.app: a, metadata.labels.job-name: heir, spec.manualSelector: false }
 
+a Job with a generated name inherits only its template's own labels:
+  kind: Job
+  metadata: { generateName: heir- }
+  has: { metadata.labels: { app: a } }
+
 a Job without any labels gets the generated ones:
   kind: Job
   metadata: { name: bare }
