@@ -148,6 +148,15 @@ t.test('keys that are left out have their default; atomic values are one field (
   t.end();
 });
 
+t.test('a map that loses its last field becomes null, without a conflict (K55)', (t) => {
+  const story = new Story();
+  story.apply('other', { labels: {} });
+  story.apply('m', { struct: { x: 1 }, labels: { k: 'v' } });
+  t.equal(story.apply('m', { struct: {} }), undefined);
+  t.strictSame(story.fields, { struct: null, labels: null });
+  t.end();
+});
+
 t.test('null leaves what has parts to its owners, and conflicts with other values (K55)', (t) => {
   const story = new Story();
   const parts = { labels: { k: 'v' }, struct: { x: 1 }, set: ['p'], items: [{ name: 'i' }] };

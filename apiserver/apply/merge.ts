@@ -89,11 +89,17 @@ export function removeFields(type: MergeType, object: JsonObject, fields: FieldS
   return kept;
 }
 
-/** What is left of a value; undefined if it is gone. Emptied, it stays: somebody else owns it. */
+/**
+ * What is left of a value; undefined if it is gone. A map or list that is emptied but still owned
+ * becomes null, as in Kubernetes, where a CRD's schema may then reject it.
+ */
 function remaining(type: MergeType, value: Json, node: FieldSet | undefined): Json | undefined {
   if (node === undefined) return value;
   if (isMember(node)) return undefined;
-  if (isJsonObject(value)) return removeFields(type, value, node);
+  if (isJsonObject(value)) {
+    const kept = removeFields(type, value, node);
+    return Object.keys(kept).length === 0 ? null : kept;
+  }
   if (!isJsonArray(value) || type.list?.isAtomic !== false) return value;
   const { list } = type;
   const left: Json[] = [];
@@ -101,5 +107,5 @@ function remaining(type: MergeType, value: Json, node: FieldSet | undefined): Js
     const each = remaining(list.items, item, childOf(node, name));
     if (each !== undefined) left.push(each);
   }
-  return left;
+  return left.length === 0 ? null : left;
 }
