@@ -60,11 +60,12 @@ t.test('plain writes are owned by whom they name, or by their program (K54)', as
   });
   const { json } = await api.get(`${DEPLOYMENTS}/d`);
   t.match(json.metadata.managedFields, [
-    { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': {} } } },
     { manager: 'hpa', subresource: 'scale', fieldsV1: { 'f:spec': { 'f:replicas': {} } } },
+    { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': {} } } },
     { manager: 'kubectl' },
   ]);
-  t.notMatch(json.metadata.managedFields?.[0]?.['fieldsV1'], { 'f:spec': {} });
+  t.equal(json.metadata.managedFields?.[0]?.['time'], undefined);
+  t.notMatch(json.metadata.managedFields?.[1]?.['fieldsV1'], { 'f:spec': {} });
   t.notMatch(json.metadata.managedFields?.[2], { fieldsV1: { 'f:spec': { 'f:replicas': {} } } });
 });
 
@@ -106,6 +107,30 @@ t.test('apply creates, writes nothing twice, and conflicts with causes (K44, K55
     message: 'Apply failed with 1 conflict: conflict with "two": .spec.replicas',
   });
   t.match((await api.apply(`${DEPLOYMENTS}/d/scale`, 'hpa&force=1', scaled)).json, scaled);
+});
+
+t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) => {
+  const api = await startTestApi(t);
+  const url = `${DEPLOYMENTS}/d`;
+  await api.apply(url, 'one', deployment({}, {}));
+  await api.patch(`${url}/scale?fieldManager=hpa`, 'merge', { spec: { replicas: 3 } });
+  const claimed = await api.apply(url, 'one&dryRun=All', deployment({ replicas: 2 }, {}));
+  t.equal(claimed.status, 200, 'an update of unowned replicas leaves them unowned');
+
+  const metadata = { name: 'd', labels: { of: 'scale' } };
+  const scale = { kind: 'Scale', apiVersion: 'autoscaling/v1', metadata };
+  const steps = [
+    { manager: 'a', spec: { replicas: 4 }, status: 409, replicas: 3 },
+    { manager: 'a&force=true', spec: {}, status: 200, replicas: 3 },
+    { manager: 'a&force=true', spec: { replicas: 4 }, status: 200, replicas: 4 },
+    { manager: 'a', spec: {}, status: 200, replicas: 0 },
+    { manager: 'b', spec: { replicas: 2 }, status: 200, replicas: 2 },
+  ];
+  for (const { manager, spec, status, replicas } of steps) {
+    t.equal((await api.apply(`${url}/scale`, manager, { ...scale, spec })).status, status);
+    t.has((await api.get(url)).json, { spec: { replicas } });
+  }
+  t.notOk('labels' in (await api.get(url)).json.metadata);
 });
 
 t.test('an apply with empty fields takes nothing from others (K55)', async (t) => {

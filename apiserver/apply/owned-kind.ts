@@ -2,6 +2,8 @@
 import { withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
+import { intersection, isNothing, type FieldSet } from './field-set';
+import type { ManagedEntry } from './managed-fields';
 import type { MergeType } from './merge-type';
 
 /** One served version of a resource. */
@@ -21,6 +23,19 @@ export interface OwnedKind {
   writes(field: string): boolean;
   /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */
   readonly unowned?: readonly string[] | undefined;
+  /** The only fields that the subresource shows, as `/scale` shows the replicas. Default: all. */
+  readonly visible?: FieldSet | undefined;
+}
+
+/** The entries as the request's subresource sees them. */
+export function visibleEntries(
+  { visible }: OwnedKind,
+  entries: readonly ManagedEntry[],
+): readonly ManagedEntry[] {
+  if (visible === undefined) return entries;
+  return entries
+    .map((entry) => ({ ...entry, fields: intersection(entry.fields, visible) }))
+    .filter(({ fields }) => !isNothing(fields));
 }
 
 /** Fields of metadata that belong to the server, or say which object it is (K54). */

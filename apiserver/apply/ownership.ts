@@ -21,7 +21,7 @@ export interface OwnedWrite {
   readonly kind: OwnedKind;
   readonly owner: Owner;
   /** RFC 3339, whole seconds. */
-  readonly now: string;
+  readonly now: string | undefined;
   readonly entries: readonly ManagedEntry[];
 }
 

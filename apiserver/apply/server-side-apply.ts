@@ -10,7 +10,7 @@ import {
   type ManagedEntry,
   type Owner,
 } from './managed-fields';
-import type { OwnedKind, VersionForm } from './owned-kind';
+import { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 import {
   applyConfiguration,
   trackUpdate,
@@ -25,7 +25,7 @@ export interface ApplyRequest {
   readonly form: VersionForm;
   readonly owner: Owner;
   /** RFC 3339, whole seconds. */
-  readonly now: string;
+  readonly now: string | undefined;
   /** As it was sent, checked with `configurationProblem`. */
   readonly configuration: JsonObject;
   readonly isForced: boolean;
@@ -60,9 +60,11 @@ function ownersOf(request: ApplyRequest, live: KubernetesObject): readonly Manag
     const message = `failed to decode managed fields: ${entries.invalid}`;
     throw new ApiError({ code: 500, reason: '', message });
   }
-  if (entries.length > 0) return entries;
+  if (visibleEntries(request.kind, entries).length > 0) return entries;
   const owner: Owner = { ...request.owner, manager: beforeFirstApply, operation: 'Update' };
-  return trackUpdate({ ...request, owner, entries }, { old: { metadata: {} }, now: live });
+  const write = { ...request, owner, entries: [] };
+  const initial = trackUpdate(write, { old: { metadata: {} }, now: live });
+  return [...entries, ...visibleEntries(request.kind, initial)];
 }
 
 /** Conflicts about what `kubectl apply` itself set on the client's side are none. */

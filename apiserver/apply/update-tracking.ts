@@ -8,6 +8,7 @@ import {
   writeManagedFields,
   type ManagedEntry,
 } from './managed-fields';
+import { visibleEntries } from './owned-kind';
 import { trackUpdate, type OwnedWrite } from './ownership';
 
 /** A plain write, without the owners there were. */
@@ -21,7 +22,9 @@ export function withOwners(
 ): KubernetesObject {
   const entries = ownersBefore(write, old, object);
   // k8s: an object whose owners are not known stays so until somebody applies to it.
-  if (entries.length === 0 && old !== undefined) return withManagedFields(object, undefined);
+  if (old !== undefined && visibleEntries(write.kind, entries).length === 0) {
+    return withManagedFields(object, writeManagedFields(entries));
+  }
   const owners = trackUpdate({ ...write, entries }, { old: old ?? { metadata: {} }, now: object });
   return withManagedFields(object, writeManagedFields(owners));
 }

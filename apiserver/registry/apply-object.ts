@@ -1,12 +1,13 @@
 /** Server-side apply (K55): an update that is computed from owners, and creates what is absent. */
-import { configurationProblem, serverSideApply } from '../apply';
+import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { apiVersionOf } from '../machinery/object';
 import { ApiError, conflict } from '../machinery/status';
 import { assert } from '../../base/assert';
 import type { UpdateTarget } from './before-update';
-import { ownedKind, ownerOf } from './ownership';
-import { nowText, type StoreParts, type WriteContext } from './store-parts';
+import { entryTime, ownedKind, ownerOf } from './ownership';
+import { applyScale, scaleOf, withoutZeroReplicas } from './scale';
+import type { StoreParts, WriteContext } from './store-parts';
 import { updateObject, type UpdateResult } from './update-object';
 
 /** A configuration on its way. */
@@ -41,8 +42,13 @@ export async function applyObject(
   const kind = ownedKind(parts, context);
   const owner = ownerOf(parts, context, 'Apply');
   const apply = (old: KubernetesObject | undefined): Promise<KubernetesObject> => {
-    const request = { kind, form, owner, now: nowText(parts), configuration, isForced };
-    const object = decode(serverSideApply(request, old ?? { metadata: {} }));
+    const request = { kind, form, owner, now: entryTime(parts, context), configuration, isForced };
+    const live = old ?? { metadata: {} };
+    const object = decode(
+      context.subresource === 'scale'
+        ? applyToScale(parts, request, live)
+        : serverSideApply(request, live),
+    );
     const { uid = '' } = object.metadata;
     if (old === undefined && uid !== '') {
       const why = `the provided object specified uid ${uid}, and no existing object was found`;
@@ -58,4 +64,15 @@ export async function applyObject(
     { target, mayCreate, hasOwners: true, isPatch: true, apply },
     context,
   );
+}
+
+/** A Scale omits zero replicas, so replicas that lose their last manager are 0, not the default. */
+function applyToScale(
+  { definition }: StoreParts,
+  request: ApplyRequest,
+  live: KubernetesObject,
+): KubernetesObject {
+  const paths = definition.custom?.scale;
+  const applied = { metadata: {}, ...serverSideApply(request, withoutZeroReplicas(live, paths)) };
+  return applyScale(applied, scaleOf(applied, paths), paths);
 }

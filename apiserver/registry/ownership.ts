@@ -1,7 +1,7 @@
 /** Who owns which fields of a resource's objects (K54): `apply/` with what the registry knows. */
 import { withOwners, type OwnedKind, type Owner } from '../apply';
 import { apiVersionOf, type KubernetesObject } from '../machinery/object';
-import { withoutZeroReplicas } from './scale';
+import { replicasFieldSet, withoutZeroReplicas } from './scale';
 import { nowText, type StoreParts, type WriteContext } from './store-parts';
 
 /** The resource as a request to one of its subresources can write it (K46). */
@@ -14,8 +14,14 @@ export function ownedKind(
   return {
     version: versions,
     unowned: unownedFields[subresource],
+    visible: subresource === 'scale' ? replicasFieldSet(definition.custom?.scale) : undefined,
     writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
   };
+}
+
+/** The time in the writer's entry. Kubernetes records none for `/scale`. */
+export function entryTime(parts: StoreParts, { subresource }: WriteContext): string | undefined {
+  return subresource === 'scale' ? undefined : nowText(parts);
 }
 
 /** Who writes. */
@@ -38,7 +44,7 @@ export function trackOwners(
   }: { readonly old: KubernetesObject | undefined; readonly object: KubernetesObject },
 ): KubernetesObject {
   const kind = ownedKind(parts, context);
-  const write = { kind, owner: ownerOf(parts, context, 'Update'), now: nowText(parts) };
+  const write = { kind, owner: ownerOf(parts, context, 'Update'), now: entryTime(parts, context) };
   if (context.subresource !== 'scale' || old === undefined) return withOwners(write, old, object);
   const paths = parts.definition.custom?.scale;
   const scaled = withOwners(

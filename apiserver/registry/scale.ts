@@ -78,6 +78,12 @@ export function withoutZeroReplicas(
   return { ...object, ...withValueAt(object, path, undefined) };
 }
 
+/** The desired replicas as a set of managed fields. */
+export function replicasFieldSet({ specReplicasPath }: ScalePaths = builtinPaths): JsonObject {
+  const path = specReplicasPath.split('.').map((name) => `f:${name}`);
+  return withValueAt({}, path, {});
+}
+
 function withValueAt(
   object: JsonObject,
   path: readonly string[],

@@ -3,6 +3,7 @@
  * JSON. What may be said, and in which words it is refused, is here; who owns what is `apply/`'s.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
+import { valueAt } from '../../machinery/fields';
 import { duplicateErrorsOf, isJsonObject, parseJson } from '../../machinery/json';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
@@ -19,6 +20,7 @@ import {
   type ServedResource,
 } from '../served-resource';
 import { isForced, parseWriteOptions, type FieldValidation } from '../encoding/write-options';
+import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { writeContext } from './write-context';
@@ -39,6 +41,7 @@ export async function handleApply(
   const { kind, custom } = type;
   const isScale = info.subresource === 'scale';
   checkConfiguration(sent, isScale ? SCALE_KIND : kind);
+  if (isScale) checkScale(definition, info.name, { ...sent, metadata: {} });
   const result = await store.apply(
     info.name,
     {
@@ -93,14 +96,24 @@ function checkConfiguration(configuration: JsonObject, expected: GroupVersionKin
   }
 }
 
+const SCALE_IDENTITY: ReadonlySet<string> = new Set([
+  'name',
+  'namespace',
+  'uid',
+  'resourceVersion',
+]);
+
 /** What a Scale wants, said of the object that it scales. */
 function ofScale(
   scale: JsonObject,
   { kind, ...groupVersion }: GroupVersionKind,
   paths: ScalePaths | undefined,
 ): JsonObject {
-  const metadata = metadataOf(scale);
+  // Labels and the like belong to the Scale, which is not stored.
+  const identity = Object.entries(metadataOf(scale)).filter(([name]) => SCALE_IDENTITY.has(name));
+  const metadata = Object.fromEntries(identity);
   const object = { apiVersion: apiVersionOf(groupVersion), kind, metadata };
+  if (valueAt(scale, 'spec', 'replicas') === undefined) return object;
   return applyScale(object, { ...scale, metadata }, paths);
 }
 
