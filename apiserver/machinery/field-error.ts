@@ -83,11 +83,27 @@ export function fieldErrorsText(errors: readonly FieldError[]): string {
   return texts.length === 1 ? (texts[0] ?? '') : `[${texts.join(', ')}]`;
 }
 
+/** Appends lists of any length; `push(...list)` overflows the stack on a long one. */
+export function appendErrors(errors: FieldError[], ...lists: (readonly FieldError[])[]): void {
+  for (const list of lists) for (const error of list) errors.push(error);
+}
+
 function join(text: string, detail: string): string {
   return detail === '' ? text : `${text}: ${detail}`;
 }
 
+const PRINTED_LENGTH_MAX = 8192;
+const EXCERPT_LENGTH = 200;
+
+/** Some rules print a whole list for each bad item, which would take quadratic time and space. */
+const excerpts = new WeakMap<object, string>();
+
 function printValue(value: Json | undefined): string {
   if (value === undefined || value === null) return 'null';
-  return JSON.stringify(value);
+  if (typeof value !== 'object') return JSON.stringify(value);
+  const text = excerpts.get(value) ?? JSON.stringify(value);
+  if (text.length <= PRINTED_LENGTH_MAX) return text;
+  const excerpt = `${text.slice(0, EXCERPT_LENGTH)}... (${String(text.length)} characters)`;
+  excerpts.set(value, excerpt);
+  return excerpt;
 }

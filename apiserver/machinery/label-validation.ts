@@ -4,6 +4,7 @@
  * kinds are judged by them.
  */
 import {
+  appendErrors,
   forbiddenField,
   invalidField,
   requiredField,
@@ -46,7 +47,7 @@ export function labelSelectorErrors(selector: Json | undefined, at: string): rea
   if (!isJsonObject(selector)) return [];
   const errors = [...labelErrors(selector['matchLabels'], `${at}.matchLabels`)];
   for (const [i, expression] of expressionsOf(selector).entries()) {
-    errors.push(...expressionErrors(expression, `${at}.matchExpressions[${String(i)}]`));
+    appendErrors(errors, expressionErrors(expression, `${at}.matchExpressions[${String(i)}]`));
   }
   return errors;
 }

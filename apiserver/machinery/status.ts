@@ -186,12 +186,16 @@ export function resourceVersionConflict(
   return conflict(resource, name, why);
 }
 
+/** A body of 3 MiB can have millions of errors. */
+const CAUSES_MAX = 1000;
+
 /** 422: fields that are not valid. `subject.kind` is a Kind, or a resource where K39 says so. */
 export function invalid(
   subject: Pick<GroupVersionKind, 'group' | 'kind'>,
   name: string,
-  causes: readonly StatusCause[],
+  allCauses: readonly StatusCause[],
 ): ApiError {
+  const causes = allCauses.slice(0, CAUSES_MAX);
   const kind = subject.group === '' ? subject.kind : `${subject.kind}.${subject.group}`;
   const texts = new Set(
     causes.map((cause) =>

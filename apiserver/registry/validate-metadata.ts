@@ -3,6 +3,7 @@
  * api/validation: names, labels, annotations, finalizers, owners, and what never changes.
  */
 import {
+  appendErrors,
   forbiddenField,
   invalidField,
   requiredField,
@@ -49,9 +50,9 @@ export function validateMetadata(
     const detail = 'must be greater than or equal to 0';
     errors.push(invalidField('metadata.generation', metadata.generation, detail));
   }
-  errors.push(...labelErrors(metadata.labels, 'metadata.labels'));
-  errors.push(...annotationErrors(metadata.annotations, 'metadata.annotations'));
-  errors.push(...ownerErrors(metadata['ownerReferences'], 'metadata.ownerReferences'));
+  appendErrors(errors, labelErrors(metadata.labels, 'metadata.labels'));
+  appendErrors(errors, annotationErrors(metadata.annotations, 'metadata.annotations'));
+  appendErrors(errors, ownerErrors(metadata['ownerReferences'], 'metadata.ownerReferences'));
   return [...errors, ...finalizerErrors(definition, metadata.finalizers ?? [])];
 }
 

@@ -9,6 +9,21 @@ const metadata = { name: 'a' };
 t.test('verbs', async (t) => {
   const api = await startTestApi(t);
 
+  await t.test('an object with very many errors gets a 422 of bounded size', async (t) => {
+    const controller = { apiVersion: 'v1', kind: 'Pod', name: 'p', controller: true };
+    for (const [owner, length] of [
+      [controller, 1100],
+      [{}, 50_000],
+    ] as const) {
+      const ownerReferences = Array.from({ length }, (_, i) => ({ ...owner, uid: String(i) }));
+      const { status, text } = await api.post(`${CORE}/configmaps`, {
+        metadata: { ...metadata, ownerReferences },
+      });
+      t.equal(status, 422);
+      t.ok(text.length < 2 ** 20, `${text.length} characters`);
+    }
+  });
+
   await t.test('an unbound pod is marked and then removed', async (t) => {
     const spec = { containers: [{ name: 'c', image: 'i' }] };
     const { json } = await api.post(`${CORE}/pods`, { metadata, spec });

@@ -1,5 +1,5 @@
 /** What is wrong with the expressions of a definition's rules. */
-import { invalidField, type FieldError } from '../../../machinery/field-error';
+import { appendErrors, invalidField, type FieldError } from '../../../machinery/field-error';
 import type { JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 import { compiledRules } from './compile';
@@ -49,9 +49,9 @@ function errorsOf(
     errorsOf(each, `${at}.properties[${name}]`, inside, total),
   );
   if (typeof values === 'object') {
-    errors.push(...errorsOf(values, `${at}.additionalProperties`, inside, total));
+    appendErrors(errors, errorsOf(values, `${at}.additionalProperties`, inside, total));
   }
-  if (items !== undefined) errors.push(...errorsOf(items, `${at}.items`, ofItems, total));
+  if (items !== undefined) appendErrors(errors, errorsOf(items, `${at}.items`, ofItems, total));
   return [...errors, ...ownErrors(schema, at, place, total)];
 }
 
@@ -78,7 +78,10 @@ function ownErrors(
     if (messageProblem !== undefined) {
       errors.push(invalidField(`${here}.messageExpression`, shown, messageProblem));
     } else if (!isOld) {
-      errors.push(...costErrors('messageExpression', `${here}.messageExpression`, messageCost));
+      appendErrors(
+        errors,
+        costErrors('messageExpression', `${here}.messageExpression`, messageCost),
+      );
     }
     if (usesOldSelf && uncorrelated !== undefined) {
       const text = 'oldSelf cannot be used on the uncorrelatable portion of the schema within';

@@ -1,5 +1,5 @@
 /** Defaults of a schema must be what the schema itself would take (k8s: ValidateDefaults). */
-import { invalidField, type FieldError } from '../../../machinery/field-error';
+import { appendErrors, invalidField, type FieldError } from '../../../machinery/field-error';
 import type { Json } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
 import { limitedSteps } from '../../../machinery/re2';
@@ -18,7 +18,7 @@ export function defaultErrors(schema: StructuralSchema, at: string): readonly Fi
   const visit = (each: StructuralSchema, place: string): void => {
     const { items, properties = {}, default: value } = each;
     if (value !== undefined)
-      errors.push(...errorsOf(each, value, { at: `${place}.default`, spend }));
+      appendErrors(errors, errorsOf(each, value, { at: `${place}.default`, spend }));
     if (items !== undefined) visit(items, `${place}.items`);
     for (const [name, property] of Object.entries(properties)) {
       visit(property, `${place}.properties[${name}]`);

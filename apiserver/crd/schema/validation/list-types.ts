@@ -1,5 +1,6 @@
 /** What a schema must say of a list that is a set or a map (`x-kubernetes-list-type`). */
 import {
+  appendErrors,
   forbiddenField,
   invalidField,
   requiredField,
@@ -39,8 +40,8 @@ export function listTypeErrors(schema: JsonObject, at: string): Errors {
     const text = `cannot be nullable when x-kubernetes-list-type is ${listType}`;
     errors.push(forbiddenField(`${at}.items.nullable`, text));
   }
-  if (listType === 'set' && type === 'array') errors.push(...setErrors(items, `${at}.items`));
-  if (listType === 'map') errors.push(...keyErrors(schema, at));
+  if (listType === 'set' && type === 'array') appendErrors(errors, setErrors(items, `${at}.items`));
+  if (listType === 'map') appendErrors(errors, keyErrors(schema, at));
   return errors;
 }
 
@@ -78,13 +79,15 @@ function keyErrors(schema: JsonObject, at: string): Errors {
     const text = "must be object if parent array's x-kubernetes-list-type is map";
     return [...errors, invalidField(`${at}.items.type`, type, text)];
   }
-  for (const [index, key] of keys.entries()) {
+  const seen = new Set<string>();
+  for (const key of keys) {
     if (objectAt(items, 'properties')[key] === undefined) {
       errors.push(invalidField(place, keys, 'entries must all be names of item properties'));
-    } else errors.push(...keyPropertyErrors(items, key, `${at}.items.properties[${key}]`));
-    if (keys.indexOf(key) !== index) {
+    } else appendErrors(errors, keyPropertyErrors(items, key, `${at}.items.properties[${key}]`));
+    if (seen.has(key)) {
       errors.push(invalidField(place, keys, 'must not contain duplicate entries'));
     }
+    seen.add(key);
   }
   return errors;
 }

@@ -4,6 +4,7 @@
  * definition's own type allows, so it is read with care.
  */
 import {
+  appendErrors,
   forbiddenField,
   invalidField,
   requiredField,
@@ -52,14 +53,14 @@ function addErrors(
   at: string,
   around: Surroundings,
 ): void {
-  errors.push(...ownErrors(schema, at, around));
+  appendErrors(errors, ownErrors(schema, at, around));
   if (
     schema['additionalProperties'] !== undefined ||
     schema['x-kubernetes-map-type'] !== undefined
   ) {
-    errors.push(...mapErrors(schema, at));
+    appendErrors(errors, mapErrors(schema, at));
   }
-  errors.push(...listTypeErrors(schema, at), ...ruleErrors(schema, at));
+  appendErrors(errors, listTypeErrors(schema, at), ruleErrors(schema, at));
   addErrorsBelow(errors, schema, at, around);
 }
 

@@ -4,6 +4,7 @@
  * fields are unknown. k8s: apiextensions-apiserver/pkg/apiserver/schema/validation.go.
  */
 import {
+  appendErrors,
   forbiddenField,
   invalidField,
   requiredField,
@@ -32,7 +33,7 @@ const missingTypes: Readonly<Record<Level, string>> = {
 export function structuralErrors(schema: StructuralSchema, at: string): Errors {
   const errors: FieldError[] = [];
   addErrors({ errors, spend: limitedSteps(PATTERN_STEPS_MAX) }, schema, 'root', at);
-  errors.push(...unfoundedRules(schema, at));
+  appendErrors(errors, unfoundedRules(schema, at));
   const textOf = ({ field, message }: FieldError): string => `${field}: ${message}`;
   return errors.sort((a, b) => (textOf(a) < textOf(b) ? -1 : 1));
 }
@@ -59,8 +60,8 @@ function addErrors(found: Findings, schema: StructuralSchema, level: Level, at: 
   if (typeof additionalProperties === 'object') {
     addErrors(found, additionalProperties, 'field', `${at}.additionalProperties`);
   }
-  errors.push(...extensionErrors(schema, at), ...ruleErrors(schema, at, spend));
-  errors.push(...typeErrors(schema, level, at), ...resourceErrors(schema, level, at));
+  appendErrors(errors, extensionErrors(schema, at), ruleErrors(schema, at, spend));
+  appendErrors(errors, typeErrors(schema, level, at), resourceErrors(schema, level, at));
 }
 
 function extensionErrors(schema: StructuralSchema, at: string): Errors {
@@ -148,18 +149,21 @@ function ruleErrors(schema: StructuralSchema, at: string, spend: SpendSteps): Er
   const errors: FieldError[] = [];
   if (!isIntOrString(schema)) {
     for (const [i, rule] of anyOf.entries()) {
-      errors.push(...narrowingErrors(rule, `${at}.anyOf[${String(i)}]`, spend));
+      appendErrors(errors, narrowingErrors(rule, `${at}.anyOf[${String(i)}]`, spend));
     }
   }
   for (const [i, rule] of allOf.entries()) {
     const place = `${at}.allOf[${String(i)}]`;
     const isException = i === 0 && isIntOrString(rule);
-    errors.push(...narrowingErrors(isException ? without(rule, 'anyOf') : rule, place, spend));
+    appendErrors(
+      errors,
+      narrowingErrors(isException ? without(rule, 'anyOf') : rule, place, spend),
+    );
   }
   for (const [i, rule] of oneOf.entries()) {
-    errors.push(...narrowingErrors(rule, `${at}.oneOf[${String(i)}]`, spend));
+    appendErrors(errors, narrowingErrors(rule, `${at}.oneOf[${String(i)}]`, spend));
   }
-  if (not !== undefined) errors.push(...narrowingErrors(not, `${at}.not`, spend));
+  if (not !== undefined) appendErrors(errors, narrowingErrors(not, `${at}.not`, spend));
   const problem = pattern === '' ? undefined : patternProblem(pattern, spend);
   if (problem !== undefined) {
     const text = `must be a valid regular expression, but isn't: ${problem}`;
@@ -198,9 +202,9 @@ const forbiddenInRules = [
 function narrowingErrors(rule: StructuralSchema, at: string, spend: SpendSteps): Errors {
   const { items, properties = {} } = rule;
   const errors: FieldError[] = [...ruleErrors(rule, at, spend)];
-  if (items !== undefined) errors.push(...narrowingErrors(items, `${at}.items`, spend));
+  if (items !== undefined) appendErrors(errors, narrowingErrors(items, `${at}.items`, spend));
   for (const [name, property] of Object.entries(properties)) {
-    errors.push(...narrowingErrors(property, `${at}.properties[${name}]`, spend));
+    appendErrors(errors, narrowingErrors(property, `${at}.properties[${name}]`, spend));
   }
   for (const [name, text] of forbiddenInRules) {
     const value = rule[name];

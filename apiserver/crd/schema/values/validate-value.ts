@@ -3,7 +3,7 @@
  * update forgives what was wrong before (k8s: ratcheting): the faults of a value that did not
  * change do not count, so that a schema can become stricter without locking objects.
  */
-import type { FieldError } from '../../../machinery/field-error';
+import { appendErrors, type FieldError } from '../../../machinery/field-error';
 import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
@@ -224,6 +224,6 @@ function nearest(outcomes: readonly Findings[]): Findings {
 }
 
 function merge(findings: Findings, { errors, checks }: Findings): void {
-  findings.errors.push(...errors);
+  appendErrors(findings.errors, errors);
   findings.checks += checks;
 }
