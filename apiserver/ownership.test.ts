@@ -123,6 +123,7 @@ t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) 
     { manager: 'a', spec: { replicas: 4 }, status: 409, replicas: 3 },
     { manager: 'a&force=true', spec: {}, status: 200, replicas: 3 },
     { manager: 'a&force=true', spec: { replicas: 4 }, status: 200, replicas: 4 },
+    { manager: 'a', spec: { replica: 5 }, status: 400, replicas: 4 },
     { manager: 'a', spec: {}, status: 200, replicas: 0 },
     { manager: 'b', spec: { replicas: 2 }, status: 200, replicas: 2 },
   ];

@@ -41,7 +41,14 @@ export async function handleApply(
   const { kind, custom } = type;
   const isScale = info.subresource === 'scale';
   checkConfiguration(sent, isScale ? SCALE_KIND : kind);
-  if (isScale) checkScale(definition, info.name, { ...sent, metadata: {} });
+  if (isScale) {
+    const scale = decodeObject(
+      context,
+      { value: sent, duplicateFields: [] },
+      { kind: SCALE_KIND, types: parts.types, fieldValidation: 'Strict', source: 'body' },
+    );
+    checkScale(definition, info.name, scale);
+  }
   const result = await store.apply(
     info.name,
     {
