@@ -11,6 +11,8 @@ export interface LogOptions {
 export interface RetentionOptions {
   readonly quotaBytes?: number;
   readonly compactionKeepRevisions?: number;
+  /** In milliseconds. Progress keeps idle watches within the retained history. */
+  readonly watchProgressNotifyInterval?: number;
 }
 
 /** Authentication and authorization settings of an API server. */

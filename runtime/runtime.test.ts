@@ -184,3 +184,18 @@ t.test('a moved directory keeps its ports unless a copy of it is running', async
   t.notSame(addresses('c'), original, 'beside a replica without a supervisor');
   t.same(addresses('moved'), original);
 });
+
+t.test('idle watches get progress at the configured interval', async (t) => {
+  const options = { ...clusterOptions(t), apiservers: 0, watchProgressNotifyInterval: 100 };
+  const cluster = await startCluster(options);
+  const kv = createKvClient({ ...context, ...openStoreAccess(options) });
+  // At the default interval, ten would take 50 s.
+  const signal = AbortSignal.timeout(30_000);
+  let count = 0;
+  for await (const batch of kv.watch({ start: Uint8Array.of(0), end: undefined }, { signal })) {
+    if (batch.kind === 'progress' && ++count === 10) break;
+  }
+  kv.close();
+  await cluster.close();
+  t.equal(count, 10);
+});

@@ -1,7 +1,7 @@
 /** Flags that several commands share. */
 import { Option } from 'commander';
 import { LOG_LEVELS } from '../../base/node';
-import { addressList, byteSize, trueOrFalse, wholeNumber } from './parsers';
+import { addressList, byteSize, intervalMs, trueOrFalse, wholeNumber } from './parsers';
 
 /** Where clusters live if `--data-dir` does not say so. */
 export const DEFAULT_DATA_DIR = '.keelson';
@@ -19,6 +19,10 @@ export function retentionOptions(): readonly Option[] {
       '--compaction-keep-revisions <n>',
       'revisions of history that compaction keeps (default: the last 5 minutes)',
     ).argParser(wholeNumber(0, Number.MAX_SAFE_INTEGER)),
+    new Option(
+      '--watch-progress-notify-interval <time>',
+      'how often idle watches of the store get a progress notification (default: 5s)',
+    ).argParser(intervalMs),
   ];
 }
 

@@ -31,6 +31,16 @@ export function byteSize(min: number): (text: string) => number {
   };
 }
 
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+
+/** An interval such as `5s`, in milliseconds. */
+export function intervalMs(text: string): number {
+  const [, count, unit = ''] = /^(\d+)(ms|s|m|h)$/.exec(text) ?? [];
+  const ms = Number(count) * (UNIT_MS[unit] ?? NaN);
+  if (ms >= 100 && ms <= 24 * 3_600_000) return ms;
+  throw new InvalidArgumentError('Must be an integer and a unit (ms, s, m, h), from 100ms to 24h.');
+}
+
 /** One of the words of a table, in any case: etcdctl has them in capitals. */
 function wordOf<T>(words: Readonly<Record<string, T>>): (text: string) => T {
   const names = Object.keys(words);

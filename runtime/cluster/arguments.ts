@@ -10,9 +10,13 @@ import type {
 
 /** Quota and compaction arguments of a replica. */
 export function retentionArguments(options: RetentionOptions): string[] {
+  const progressMs = options.watchProgressNotifyInterval;
   return [
     ...flag('--quota-bytes', options.quotaBytes),
     ...flag('--compaction-keep-revisions', options.compactionKeepRevisions),
+    ...(progressMs === undefined
+      ? []
+      : flag('--watch-progress-notify-interval', `${progressMs}ms`)),
   ];
 }
 

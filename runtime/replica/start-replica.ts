@@ -124,11 +124,18 @@ async function assemble(
   };
 }
 
+const DEFAULT_WATCH_PROGRESS_MS = 5_000;
+
 function keptBy({
   quotaBytes,
   compactionKeepRevisions,
-}: RetentionOptions): Pick<ReplicaConfig, 'quotaBytes' | 'historyKeptRevisions'> {
+  watchProgressNotifyInterval = DEFAULT_WATCH_PROGRESS_MS,
+}: RetentionOptions): Pick<
+  ReplicaConfig,
+  'quotaBytes' | 'historyKeptRevisions' | 'watchProgressMs'
+> {
   return {
+    watchProgressMs: watchProgressNotifyInterval,
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...(compactionKeepRevisions !== undefined && {
       historyKeptRevisions: compactionKeepRevisions,
