@@ -4,3 +4,4 @@ export { decodeHeaderValue, HEADER_BYTES_MAX, utf8HeaderValue, type Http2Headers
 export { withMaskedAuthority } from './mask-authority';
 export type { Http2Stream, StreamReader } from './stream';
 export { StreamDuplex } from './stream-duplex';
+export { wrapSocket } from './wrap-socket';

@@ -7,7 +7,8 @@
  * dynamic table keeps every entry that the client's does, at the same index (RFC 7541 4.4).
  * Anything unexpected passes unchanged, and nghttp2 still validates all of it.
  */
-import { Duplex } from 'node:stream';
+import type { Duplex } from 'node:stream';
+import { wrapSocket } from './wrap-socket';
 
 const PREFACE_BYTES = 24;
 const HEAD_BYTES = 9;
@@ -26,26 +27,7 @@ const NO_BYTES = Buffer.alloc(0);
 /** Wraps a client's socket, for a server that does not use `:authority`. */
 export function withMaskedAuthority(socket: Duplex): Duplex {
   const masker = new AuthorityMasker();
-  const wrapper = new Duplex({
-    read: () => void socket.resume(),
-    writev: (writes, done) => {
-      socket.cork();
-      for (const [i, { chunk }] of writes.entries()) {
-        socket.write(chunk, i === writes.length - 1 ? done : undefined);
-      }
-      socket.uncork();
-    },
-    final: (done) => void socket.end(done),
-    destroy: (_error, done) => {
-      socket.destroy();
-      done(null);
-    },
-  });
-  socket.on('data', (chunk: Buffer) => {
-    if (!wrapper.push(masker.push(chunk))) socket.pause();
-  });
-  for (const event of ['end', 'error', 'close']) socket.on(event, () => wrapper.destroy());
-  return wrapper;
+  return wrapSocket(socket, (chunk) => masker.push(chunk));
 }
 
 /** Finds the HEADERS frames in a client's bytes. Holds back at most one incomplete frame. */

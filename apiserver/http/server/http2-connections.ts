@@ -2,7 +2,12 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/ports/clock';
 import type { CommonDeadline } from '../../../base/async/common-deadline';
-import { Http2Connection, type Http2Headers, type Http2Stream } from '../../../base/http';
+import {
+  Http2Connection,
+  wrapSocket,
+  type Http2Headers,
+  type Http2Stream,
+} from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
@@ -39,7 +44,7 @@ export class Http2Connections {
     const { clock, limits } = this.#options;
     const peerAt = peerOf(socket);
     let queuedBytes = 0;
-    const connection: Http2Connection = new Http2Connection(socket, {
+    const connection: Http2Connection = new Http2Connection(wrapSocket(socket), {
       clock,
       streamsMax: limits.http2StreamsMax,
       idleMs: limits.idleConnectionMsMax,

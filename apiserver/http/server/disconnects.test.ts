@@ -1,0 +1,37 @@
+/** A client that vanishes leaves no request behind. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connect as connectTls } from 'node:tls';
+import t from 'tap';
+import { FLAG, frame, FRAME, PREFACE, requestFields } from '../../../base/testing/http2-frames';
+import { startServer } from '../../testing/test-server';
+
+t.test('a disconnect at any moment ends the HTTP/2 watches', { timeout: 20_000 }, async (t) => {
+  const watches: Promise<unknown>[] = [];
+  const { port } = await startServer(t, ({ signal }) => {
+    const aborted = once(signal, 'abort');
+    watches.push(aborted);
+    async function* events() {
+      yield Buffer.alloc(3_000);
+      await aborted;
+    }
+    return Promise.resolve({ status: 200, headers: {}, body: events() });
+  });
+
+  for (const disconnect of ['destroy', 'resetAndDestroy'] as const) {
+    for (let requests = 1; requests <= 8; requests++) {
+      const tcp = connect({ port, host: '127.0.0.1', noDelay: true });
+      const tls = connectTls({ socket: tcp, ALPNProtocols: ['h2'], rejectUnauthorized: false });
+      await once(tls.resume(), 'secureConnect');
+      tls.write(PREFACE);
+      for (let id = 1; id < 2 * requests; id += 2) {
+        await nextTurn();
+        tls.write(frame(FRAME.headers, FLAG.endBoth, id, requestFields('GET')));
+      }
+      tcp[disconnect]();
+    }
+  }
+  t.ok(watches.length > 16, `${watches.length} watches`);
+  await t.resolves(Promise.all(watches));
+});
