@@ -2,6 +2,3 @@
 
 /** True under `npm run test:long`. */
 export const isLongRun: boolean = process.env['KEELSON_TEST_LONG'] === '1';
-
-/** tap options for a test that only `npm run test:long` runs. */
-export const longRunOnly = { skip: isLongRun ? false : 'runs in test:long' } as const;
