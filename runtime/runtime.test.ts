@@ -133,7 +133,10 @@ t.test('a copy runs beside its original as an independent cluster', async (t) =>
   const start = async (name: string) => {
     const cluster = await startCluster(at(name));
     const kv = createKvClient({ ...context, ...openStoreAccess(at(name)) });
-    const close = () => Promise.resolve(kv.close()).then(cluster.close);
+    const close = () => {
+      kv.close();
+      return cluster.close();
+    };
     const create = (key: string) => kv.optimisticPut(utf8(key), utf8(name), 0 as Revision);
     return { kv, close, create };
   };

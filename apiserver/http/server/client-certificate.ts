@@ -52,6 +52,7 @@ function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number
     isCertificateWrong: !socket.authorized && subject !== undefined,
     address: socket.remoteAddress ?? '',
   };
+  // eslint-disable-next-line no-restricted-globals -- parses a date, reads no clock
   return { peer, expiresMs: validTo === undefined ? Infinity : Date.parse(validTo) };
 }
 
