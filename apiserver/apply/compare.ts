@@ -67,6 +67,8 @@ class Comparison implements Changes {
     } else if (list?.isAtomic === false && isListOrNull(old) && isListOrNull(now)) {
       // Most writes leave most lists alone: then nothing needs a name.
       if (sameJson(old, now)) return;
+      // Between null and an empty list, it is the list itself that changes.
+      if (!old?.length && !now?.length) insert(this.set, this.#path, name, MEMBER);
       this.#path.push(name);
       this.#items(list, old ?? emptyList, now ?? emptyList);
       this.#path.pop();

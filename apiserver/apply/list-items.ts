@@ -26,7 +26,7 @@ function keyedName(list: ListType, item: Json): string {
   if (!isJsonObject(item)) throw new UnnamedItem(`${start} may not have non-map elements`);
   const keys: [string, Json][] = [];
   for (const key of list.keys) {
-    const value = item[key] ?? list.defaultOf(key);
+    const value = item[key] === null ? null : (item[key] ?? list.defaultOf(key));
     if (value !== undefined) keys.push([key, value]);
   }
   if (keys.length > 0) return keyName(keys);

@@ -1,7 +1,7 @@
 /** Options and edge cases of the generic verbs, which no sample's fields reach. */
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import { pemRequest, STAFF_REQUEST } from '../../../apiserver/testing/certificate-requests';
-import { isolated, type Step, type Suite } from './case';
+import { isolated, PATCH_HEADERS, type Step, type Suite } from './case';
 
 const MAPS = '/api/v1/namespaces/$NS/configmaps';
 const MAP = `${MAPS}/a`;
@@ -88,6 +88,18 @@ const LIST_QUERIES = [
 
 const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
   'absent objects': [get(MAP), put(MAP, named()), patch(MAP, {}), remove(MAP), remove(MAPS)],
+  'own an empty list and a null key': [
+    post('/apis/storage.k8s.io/v1/csinodes?dryRun=All', { ...named(), spec: { drivers: [] } }),
+    {
+      ...patch(`${NAMESPACE}/status?fieldManager=a`, {
+        ...named({ name: '$NS' }),
+        apiVersion: 'v1',
+        kind: 'Namespace',
+        status: { conditions: [{ type: null }] },
+      }),
+      headers: PATCH_HEADERS.apply,
+    },
+  ],
   'create twice': [createMap, createMap],
   'write options': ['dryRun=x', 'fieldValidation=x', `fieldManager=${'m'.repeat(129)}`].map(
     (query) => post(`${MAPS}?${query}`, named()),
