@@ -154,6 +154,7 @@ t.test('a map that loses its last field becomes null, without a conflict (K55)',
   story.apply('m', { struct: { x: 1 }, labels: { k: 'v' } });
   t.equal(story.apply('m', { struct: {} }), undefined);
   t.strictSame(story.fields, { struct: null, labels: null });
+  t.match(story.apply('other', { struct: {} }), /conflict with "m": \.struct/, '{} is not null');
   t.end();
 });
 

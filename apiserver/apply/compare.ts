@@ -61,6 +61,10 @@ class Comparison implements Changes {
     const { map, list } = type;
     if (map?.isAtomic === false && isObjectOrNull(old) && isObjectOrNull(now)) {
       if (old === null && now === null) return;
+      // Between null and an empty map, it is the map itself that changes.
+      if ((old === null || now === null) && sameJson(old ?? now, emptyObject)) {
+        insert(this.set, this.#path, name, MEMBER);
+      }
       this.#path.push(name);
       this.fields(map, old ?? emptyObject, now ?? emptyObject);
       this.#path.pop();
