@@ -117,7 +117,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   // What speaks WebSocket needs the types of the server that carries its upgrades.
   [
     /^node:https?2?$/,
-    /^(base\/node\/(http2?-.+|ws-.+)|(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\/.+)\.ts$/,
+    /^base\/node\/(http2?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,
   ],
   [
     /^node:(crypto|tls)$/,
