@@ -128,7 +128,8 @@ t.test('methods that a client invents leave nothing behind (K65)', async (t) => 
   };
   for (const method of ['BREW', 'STEEP', 'POUR']) {
     const request = { query: new URLSearchParams(), headers: {} };
-    const context = { request, info: infoOf(method, '/pot'), record: {} };
+    const record = { annotations: { 'authorization.k8s.io/decision': 'allow' } };
+    const context = { request, info: infoOf(method, '/pot'), record };
     const answer = { status: 405, headers: {}, body: new Uint8Array() };
     await meter.serve(context as unknown as RequestContext, () => Promise.resolve(answer));
   }

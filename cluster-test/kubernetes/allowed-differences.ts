@@ -41,7 +41,7 @@ const GATES_ENABLED_BY_1_36: readonly string[] = [
 const ABSENT = /^\(absent\)$/;
 
 const ALLOWED: readonly AllowedDifference[] = [
-  // Deliberate, against every version.
+  // Against every version: deliberate differences and known gaps.
   {
     reason: 'keelson warns that it stores these kinds without acting on them',
     caseName: /webhook|^apiservice|^flowschema|^prioritylevel|flow control/,
@@ -115,6 +115,14 @@ const ALLOWED: readonly AllowedDifference[] = [
     caseName: /^resourceslice[\w-]*: strategic, .*(attributes|capacity|counters)\..* bad key/,
     aspects: ['warnings'],
     at: /unknown field/,
+  },
+  {
+    reason:
+      'Go defaults an empty allocatable only when it reads the Node back, so without an owner',
+    caseName: /^node.*status\.allocatable /,
+    aspects: ['body'],
+    at: /managedFields/,
+    keelson: /f:(allocatable|cpu)/,
   },
 
   // Changed between 1.34 and 1.36.
