@@ -286,3 +286,12 @@ t.test('the v1 annotations that 0.1.0 stored in a v2 autoscaler are converted', 
     behavior: { scaleUp: { selectPolicy: 'Min' } },
   });
 });
+
+t.test('a null inside a field that a strategic patch replaces is a zero value', async (t) => {
+  const api = await started;
+  const { url } = resourceOf('PodDisruptionBudget');
+  const selecting = (matchLabels: JsonObject) => ({ spec: { selector: { matchLabels } } });
+  await api.post(url, { metadata: { name: 'replaced' }, ...selecting({ a: 'b', c: 'd' }) });
+  const patched = await api.patch(`${url}/replaced`, 'strategic', selecting({ a: null }));
+  t.strictSame(at(patched, 'spec.selector'), { matchLabels: { a: '' } });
+});

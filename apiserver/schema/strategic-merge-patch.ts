@@ -121,9 +121,11 @@ class Merger {
     const field = this.#fieldSchema(schema, name);
     const strategies = (field?.['x-kubernetes-patch-strategy'] ?? '').split(',');
     const current = Object.hasOwn(merged, name) ? merged[name] : undefined;
-    if (isJsonObject(change)) {
-      const isReplaced = strategies.includes('replace') || !isJsonObject(current);
-      const base = isReplaced ? {} : current;
+    if (isJsonObject(current) && strategies.includes('replace')) {
+      // Taken as it is: a null inside is a zero value, not a deletion.
+      setField(merged, name, change);
+    } else if (isJsonObject(change)) {
+      const base = isJsonObject(current) ? current : {};
       setField(merged, name, this.mergeMap(base, change, this.#resolved(field)));
     } else if (isJsonArray(change) && !isJsonArray(current)) {
       setField(merged, name, this.#newList(change, this.#resolved(field?.items)));

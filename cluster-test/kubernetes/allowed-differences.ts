@@ -119,10 +119,10 @@ const ALLOWED: readonly AllowedDifference[] = [
   {
     reason:
       'Go defaults an empty allocatable only when it reads the Node back, so without an owner',
-    caseName: /^node.*status\.allocatable /,
+    caseName: /^node.*status\.allocatable empty/,
     aspects: ['body'],
-    at: /managedFields/,
-    keelson: /f:(allocatable|cpu)/,
+    at: /fieldsV1\.f:status\.f:allocatable$/,
+    reference: ABSENT,
   },
 
   // Changed between 1.34 and 1.36.
