@@ -266,3 +266,18 @@ t.test('an owner that is named twice is one, and its writer is told (K38, K54)',
     t.equal(json.metadata.managedFields?.length, 1);
   }
 });
+
+t.test('an applied field conflicts even if conversion would undo its change (K55)', async (t) => {
+  const api = await startTestApi(t);
+  const url = '/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers/a';
+  const head = {
+    apiVersion: 'autoscaling/v1',
+    kind: 'HorizontalPodAutoscaler',
+    metadata: { name: 'a' },
+  };
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' };
+  await api.apply(url, 'first', { ...head, spec: { scaleTargetRef, maxReplicas: 2 } });
+  await api.patch(`${url}/status`, 'merge', { status: { currentCPUUtilizationPercentage: 40 } });
+  const changed = { ...head, status: { currentCPUUtilizationPercentage: 41 } };
+  t.equal((await api.apply(`${url}/status`, 'second', changed)).status, 409);
+});

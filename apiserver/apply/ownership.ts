@@ -128,18 +128,20 @@ export function applyConfiguration(
   const fields = fieldsOf(form.type, ownedPart(configuration, kind));
   const own: ManagedEntry = { ...owner, time: write.now, fields };
   const served = servedAs(form, live);
-  const merged = form.toStored(mergeConfiguration(form.type, served, configuration));
+  const unconverted = mergeConfiguration(form.type, served, configuration);
+  const merged = form.toStored(unconverted);
   const object =
     previous === undefined
       ? merged
       : withoutDropped(kind, merged, { previous, owners: [...others, own] });
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
+  const result = sameJson(object, merged) ? unconverted : form.fromStored(object);
   const resultIn = (each: VersionForm): JsonObject =>
-    each === form ? each.fromStored(object) : servedAs(each, object);
+    each === form ? result : servedAs(each, object);
   const changes = new VersionedChanges(kind, form.toStored(served), resultIn);
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
-  const time = sameJson(served, resultIn(form)) ? previous?.time : write.now;
+  const time = sameJson(served, result) ? previous?.time : write.now;
   const owners = [...withoutChanges(others, changes), { ...own, time }];
   return { kind: 'applied', object, entries: owners };
 }
