@@ -124,6 +124,20 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /fieldsV1\.f:status\.f:allocatable$/,
     reference: ABSENT,
   },
+  {
+    reason: 'a strategic merge of lists with mixed item types is a bare 500 there',
+    caseName: /: strategic, /,
+    aspects: ['code'],
+    at: /^422 for 500/,
+    reference: /^list element types are not identical/,
+  },
+  {
+    reason: 'both reject an applied null at a scale path; kube-apiserver gives a second cause',
+    caseName: /: apply, .* null$/,
+    aspects: ['causes'],
+    keelson: ABSENT,
+    reference: /accessor error: <nil>/,
+  },
 
   // Changed between 1.34 and 1.36.
   {
