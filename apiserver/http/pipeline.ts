@@ -178,10 +178,8 @@ async function deadline(
   if (isLongRunning(context.info)) return next(context);
   const askedMs = requestedTimeoutMs(context) ?? Infinity;
   const own = askedMs < limits.requestTimeoutMs ? new CommonDeadline(clock, askedMs) : common;
-  const controller = sharedAbortController();
-  context.signal = controller.signal;
-  const abort = (): void => controller.abort();
-  context.request.signal.addEventListener('abort', abort, { once: true });
+  // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
+  const { abort, release } = context.info.verb === 'get' ? NO_CANCELLATION : cancellable(context);
   let expire = abort;
   const answer = new Promise<ApiResponse>((resolve, reject) => {
     expire = () => {
@@ -199,8 +197,26 @@ async function deadline(
   } finally {
     own.end(due);
     endPatience();
-    context.request.signal.removeEventListener('abort', abort);
+    release();
   }
+}
+
+interface Cancellation {
+  readonly abort: () => void;
+  /** Stops following the client's signal. */
+  readonly release: () => void;
+}
+
+const NO_CANCELLATION: Cancellation = { abort: () => undefined, release: () => undefined };
+
+/** Replaces the context's signal with one that the deadline can abort, as well as the client. */
+function cancellable(context: OpenContext): Cancellation {
+  const { signal } = context.request;
+  const controller = sharedAbortController();
+  const abort = (): void => controller.abort();
+  signal.addEventListener('abort', abort, { once: true });
+  context.signal = controller.signal;
+  return { abort, release: () => signal.removeEventListener('abort', abort) };
 }
 
 /** Outside of the audit, which writes down what the answer says. */

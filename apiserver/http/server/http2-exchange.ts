@@ -139,7 +139,8 @@ export class Http2Exchange implements StreamReader {
 
   async #answer({ status, headers, body }: ApiResponse, isHead: boolean): Promise<void> {
     this.#isAnswered = true;
-    this.#isHandlerDone = body instanceof Uint8Array;
+    // After a timeout, the handler may still be waiting.
+    this.#isHandlerDone = body instanceof Uint8Array && status !== 504;
     this.#body = NO_BYTES;
     this.#reader = undefined;
     const stream = this.#stream;
