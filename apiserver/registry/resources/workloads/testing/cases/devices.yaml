@@ -93,7 +93,8 @@ a malformed allocation:
                 nodeSelector: {},
                 devices:
                   {
-                    results: [{ request: x, driver: a_b, pool: a//b, shareID: s, bindingConditions: [A] }],
+                    results:
+                      [{ request: x, driver: a_b, pool: a//b, shareID: s, bindingConditions: [A] }],
                     config: [{ source: Other }],
                   },
               },
