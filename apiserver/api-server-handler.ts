@@ -1,0 +1,179 @@
+/** Wires admission, resources, endpoints and filters into the request handler. */
+import { AdmissionChain } from './admission';
+import { builtinReviews, type Authorizer } from './auth';
+import type { ApiServerOptions, ApiServerParts } from './api-server-options';
+import { ComponentStatuses } from './component-statuses';
+import type { ResourceTable } from './controllers';
+import { healthChecks, storeProblem } from './health-checks';
+import {
+  DiscoveryEndpoint,
+  discoveryEndpoint,
+  healthEndpoint,
+  metricsEndpoint,
+  OpenapiEndpoint,
+  openapiEndpoint,
+  openapiV2Endpoint,
+  openidEndpoint,
+  type OpenWatches,
+  pipeline,
+  rootEndpoint,
+  Router,
+  versionEndpoint,
+  type ApiMetrics,
+  type NonResourceEndpoint,
+} from './http';
+import { customResourcesOf } from './crd/serving';
+import type { ApiServerLimits } from './limits';
+import type { Loopback } from './loopback';
+import type { ApiHandler, ApiRequest } from './machinery/api-handler';
+import { parameterReader } from './policy-parameters';
+import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registry';
+import type { BuiltinTypes } from './schema';
+import { mergeTypesOf, routedResources, type Storages } from './served-resources';
+import type { Shutdown } from './shutdown';
+
+/** What the handler is put together from, beyond the options. */
+export interface Assembly {
+  readonly definitions: readonly ResourceDefinition[];
+  /** All that is served, for the controllers. */
+  readonly resources: ResourceTable;
+  readonly types: BuiltinTypes;
+  readonly limits: ApiServerLimits;
+  readonly parts: ApiServerParts;
+  readonly storages: Storages;
+  readonly shutdown: Shutdown;
+  readonly watches: OpenWatches;
+  readonly loopback: Loopback;
+  readonly clusterIpRanges: ClusterIpRanges;
+  readonly requestMetrics: ApiMetrics;
+  readonly storeSilentMs: () => number;
+  readonly isStarted: () => boolean;
+}
+
+/** The whole API as one function. */
+export function assembleHandler(options: ApiServerOptions, assembly: Assembly): ApiHandler {
+  const { definitions, types, limits, parts, storages, shutdown, requestMetrics } = assembly;
+  const { clock, random, logger, kv } = options;
+  const authorizer = options.authorizer(parts);
+  const admission = admissionChain(options, assembly, authorizer);
+  const forStores = { admission, clock, random, limits, typeOf: mergeTypesOf(types) };
+  const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
+  const resources = routedResources(definitions, storages, {
+    ...forStores,
+    computed,
+    clusterIpRanges: assembly.clusterIpRanges,
+  });
+  const discovery = new DiscoveryEndpoint(definitions);
+  const openapi = new OpenapiEndpoint(types.openapi, options.readApiFile);
+  const custom = customResourcesOf({
+    definitions,
+    storages,
+    types,
+    clock,
+    logger,
+    discovery,
+    openapi,
+    forStores,
+    readApiFile: options.readApiFile,
+    resources: assembly.resources,
+    metrics: parts.metrics,
+  });
+  parts.runBeside((signal) => custom.run(signal));
+  const tokens = options.serviceAccountTokens;
+  const authenticators = [assembly.loopback, ...options.authenticators(parts)];
+  const handlerParts = {
+    clock,
+    random,
+    logger,
+    limits,
+    types,
+    admission,
+    metrics: requestMetrics,
+    watches: assembly.watches,
+    isOwn: (request: ApiRequest) => assembly.loopback.isOwn(request),
+    reviews: builtinReviews({
+      authenticators,
+      authorizer,
+      tokens,
+      clock,
+      storageOf: parts.storageOf,
+      newId: () => newUid(random),
+    }),
+  };
+  const endpoints = nonResourceEndpoints(options, assembly, { discovery, openapi });
+  const router = new Router(handlerParts, { builtin: resources, custom }, endpoints);
+  const run = pipeline(
+    {
+      clock,
+      random,
+      logger,
+      limits,
+      authenticators,
+      authorizer,
+      metrics: requestMetrics,
+      types: assembly.types,
+      allowAnonymous: options.allowAnonymous ?? true,
+      storeSilentMs: assembly.storeSilentMs,
+      auditLog: options.auditLog,
+      // The controllers hand over while the others are turned away already.
+      isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
+      isKnown: (info) => router.isKnown(info),
+    },
+    router.handle,
+  );
+  return (request) => shutdown.during(() => run(request));
+}
+
+function admissionChain(
+  options: ApiServerOptions,
+  assembly: Assembly,
+  authorizer: Authorizer,
+): AdmissionChain {
+  const { parts } = assembly;
+  const readParameters = parameterReader(assembly.loopback, assembly.resources);
+  const plugins = options.admissionPlugins({
+    ...parts,
+    authorizer,
+    readParameters,
+    resourceOfKind: (apiVersion, kind) => assembly.resources.ofKind(apiVersion, kind),
+  });
+  return new AdmissionChain(plugins, parts);
+}
+
+function nonResourceEndpoints(
+  options: ApiServerOptions,
+  assembly: Assembly,
+  { discovery, openapi }: { discovery: DiscoveryEndpoint; openapi: OpenapiEndpoint },
+): readonly NonResourceEndpoint[] {
+  const { kv, clock, serviceAccountTokens: tokens } = options;
+  const { types, requestMetrics } = assembly;
+  return [
+    healthEndpoint(healthChecks({ ...assembly, kv, clock })),
+    metricsEndpoint(requestMetrics.registry),
+    versionEndpoint(types.kubernetesVersion),
+    discoveryEndpoint(discovery),
+    openapiEndpoint(openapi),
+    openapiV2Endpoint({
+      clock,
+      readApiFile: options.readApiFile,
+      customDocuments: () => openapi.custom,
+    }),
+    openidEndpoint(tokens),
+    rootEndpoint(() => ROOT_PATHS),
+  ];
+}
+
+const ROOT_PATHS = [
+  '/.well-known/openid-configuration',
+  '/api',
+  '/api/v1',
+  '/apis',
+  '/healthz',
+  '/livez',
+  '/metrics',
+  '/openapi/v2',
+  '/openapi/v3',
+  '/openid/v1/jwks',
+  '/readyz',
+  '/version',
+];

@@ -1,0 +1,65 @@
+/** The parts and settings that are injected into an API server. */
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
+import type { MetricsRegistry } from '../base/metrics';
+import type { Random } from '../base/ports/random';
+import type { Kv } from '../store/index';
+import type { AdmissionParts, AdmissionPlugin } from './admission';
+import type { Authenticator, Authorizer, ServiceAccountTokens } from './auth';
+import type { ControllerName } from './controllers';
+import type { AuditLog } from './http';
+import type { ApiServerLimits } from './limits';
+import type { GroupResource } from './machinery/object';
+import type { Authorities } from './registry';
+import type { Encryption, Storage } from './storage';
+
+/** What injected parts (RBAC, admission plugins) may use of the server they become part of. */
+export interface ApiServerParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
+  readonly storageOf: (resource: GroupResource) => Storage;
+  /** Runs a loop from when the storages are ready until the server closes. */
+  readonly runBeside: (loop: Loop) => void;
+}
+
+/** Work that goes on until the signal aborts; its failure ends the server. */
+export type Loop = (signal: AbortSignal) => Promise<void>;
+
+/** Everything an API server is made of. */
+export interface ApiServerOptions {
+  readonly kv: Kv;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Reads a generated file of `dist/api/` by name: `resources.json`, `schemas.json`. */
+  readonly readApiFile: (name: string) => string;
+  /** Tried in order; the first that knows the credential decides (K67). */
+  readonly authenticators: (parts: ApiServerParts) => readonly Authenticator[];
+  /** Whether a request without a credential is `system:anonymous` (default) or 401. */
+  readonly allowAnonymous?: boolean;
+  readonly authorizer: (parts: ApiServerParts) => Authorizer;
+  /** Signs the tokens that service accounts ask for (K68). */
+  readonly serviceAccountTokens: ServiceAccountTokens;
+  /** In admission's order (K74). */
+  readonly admissionPlugins: (parts: AdmissionParts) => readonly AdmissionPlugin[];
+  readonly limits?: Partial<ApiServerLimits>;
+  /** Key prefix of all objects (K76); `/registry` by default. */
+  readonly keyPrefix?: string;
+  /** Names this server among those that share the store; `apiserver` by default. */
+  readonly name?: string;
+  /** What the cluster is told about certificates; by default nothing. */
+  readonly authorities?: Authorities;
+  /** Which controllers this server runs when it is elected for them; all by default (K87). */
+  readonly controllers?: readonly ControllerName[];
+  /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
+  readonly serviceClusterIpRange?: string | undefined;
+  /** Serve reads without a watch cache, straight from the store; false by default. */
+  readonly withoutCache?: boolean;
+  /** Encrypts what it names before it is stored (K78). */
+  readonly encryption?: Encryption;
+  /** Where requests are written down, and which. */
+  readonly auditLog?: AuditLog;
+}
