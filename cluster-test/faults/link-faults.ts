@@ -1,5 +1,5 @@
 /** Links that are cut, one way or both, flap, are slow, or end without telling both sides. */
-import type { Direction } from '../harness/links';
+import type { Direction } from '../../runtime/faults/links';
 import type { Fault, Ongoing, Scene } from './fault';
 import { described, leaderOf, majorityOf, shuffled, someOf } from './victims';
 

@@ -8,7 +8,7 @@ import {
   type ChildSpec,
   type RunningChild,
 } from '../../runtime/supervisor/child-process';
-import type { Guard } from './guard';
+import type { Guard } from '../../runtime/faults/guard';
 
 /** An end that nobody asked for. */
 export interface OwnEnd {

@@ -16,9 +16,9 @@ import { describePlanned, drawSchedule } from '../faults/schedule';
 import { eventually, isAlive } from '../process/process-cluster';
 import { unexplainedEnds } from '../run/own-ends';
 import { ClusterProcess } from './cluster-process';
-import { Guard } from './guard';
-import { Links } from './links';
-import { reset } from './relay';
+import { Guard } from '../../runtime/faults/guard';
+import { Links } from '../../runtime/faults/links';
+import { reset } from '../../runtime/faults/relay';
 import { ThreadedLinks } from './threaded-links';
 
 /** The one method of a test that the functions below need. */

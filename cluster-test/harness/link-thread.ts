@@ -1,7 +1,7 @@
 /** The thread that all links of a cluster run on; `threaded-links.ts` starts it. */
 import { parentPort } from 'node:worker_threads';
-import { Links, type Direction } from './links';
-import type { Flow } from './relay';
+import { Links, type Direction } from '../../runtime/faults/links';
+import type { Flow } from '../../runtime/faults/relay';
 
 /** What it is told, in the order in which that is to happen. */
 export type LinkOrder =

@@ -22,7 +22,7 @@ import { createKvClient, type KvClient } from '../../store/wire';
 import { makeClusterFiles, readAdmin, writeContexts, type ClusterFiles } from './cluster-files';
 import { ClusterProcess, type OwnEnd } from './cluster-process';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
-import { Guard } from './guard';
+import { Guard } from '../../runtime/faults/guard';
 import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';
 import { StateSyncs } from './state-syncs';
 import { ThreadedLinks } from './threaded-links';

@@ -6,8 +6,8 @@
 import { Worker } from 'node:worker_threads';
 import { builtPath } from '../../base/node/package-info';
 import type { LinkOrder, OpenedWay } from './link-thread';
-import type { Direction, Links } from './links';
-import type { Flow } from './relay';
+import type { Direction, Links } from '../../runtime/faults/links';
+import type { Flow } from '../../runtime/faults/relay';
 
 /** As `Links`; what is ordered here happens a moment later, in the same order. */
 export class ThreadedLinks implements Pick<Links, keyof Links> {
