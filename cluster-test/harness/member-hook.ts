@@ -5,8 +5,8 @@
  * compiler.
  */
 import fs from 'node:fs';
-import net from 'node:net';
 import threads, { type WorkerOptions } from 'node:worker_threads';
+import { redirectDials } from '../../runtime/faults/redirect-dials';
 import type { Conditions } from './conditions';
 
 /** The file is read again when what is known of it is older. */
@@ -29,33 +29,9 @@ function conditions(freshMs = FRESH_MS): Conditions {
   return known;
 }
 
-interface Target {
-  readonly host?: string;
-  readonly port?: number | string;
-}
-
-function redirected(target: Target): Target {
-  const address = `${target.host ?? ''}:${target.port ?? ''}`;
+function linkPort(address: string): number | undefined {
   // A member may have joined a moment ago.
-  const port = conditions().ports[address] ?? conditions(0).ports[address];
-  return port === undefined ? target : { ...target, port };
-}
-
-type Connect = (
-  this: unknown,
-  first: Target | [Target, ...unknown[]],
-  ...rest: unknown[]
-) => unknown;
-
-/** Sockets get an object, or from `net.connect` a marked array that begins with one. */
-function hookDials(): void {
-  const prototype = net.Socket.prototype as unknown as { connect: Connect };
-  const { connect } = prototype;
-  prototype.connect = function (first, ...rest) {
-    if (!Array.isArray(first)) return connect.call(this, redirected(first), ...rest);
-    first[0] = redirected(first[0]);
-    return connect.call(this, first, ...rest);
-  };
+  return conditions().ports[address] ?? conditions(0).ports[address];
 }
 
 function hookClock(): void {
@@ -121,7 +97,7 @@ function hookThreads(): void {
 }
 
 if (threads.isMainThread) {
-  hookDials();
+  redirectDials(linkPort);
   hookClock();
   hookThreads();
 } else hookLog();

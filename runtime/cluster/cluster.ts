@@ -1,5 +1,5 @@
 /** The interface between a supervised cluster and the program that hosts it. */
-import type { SupervisedProcess } from '../supervisor/supervisor';
+import type { SupervisedProcess, Supervisor } from '../supervisor/supervisor';
 
 /** What the hosting program provides. */
 export interface ClusterHost {
@@ -20,6 +20,8 @@ export interface ClusterInfo {
 
 /** A cluster whose data directory is prepared and locked. The owner must close it. */
 export interface Cluster {
+  /** Its individual processes, for fault injection. */
+  readonly control: Pick<Supervisor, 'processes' | 'signal' | 'kill' | 'revive'>;
   /** Starts the processes. Resolves when ready, or with undefined if it was closed first. */
   start(): Promise<ClusterInfo | undefined>;
   /** Stops all processes gracefully and unlocks the data directory. Idempotent. */

@@ -130,6 +130,10 @@ class SupervisedCluster implements Cluster {
     });
   }
 
+  get control(): Cluster['control'] {
+    return this.#supervisor;
+  }
+
   async prepare(): Promise<void> {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
     const cluster = await ensureClusterFile(this.#options, this.#paths);

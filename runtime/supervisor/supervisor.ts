@@ -48,6 +48,7 @@ export interface Backoff {
 }
 
 const BACKOFF: Backoff = { firstMs: 200, maxMs: 10_000, stableMs: 10_000 };
+const KILL_MS = 10_000;
 
 type ChildState =
   | { readonly kind: 'starting'; readonly running: RunningChild }
@@ -117,13 +118,7 @@ export class Supervisor {
       onEnded: [],
     };
     this.#children.set(spec.name, child);
-    return new Promise((resolve) => {
-      child.onSettled.push(() => {
-        if (child.state.kind === 'running') resolve({});
-        else resolve({ failure: child.lastSaid ?? 'it was stopped' });
-      });
-      this.#run(child);
-    });
+    return this.#runUntilSettled(child);
   }
 
   /** Tells all running children that their certificates are new. */
@@ -148,10 +143,41 @@ export class Supervisor {
     this.#options.onChange();
   }
 
+  /** Sends a signal to a child, if it runs. */
+  signal(name: string, signal: NodeJS.Signals): void {
+    const child = this.#children.get(name);
+    if (child !== undefined) runningOf(child.state)?.kill(signal);
+  }
+
+  /** Kills a child, and resolves when it has exited. It stays down until `revive`. */
+  async kill(name: string): Promise<void> {
+    const child = this.#children.get(name);
+    if (child === undefined) return;
+    this.signal(name, 'SIGKILL');
+    await this.#stopChild(child, KILL_MS);
+  }
+
+  /** Starts a child that has exited, at its former addresses. Resolves as `start` does. */
+  revive(name: string): Promise<{ readonly failure?: string }> {
+    const child = this.#children.get(name);
+    if (child?.state.kind === 'ended' && !this.#isStopping) return this.#runUntilSettled(child);
+    return Promise.resolve({ failure: this.#isStopping ? 'it was stopped' : 'it has not exited' });
+  }
+
   /** Kills everything at once. */
   killAll(): void {
     this.#isStopping = true;
     for (const child of this.#children.values()) runningOf(child.state)?.kill('SIGKILL');
+  }
+
+  #runUntilSettled(child: Child): Promise<{ readonly failure?: string }> {
+    return new Promise((resolve) => {
+      child.onSettled.push(() => {
+        if (child.state.kind === 'running') resolve({});
+        else resolve({ failure: child.lastSaid ?? 'it was stopped' });
+      });
+      this.#run(child);
+    });
   }
 
   #run(child: Child): void {
