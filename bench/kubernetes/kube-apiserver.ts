@@ -58,7 +58,8 @@ export async function startKubeApiserver(users: readonly string[]): Promise<ApiC
   return { directory, apiServer: server.pid, pids: processes.map(({ pid }) => pid), target, close };
 }
 
-async function checkReady(target: ApiTarget): Promise<void> {
+/** Rejects unless the server is ready and has the namespace `default`. */
+export async function checkReady(target: ApiTarget): Promise<void> {
   const client = new ApiClient(target);
   try {
     for (const path of ['/readyz', '/api/v1/namespaces/default']) {

@@ -36,11 +36,13 @@ export async function restartAll(members: readonly MemberProcess[]): Promise<voi
 export class MemberProcess {
   readonly #command: string;
   readonly #flags: readonly string[];
+  readonly #env: NodeJS.ProcessEnv;
   #child: ChildProcess;
 
-  constructor(command: string, flags: readonly string[]) {
+  constructor(command: string, flags: readonly string[], env: NodeJS.ProcessEnv = REPLICA_ENV) {
     this.#command = command;
     this.#flags = flags;
+    this.#env = env;
     this.#child = this.#spawn();
   }
 
@@ -68,7 +70,7 @@ export class MemberProcess {
     const keepErrors = process.env['KEELSON_BENCH_VERBOSE'] === undefined ? 'ignore' : 'inherit';
     // By the channel it learns that this process is gone, however that ended.
     const stdio = ['ignore', 'ignore', keepErrors, 'ipc'] as const;
-    const env = { ...process.env, ...REPLICA_ENV };
+    const env = { ...process.env, ...this.#env };
     return spawn(this.#command, [...this.#flags], { stdio: [...stdio], env });
   }
 }
