@@ -1,7 +1,7 @@
 /** Admission (layer 6): the chain and its plugins. */
 export { AdmissionChain } from './chain';
 export { isInScope, usageOf, usersOf } from './limits';
-export type { AdmissionAttributes, AdmissionPlugin } from './plugin';
+export type { AdmissionAttributes, AdmissionPlugin, AdmissionVersions } from './plugin';
 export { NamespaceLifecycle, type NamespaceReader } from './plugins/namespace-lifecycle';
 export { isNotReadyTaint } from './plugins/node-taint';
 export { PROTECTION_FINALIZERS } from './plugins/storage-protection';

@@ -1,8 +1,35 @@
 /** Admission: what may change or refuse a write between authorization and the store (K66, K74). */
 import type { UserInfo } from '../auth';
-import type { GroupVersionKind, GroupVersionResource, KubernetesObject } from '../machinery/object';
+import type {
+  GroupVersionKind,
+  GroupVersionResource,
+  JsonObject,
+  KubernetesObject,
+} from '../machinery/object';
 
-/** A write as the plugins see it. */
+/** Another group or version under which the same objects can be written. */
+export interface EquivalentResource {
+  readonly resource: GroupVersionResource;
+  /** The kind of the request's subresource there. */
+  readonly kind: GroupVersionKind;
+}
+
+/** Conversion and encoding of a request's objects. Each `kind` is its own or an equivalent one. */
+export interface AdmissionVersions {
+  /** The other versions that have the request's subresource, in order of preference. */
+  readonly equivalents: readonly EquivalentResource[];
+  /** Converts from the object's `apiVersion`. May call a webhook, and rejects if that fails. */
+  convert(object: KubernetesObject, kind: GroupVersionKind): Promise<KubernetesObject>;
+  /** The object as Go encodes it, which is what webhooks receive and patches apply to. */
+  marshal(object: KubernetesObject, kind: GroupVersionKind): JsonObject;
+  /** Decodes, prunes and defaults a mutated object. Throws a 500 if it does not fit its type. */
+  decode(value: JsonObject, kind: GroupVersionKind): KubernetesObject;
+}
+
+/**
+ * A write as the plugins see it. Objects are of `kind`: in the request's version, and a Scale for
+ * `/scale`. The server always sets `options`, `signal` and `versions`.
+ */
 export interface AdmissionAttributes {
   readonly operation: 'create' | 'update' | 'delete' | 'connect';
   readonly resource: GroupVersionResource;
@@ -20,6 +47,11 @@ export interface AdmissionAttributes {
   /** The verb that the request was authorized for, such as `patch`. */
   readonly verb?: string | undefined;
   readonly isDryRun: boolean;
+  /** The CreateOptions, UpdateOptions or DeleteOptions, with `kind` and `apiVersion`. */
+  readonly options?: JsonObject;
+  /** Aborts when the client disconnects or the request times out. */
+  readonly signal?: AbortSignal;
+  readonly versions?: AdmissionVersions;
   /** Adds a `Warning` header to the answer. */
   warn(text: string): void;
   /** Adds an annotation to the audit event. */
