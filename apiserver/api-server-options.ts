@@ -1,5 +1,6 @@
 /** The parts and settings that are injected into an API server. */
 import type { Clock } from '../base/ports/clock';
+import type { HttpsClient } from '../base/ports/https-client';
 import type { Logger } from '../base/ports/logger';
 import type { MetricsRegistry } from '../base/metrics';
 import type { Random } from '../base/ports/random';
@@ -12,6 +13,7 @@ import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
 import type { Authorities } from './registry';
 import type { Encryption, Storage } from './storage';
+import type { ServiceResolver, WebhookClient } from './webhook';
 
 /** What injected parts (RBAC, admission plugins) may use of the server they become part of. */
 export interface ApiServerParts {
@@ -23,6 +25,8 @@ export interface ApiServerParts {
   readonly storageOf: (resource: GroupResource) => Storage;
   /** Runs a loop from when the storages are ready until the server closes. */
   readonly runBeside: (loop: Loop) => void;
+  readonly services: ServiceResolver;
+  readonly webhooks: WebhookClient;
 }
 
 /** Work that goes on until the signal aborts; its failure ends the server. */
@@ -56,6 +60,10 @@ export interface ApiServerOptions {
   readonly controllers?: readonly ControllerName[];
   /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
   readonly serviceClusterIpRange?: string | undefined;
+  /** Calls webhooks and aggregated API servers; without it they fail. The caller closes it. */
+  readonly https?: HttpsClient | undefined;
+  /** Where Services run, each as `NAMESPACE/NAME=HOST:PORT`. */
+  readonly serviceAddress?: readonly string[] | undefined;
   /** Serve reads without a watch cache, straight from the store; false by default. */
   readonly withoutCache?: boolean;
   /** Encrypts what it names before it is stored (K78). */

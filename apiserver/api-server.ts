@@ -28,6 +28,7 @@ import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
 import { storageMetrics, type StorageMetrics } from './storage';
+import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
 
 export type { ApiServerOptions, ApiServerParts } from './api-server-options';
 
@@ -66,14 +67,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
   const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, forStorage });
   const loops: Loop[] = [];
-  const parts: ApiServerParts = {
-    clock: options.clock,
-    random: options.random,
-    logger: options.logger,
-    metrics,
-    storageOf: (resource) => storages.of(resource),
-    runBeside: (loop) => loops.push(loop),
-  };
+  const parts = createParts(options, { metrics, storages, loops });
   const shutdown = new Shutdown(options.clock, limits);
   const watches = new OpenWatches();
   const loopback = new Loopback();
@@ -131,6 +125,29 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
       running.abort();
       await background.close();
     },
+  };
+}
+
+function createParts(
+  { clock, random, logger, https, serviceAddress }: ApiServerOptions,
+  server: {
+    readonly metrics: MetricsRegistry;
+    readonly storages: Storages;
+    readonly loops: Loop[];
+  },
+): ApiServerParts {
+  const storageOf: ApiServerParts['storageOf'] = (resource) => server.storages.of(resource);
+  const addresses = parseServiceAddresses(serviceAddress);
+  const services = new ServiceResolver({ addresses, storageOf, random: random.fork('services') });
+  return {
+    clock,
+    random,
+    logger,
+    metrics: server.metrics,
+    storageOf,
+    runBeside: (loop) => server.loops.push(loop),
+    services,
+    webhooks: new WebhookClient({ https, services, clock }),
   };
 }
 

@@ -57,4 +57,6 @@ export interface ApiFeatureOptions {
   readonly controllers?: readonly string[];
   /** A CIDR, or two with a comma for dual stack. */
   readonly serviceClusterIpRange?: string;
+  /** Where the Services of webhooks and APIServices run, each as `NAMESPACE/NAME=HOST:PORT`. */
+  readonly serviceAddress?: readonly string[];
 }

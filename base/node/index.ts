@@ -23,6 +23,7 @@ export {
   type WebHandler,
 } from './http-listener';
 export { http2Client, type Http2ClientTls } from './http2-client';
+export { NodeHttpsClient } from './https-client';
 export { LineWriter, type LineWriterOptions } from './line-writer';
 export { installNativeCrc32 } from './native-crc32';
 export { lockDirectory, lockName } from './directory-lock';

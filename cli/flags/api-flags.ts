@@ -39,5 +39,9 @@ export function apiFeatureOptions(): readonly Option[] {
       '--service-cluster-ip-range <cidr>',
       'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',
     ),
+    new Option(
+      '--service-address <namespace/name=host:port>',
+      'where the Service of a webhook or APIService runs; repeatable',
+    ).argParser(commaList),
   ];
 }

@@ -32,6 +32,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['apiserver/limits.ts', 1],
   ['apiserver/storage/', 4],
   ['apiserver/cacher/', 5],
+  ['apiserver/webhook/', 5],
   ['apiserver/registry/', 6],
   ['apiserver/admission/', 6],
   ['apiserver/auth/', 6],
@@ -117,7 +118,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   // What speaks WebSocket needs the types of the server that carries its upgrades.
   [
     /^node:https?2?$/,
-    /^base\/node\/(http2?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,
+    /^base\/node\/(http[2s]?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,
   ],
   [
     /^node:(crypto|tls)$/,

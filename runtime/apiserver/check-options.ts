@@ -4,17 +4,19 @@ import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import { selectControllers } from '../../apiserver/controllers';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import { parseEncryptionConfig } from '../../apiserver/storage';
+import { parseServiceAddresses } from '../../apiserver/webhook';
 import { CommandError } from '../../base/failure';
 import type { ApiFeatureOptions, ApiFileOptions } from '../options';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
 
-/** Throws a `CommandError` for an unknown plugin or controller, or an invalid address range. */
+/** Throws a `CommandError` for an unknown plugin or controller, or an invalid address or range. */
 export function checkApiFeatures(options: ApiFeatureOptions): void {
   try {
     selectPlugins(options);
     selectControllers(options.controllers ?? []);
     parseClusterIpRanges(options.serviceClusterIpRange);
+    parseServiceAddresses(options.serviceAddress);
   } catch (error) {
     throw error instanceof RangeError ? new CommandError(error.message) : error;
   }

@@ -1,0 +1,176 @@
+/**
+ * Posts JSON to a webhook as client-go does: with a timeout, following redirects and honouring
+ * `Retry-After`. Unlike client-go it bounds the response, and follows no redirect to another
+ * origin, which would let a webhook point the API server at any address (CVE-2020-8561).
+ */
+import { ABORTED } from '../../base/async/shared-abort';
+import { delay, type Clock } from '../../base/ports/clock';
+import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
+import { encodeJson } from '../machinery/json';
+import type { JsonObject } from '../machinery/object';
+import { isApiError, quoted } from '../machinery/status';
+import { decodeResponse, WebhookError, type WholeResponse } from './response';
+import type { ServiceResolver } from './service-resolver';
+import { targetOf, type Target } from './target';
+
+/** One call of a webhook. */
+export interface WebhookCall {
+  /** As in the API: `url` or `service`, and `caBundle` in base64. */
+  readonly clientConfig: JsonObject;
+  /** An object, or its JSON encoding. */
+  readonly body: JsonObject | Uint8Array;
+  /** For the whole call. The webhook sees it as the query parameter `timeout`. */
+  readonly timeoutSeconds: number;
+  readonly responseBytesMax: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Dependencies {
+  /** Without it every call fails. */
+  readonly https: HttpsClient | undefined;
+  readonly services: Pick<ServiceResolver, 'resolve'>;
+  readonly clock: Clock;
+}
+
+/** One HTTP request of a call: a POST, or a GET if a redirect dropped the body. */
+interface Attempt {
+  readonly target: Target;
+  readonly path: string;
+  readonly body: Uint8Array | undefined;
+  readonly responseBytesMax: number;
+  readonly signal: AbortSignal;
+}
+
+const REDIRECT_CODES = [301, 302, 303, 307, 308];
+const REDIRECTS_MAX = 10;
+const RETRIES_MAX = 10;
+const DEADLINE_EXCEEDED = new Error('context deadline exceeded');
+
+/** Calls admission and conversion webhooks. */
+export class WebhookClient {
+  readonly #dependencies: Dependencies;
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Returns the object that the webhook responds with. Rejects with a `WebhookError`. */
+  async post(call: WebhookCall): Promise<JsonObject> {
+    const { body, timeoutSeconds, signal } = call;
+    const target = targetOf(call.clientConfig);
+    const controller = new AbortController();
+    const abort = (): void => controller.abort(ABORTED);
+    if (signal?.aborted === true) abort();
+    signal?.addEventListener('abort', abort);
+    const cancelTimeout = this.#dependencies.clock.after(timeoutSeconds * 1000, () =>
+      controller.abort(DEADLINE_EXCEEDED),
+    );
+    try {
+      const response = await this.#sendWithRetries({
+        target,
+        path: `${target.path}?timeout=${timeoutSeconds}s`,
+        body: body instanceof Uint8Array ? body : encodeJson(body),
+        responseBytesMax: call.responseBytesMax,
+        signal: controller.signal,
+      });
+      return decodeResponse(response);
+    } finally {
+      cancelTimeout();
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  async #sendWithRetries(attempt: Attempt): Promise<WholeResponse> {
+    for (let retries = 0; ; retries++) {
+      const response = await this.#sendWithRedirects(attempt);
+      const seconds = retryAfterSeconds(response);
+      if (seconds === undefined || retries === RETRIES_MAX) return response;
+      await delay(this.#dependencies.clock, seconds * 1000, attempt.signal);
+    }
+  }
+
+  async #sendWithRedirects(first: Attempt): Promise<WholeResponse> {
+    let attempt = first;
+    for (let redirects = 1; ; redirects++) {
+      const response = await this.#send(attempt);
+      const location = response.headers['location']?.[0];
+      if (location === undefined || !REDIRECT_CODES.includes(response.status)) return response;
+      const from = urlOf(attempt);
+      const to = URL.canParse(location, from) ? new URL(location, from) : undefined;
+      if (to === undefined || to.origin !== new URL(from).origin) {
+        throw new WebhookError(`Post ${quoted(location)}: redirect to another origin not followed`);
+      }
+      if (redirects === REDIRECTS_MAX) {
+        throw new WebhookError(`Post ${quoted(location)}: stopped after ${redirects} redirects`);
+      }
+      const body = response.status >= 307 ? attempt.body : undefined;
+      attempt = { ...attempt, path: to.pathname + to.search, body };
+    }
+  }
+
+  async #send(attempt: Attempt): Promise<WholeResponse> {
+    const { https, services } = this.#dependencies;
+    if (https === undefined) {
+      throw new WebhookError('this API server was created without the "https" option');
+    }
+    const { target, path, body, signal } = attempt;
+    const { destination, serverName, trust } = target;
+    let hasResponse = false;
+    try {
+      const { host, port } =
+        'host' in destination ? destination : await services.resolve(destination, signal);
+      const response = await https.request({
+        method: body === undefined ? 'GET' : 'POST',
+        host,
+        port,
+        serverName,
+        trust,
+        path,
+        headers: {
+          host: target.authority,
+          accept: 'application/json, */*',
+          'content-type': 'application/json',
+          'user-agent': 'kube-apiserver-admission',
+        },
+        body,
+        // Webhooks must expect repeated calls anyway: a write that loses a race is admitted again.
+        isIdempotent: true,
+        signal,
+      });
+      hasResponse = true;
+      const { status, headers } = response;
+      return { status, headers, body: await response.readBody(attempt.responseBytesMax) };
+    } catch (error) {
+      const context = hasResponse
+        ? 'unexpected error when reading response body. Please retry. Original error'
+        : `Post ${quoted(urlOf(attempt))}`;
+      throw callError(error, context, signal);
+    }
+  }
+}
+
+function urlOf({ target, path }: Attempt): string {
+  return `https://${target.authority}${path}`;
+}
+
+function retryAfterSeconds({ status, headers }: WholeResponse): number | undefined {
+  if (status !== 429 && status < 500) return undefined;
+  const header = headers['retry-after']?.[0] ?? '';
+  return /^\d{1,6}$/.test(header) ? Number(header) : undefined;
+}
+
+function callError(cause: unknown, context: string, signal: AbortSignal): unknown {
+  if (signal.aborted) {
+    const why =
+      signal.reason === DEADLINE_EXCEEDED ? DEADLINE_EXCEEDED.message : 'context canceled';
+    return new WebhookError(`${context}: ${why}`, { cause });
+  }
+  if (cause instanceof HttpsError && cause.kind !== 'transport') {
+    return new WebhookError(cause.message, {
+      cause,
+      isClientConfigInvalid: cause.kind === 'trust',
+    });
+  }
+  if (!(cause instanceof HttpsError) && !isApiError(cause)) return cause;
+  return new WebhookError(`${context}: ${cause.message}`, { cause });
+}

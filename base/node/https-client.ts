@@ -1,0 +1,166 @@
+/** The outbound HTTPS port on `node:https`: HTTP/1.1, with a connection pool per trust setting. */
+import { X509Certificate } from 'node:crypto';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { Agent, request as httpsRequest } from 'node:https';
+import { isIP } from 'node:net';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import {
+  HttpsError,
+  type HttpsClient,
+  type HttpsRequest,
+  type HttpsResponse,
+  type HttpsTrust,
+} from '../ports/https-client';
+import { systemCode } from './errors';
+import { serverNameError, transportError } from './https-errors';
+
+const POOLS_MAX = 200;
+const IDLE_CONNECTIONS_MAX = 64;
+const IDLE_TIMEOUT_MS = 90_000;
+
+/** The production {@link HttpsClient}. Idle connections do not keep the process alive. */
+export class NodeHttpsClient implements HttpsClient {
+  /** The least recently used comes first. */
+  readonly #pools = new Map<string, Agent>();
+
+  async request(request: HttpsRequest): Promise<HttpsResponse> {
+    try {
+      const message = await send(request, this.#poolFor(request));
+      return {
+        status: message.statusCode ?? 0,
+        headers: message.headersDistinct,
+        body: streamBody(message, request),
+        readBody: (bytesMax) => readBody(message, request, bytesMax),
+      };
+    } catch (error) {
+      throw transportError(error, request);
+    }
+  }
+
+  close(): void {
+    for (const pool of this.#pools.values()) pool.destroy();
+    this.#pools.clear();
+  }
+
+  #poolFor({ trust, host, serverName = host }: HttpsRequest): Agent {
+    const { insecureSkipVerify, caBundle, clientCertificate } = trust;
+    const key = [serverName, insecureSkipVerify, clientCertificate?.certificate, caBundle].join();
+    const pool = this.#pools.get(key) ?? createPool(trust, serverName);
+    this.#pools.delete(key);
+    this.#pools.set(key, pool);
+    for (const [oldestKey, oldest] of this.#pools) {
+      if (this.#pools.size <= POOLS_MAX) break;
+      this.#pools.delete(oldestKey);
+      // Requests in flight finish, and their connections are closed then.
+      oldest.maxFreeSockets = 0;
+      for (const socket of Object.values(oldest.freeSockets).flat()) socket?.destroy();
+    }
+    return pool;
+  }
+}
+
+function createPool(trust: HttpsTrust, serverName: string): Agent {
+  return new Agent({
+    keepAlive: true,
+    maxFreeSockets: IDLE_CONNECTIONS_MAX,
+    timeout: IDLE_TIMEOUT_MS,
+    // A resumed session skips certificate verification.
+    maxCachedSessions: 0,
+    secureContext: secureContextOf(trust),
+    rejectUnauthorized: trust.insecureSkipVerify !== true,
+    servername: isIP(serverName) === 0 ? serverName : '',
+    checkServerIdentity: (_host, certificate) => serverNameError(certificate.raw, serverName),
+  });
+}
+
+function secureContextOf({ caBundle = '', clientCertificate }: HttpsTrust): SecureContext {
+  return createSecureContext({
+    ca: caBundle === '' ? undefined : certificatesOf(caBundle),
+    // Go trusts every certificate of a bundle, and envtest's holds only the webhook's own.
+    allowPartialTrustChain: true,
+    cert: clientCertificate?.certificate,
+    key: clientCertificate?.key,
+  });
+}
+
+/** Skips invalid blocks as Go does. OpenSSL would silently stop at the first. */
+function certificatesOf(bundle: string): string[] {
+  const blocks = bundle.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  const certificates = blocks.filter((block) => {
+    try {
+      return new X509Certificate(block).raw.length > 0;
+    } catch {
+      return false;
+    }
+  });
+  if (certificates.length > 0) return certificates;
+  const problem = bundle.includes('-----BEGIN ')
+    ? 'no valid certificate authority data seen'
+    : 'unable to parse bytes as PEM block';
+  throw new HttpsError('trust', `unable to load root certificates: ${problem}`);
+}
+
+function send(request: HttpsRequest, agent: Agent): Promise<IncomingMessage> {
+  const { method, host, port, path, body, signal } = request;
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) throw canceled();
+    const headers = { ...request.headers } as OutgoingHttpHeaders;
+    // Node would send the body of a DELETE without any framing.
+    if (body !== undefined) headers['content-length'] = body.length;
+    const outgoing = httpsRequest({ agent, method, host, port, path, headers });
+    let response: IncomingMessage | undefined;
+    const abort = (): void => {
+      (response ?? outgoing).destroy(canceled());
+    };
+    signal.addEventListener('abort', abort);
+    outgoing.on('response', (message) => {
+      response = message;
+      resolve(message);
+    });
+    outgoing.on('error', (error) => {
+      if (response !== undefined) return;
+      const isStale = outgoing.reusedSocket && systemCode(error) === 'ECONNRESET';
+      if (isStale && request.isIdempotent === true) {
+        resolve(send({ ...request, isIdempotent: false }, agent));
+      } else reject(error);
+    });
+    outgoing.on('close', () => {
+      signal.removeEventListener('abort', abort);
+      // After an unrequested protocol upgrade Node emits neither a response nor an error.
+      if (response === undefined) reject(new HttpsError('transport', 'EOF'));
+    });
+    outgoing.end(body);
+  });
+}
+
+function canceled(): HttpsError {
+  return new HttpsError('transport', 'context canceled');
+}
+
+async function* streamBody(
+  message: IncomingMessage,
+  request: HttpsRequest,
+): AsyncGenerator<Uint8Array> {
+  try {
+    yield* message as AsyncIterable<Uint8Array>;
+  } catch (error) {
+    throw transportError(error, request);
+  }
+}
+
+async function readBody(
+  message: IncomingMessage,
+  request: HttpsRequest,
+  bytesMax: number,
+): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of streamBody(message, request)) {
+    length += chunk.length;
+    if (length > bytesMax) {
+      throw new HttpsError('tooLarge', `response body exceeds the limit of ${bytesMax} bytes`);
+    }
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks, length);
+}
