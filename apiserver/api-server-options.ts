@@ -7,6 +7,7 @@ import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionParts, AdmissionPlugin } from './admission';
 import type { Authenticator, Authorizer, ServiceAccountTokens } from './auth';
+import type { ControlOptions } from './control';
 import type { ControllerName } from './controllers';
 import type { AuditLog } from './http';
 import type { ApiServerLimits } from './limits';
@@ -49,6 +50,8 @@ export interface ApiServerOptions {
   readonly serviceAccountTokens: ServiceAccountTokens;
   /** In admission's order (K74). */
   readonly admissionPlugins: (parts: AdmissionParts) => readonly AdmissionPlugin[];
+  /** Which routes under `/keelson/v1/` are served besides the read-only ones. */
+  readonly control?: ControlOptions | undefined;
   readonly limits?: Partial<ApiServerLimits>;
   /** Key prefix of all objects (K76); `/registry` by default. */
   readonly keyPrefix?: string;

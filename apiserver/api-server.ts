@@ -11,6 +11,7 @@ import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-option
 import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
 import { bootstrap } from './bootstrap';
+import { Control } from './control';
 import { CONTROLLER_NAMES, Controllers, ResourceTable } from './controllers';
 import { apiMetrics, OpenWatches } from './http';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
@@ -72,6 +73,8 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const watches = new OpenWatches();
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
+  const forControl = { clock, kv, keyPrefix, storages, resources, loopback };
+  const control = new Control(forControl, options.control);
   const state = { isStarted: false };
   const isReady = (): boolean =>
     state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
@@ -121,6 +124,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
       state.isStarted = true;
     },
     close: async () => {
+      control.close();
       await Promise.all([controllers.stop(), shutdown.run(watches)]);
       running.abort();
       await background.close();

@@ -22,6 +22,7 @@ import {
   type KvStorage,
   type ListRequest,
   type Preconditions,
+  type ReadTrace,
   type Storage,
   type StorageWatchEvent,
   type StoredList,
@@ -123,19 +124,22 @@ export class Cacher implements Storage {
     path: string,
     freshness: Freshness,
     signal?: AbortSignal,
+    trace?: ReadTrace,
   ): Promise<StoredObject | undefined> {
+    if (trace !== undefined) trace.servedFrom = 'cache';
     const decision = decideGet(freshness, this.isReady());
     if (decision === 'cacheNotOlderThan' && freshness.kind === 'notOlderThan') {
       await this.#freshness.atLeast(freshness.resourceVersion, signal);
     }
     const isFresh = decision !== 'cacheConsistent' || (await this.#isFresh(path));
     if (decision === 'store' || !isFresh || !this.isReady()) {
-      return this.#storage.get(path, freshness, signal);
+      return this.#storage.get(path, freshness, signal, trace);
     }
     return this.#cache.get(path)?.object;
   }
 
   async list(request: ListRequest): Promise<StoredList> {
+    if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     const { continueToken } = request;
     const position = continueToken === undefined ? undefined : decodeContinueToken(continueToken);
     const known = { continueRevision: position?.revision, isReady: this.isReady() };
@@ -183,6 +187,7 @@ export class Cacher implements Storage {
   }
 
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
+    if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     if (!this.isReady()) return Promise.reject(notReady());
     return Promise.resolve(this.#streams.open(request));
   }

@@ -9,6 +9,7 @@ import type { ResourceDefinition } from '../registry';
 /** All resources whose objects can be listed, watched and deleted. */
 export class ResourceTable {
   readonly #listeners = new Set<() => void>();
+  #served: readonly ResourceDefinition[] = [];
   #stored: readonly ResourceDefinition[] = [];
   #byKind: ReadonlyMap<string, ResourceDefinition> = new Map();
 
@@ -18,6 +19,7 @@ export class ResourceTable {
 
   /** Makes these the resources that are served from now on. */
   replace(definitions: readonly ResourceDefinition[]): void {
+    this.#served = definitions;
     const objects = definitions.filter(
       ({ strategy, verbs }) => strategy.isStored && verbs.includes('delete'),
     );
@@ -41,6 +43,11 @@ export class ResourceTable {
   /** Each in one version: the one that is served as it is stored, if there is one. */
   all(): readonly ResourceDefinition[] {
     return this.#stored;
+  }
+
+  /** Every served version of every resource, including those that store nothing. */
+  served(): readonly ResourceDefinition[] {
+    return this.#served;
   }
 
   /** The resource whose objects have this kind, in whatever version a reference names it. */

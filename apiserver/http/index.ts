@@ -16,7 +16,8 @@ export { openapiV2Endpoint } from './endpoints/openapi-v2-endpoint';
 export { openidEndpoint } from './endpoints/openid-endpoint';
 export { OpenWatches } from './filters/open-watches';
 export { pipeline, type PipelineParts } from './pipeline';
-export { requestInfoOf, type RequestInfo } from './request-info';
+export type { Handler, OpenContext, RequestContext, WatchTap } from './request-context';
+export { CONTROL_PREFIX, isControlPath, requestInfoOf, type RequestInfo } from './request-info';
 export {
   Router,
   type CustomResourceTable,

@@ -125,6 +125,8 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
     user: NOBODY,
     authorize: NOT_AUTHORIZED,
     signal: request.signal,
+    freshness: undefined,
+    tapWatch: undefined,
   };
 }
 

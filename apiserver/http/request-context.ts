@@ -2,6 +2,7 @@
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { BuiltinTypes } from '../schema';
+import type { Freshness, StorageWatchEvent } from '../storage';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import type { RequestRecord } from './filters/request-record';
 import type { Warnings } from './encoding/warnings';
@@ -22,7 +23,16 @@ export interface RequestContext {
   readonly authorize: (verb: string) => Promise<void>;
   /** Aborted when the client is gone or the deadline has passed. */
   readonly signal: AbortSignal;
+  /** Replaces the freshness that a get or list asked for, to inject a stale read. */
+  readonly freshness: Freshness | undefined;
+  readonly tapWatch: WatchTap | undefined;
 }
+
+/** Observes or alters the events of a watch. `end` closes the watch, and aborts when it closes. */
+export type WatchTap = (
+  events: AsyncIterable<StorageWatchEvent>,
+  end: AbortController,
+) => AsyncIterable<StorageWatchEvent>;
 
 /** The same for the stages: what they learn, all after them know. */
 export type OpenContext = { -readonly [Field in keyof RequestContext]: RequestContext[Field] };

@@ -84,9 +84,17 @@ export function requestInfoOf(request: Pick<ApiRequest, 'method' | 'path' | 'que
   };
 }
 
+/** The root of keelson's own routes. */
+export const CONTROL_PREFIX = '/keelson/v1';
+
+/** Whether a path belongs to keelson's own routes. */
+export function isControlPath(path: string): boolean {
+  return path === CONTROL_PREFIX || path.startsWith('/keelson/v1/');
+}
+
 /** Whether a request may stay open for long: no deadline and no rate limit for it (K41, K71). */
 export function isLongRunning(info: RequestInfo): boolean {
-  if (info.kind === 'nonResource') return false;
+  if (info.kind === 'nonResource') return isControlPath(info.path) && info.path.endsWith('/wait');
   return info.verb === 'watch' || LONG_RUNNING_SUBRESOURCES.has(info.subresource);
 }
 

@@ -8,6 +8,7 @@ import { notFound } from '../machinery/status';
 import type {
   Freshness,
   ListRequest,
+  ReadTrace,
   StorageWatchEvent,
   StoredList,
   StoredObject,
@@ -45,9 +46,10 @@ export class RegistryStore {
     at: { readonly namespace: string; readonly name: string },
     freshness: Freshness,
     signal: AbortSignal,
+    trace?: ReadTrace,
   ): Promise<StoredObject> {
     const path = objectPath(this.definition, at.namespace, at.name);
-    const stored = await this.#parts.storage.get(path, freshness, signal);
+    const stored = await this.#parts.storage.get(path, freshness, signal, trace);
     if (stored === undefined) throw notFound(this.definition, at.name);
     return stored;
   }

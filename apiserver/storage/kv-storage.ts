@@ -17,6 +17,7 @@ import type {
   Freshness,
   ListRequest,
   Preconditions,
+  ReadTrace,
   Storage,
   StorageWatchEvent,
   StoredList,
@@ -71,10 +72,13 @@ export class KvStorage implements Storage {
     path: string,
     freshness: Freshness,
     signal?: AbortSignal,
+    trace?: ReadTrace,
   ): Promise<StoredObject | undefined> {
+    if (trace !== undefined) trace.servedFrom = 'store';
     const { revision, keyValue } = await translated(
       this.parts.kv.get(this.parts.keys.keyOf(path), {
         ...(freshness.kind === 'any' ? { serializable: true } : {}),
+        ...(freshness.kind === 'exact' ? { revision: revisionOf(freshness.resourceVersion) } : {}),
         ...(signal === undefined ? {} : { signal }),
       }),
     );
@@ -85,6 +89,7 @@ export class KvStorage implements Storage {
   }
 
   list(request: ListRequest): Promise<StoredList> {
+    if (request.trace !== undefined) request.trace.servedFrom = 'store';
     return listFromStore(this.parts, request);
   }
 
@@ -110,6 +115,7 @@ export class KvStorage implements Storage {
   }
 
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
+    if (request.trace !== undefined) request.trace.servedFrom = 'store';
     return Promise.resolve(watchStore(this.parts, request));
   }
 }

@@ -31,6 +31,11 @@ export interface Scope {
   readonly name: string | undefined;
 }
 
+/** Filled in by the storage that serves a read. */
+export interface ReadTrace {
+  servedFrom: 'cache' | 'store' | undefined;
+}
+
 /** A list request, validated. */
 export interface ListRequest {
   readonly scope: Scope;
@@ -40,6 +45,7 @@ export interface ListRequest {
   readonly limit: number;
   /** The `continue` parameter as sent; undefined on the first page. */
   readonly continueToken: string | undefined;
+  readonly trace?: ReadTrace;
   readonly signal?: AbortSignal;
 }
 
@@ -61,6 +67,7 @@ export interface WatchRequest {
   readonly initialEventsEnd: boolean;
   /** When the caller will end the stream: a last bookmark comes 2 s before (K15). */
   readonly timeoutMs?: number;
+  readonly trace?: ReadTrace;
   readonly signal: AbortSignal;
 }
 
@@ -109,7 +116,12 @@ export interface Storage {
   problem(): string | undefined;
   create(path: string, object: KubernetesObject, options?: WriteOptions): Promise<StoredObject>;
   /** Undefined if there is no such object. */
-  get(path: string, freshness: Freshness, signal?: AbortSignal): Promise<StoredObject | undefined>;
+  get(
+    path: string,
+    freshness: Freshness,
+    signal?: AbortSignal,
+    trace?: ReadTrace,
+  ): Promise<StoredObject | undefined>;
   list(request: ListRequest): Promise<StoredList>;
   /**
    * Reads, calls `update`, writes if the bytes differ (K44), and starts over when another writer

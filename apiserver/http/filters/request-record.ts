@@ -3,9 +3,10 @@
  */
 import type { UserInfo } from '../../auth';
 import type { Json } from '../../machinery/object';
+import type { ReadTrace } from '../../storage';
 
 /** Filled while the request goes its way; never decides anything. */
-export interface RequestRecord {
+export interface RequestRecord extends ReadTrace {
   /** Who asked; undefined until authentication has passed. */
   user: UserInfo | undefined;
   /** Whom that user acts as. */
@@ -25,6 +26,7 @@ export function newRequestRecord(): RequestRecord {
     impersonatedUser: undefined,
     objectName: undefined,
     requestObject: undefined,
+    servedFrom: undefined,
     annotations: {},
   };
 }

@@ -18,7 +18,12 @@ export async function handleGet(
   const isScale = context.info.subresource === 'scale';
   const representation = representationFor(context, SERVABLE_OBJECT);
   const freshness = getFreshness(context.request.query.get('resourceVersion') ?? '');
-  const stored = await resource.store.get(context.info, freshness, context.signal);
+  const stored = await resource.store.get(
+    context.info,
+    context.freshness ?? freshness,
+    context.signal,
+    context.record,
+  );
   const served = toServed(resource.definition, stored);
   if (isScale) {
     checkScalable(resource.definition, served.object);

@@ -40,6 +40,8 @@ export async function handleList(
   const list = await resource.store.list({
     ...selectionOf(context, resource, options),
     ...selected,
+    freshness: context.freshness ?? selected.freshness,
+    trace: context.record,
     signal: context.signal,
   });
   return showList(context, representation, { list, resource, parts });

@@ -46,12 +46,14 @@ export async function handleWatch(
   end.signal.addEventListener('abort', release, { once: true });
   if (context.signal.aborted) abort();
   try {
-    const events = await resource.store.watch({
+    const source = await resource.store.watch({
       ...selection,
       ...selected,
       timeoutMs,
+      trace: context.record,
       signal: end.signal,
     });
+    const events = context.tapWatch?.(source, end) ?? source;
     return {
       status: 200,
       headers: { 'content-type': encoding === 'json' ? mediaType : `${mediaType};stream=watch` },
