@@ -1,5 +1,5 @@
 /**
- * `Proposer` without a log, for tests: this member is the only one and
+ * `Proposer` without a log: this member is the only one and
  * always leads, a command is applied as soon as it is proposed, by the same applier. What a turn
  * proposes is applied as one batch.
  */

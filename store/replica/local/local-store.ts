@@ -1,5 +1,5 @@
 /**
- * A store without a log, in one process, for the tests of other layers.
+ * A store without a log, in one process, for the in-memory server and for tests.
  * The same code as a replica's, with `LocalProposer` in place of Raft.
  */
 import type { Clock } from '../../../base/ports/clock';

@@ -1,0 +1,172 @@
+/**
+ * Puts the Kubernetes API on a TLS port, over any store. A durable API server and the in-memory
+ * server differ only in where their store and credentials come from; all features are wired here.
+ */
+import { networkInterfaces } from 'node:os';
+import { standardPlugins } from '../../apiserver/admission';
+import {
+  createApiServer,
+  type ApiServer,
+  type ApiServerOptions,
+  type ApiServerParts,
+} from '../../apiserver/api-server';
+import {
+  allowAllAuthorizer,
+  mastersAuthorizer,
+  rbacAuthorizer,
+  ServiceAccountAuthenticator,
+  StaticTokenAuthenticator,
+  unionAuthorizer,
+  X509Authenticator,
+  type Authorizer,
+  type ServiceAccountTokens,
+} from '../../apiserver/auth';
+import { selectControllers } from '../../apiserver/controllers';
+import { ApiHttpServer } from '../../apiserver/http';
+import { CommandError } from '../../base/failure';
+import {
+  formatAddress,
+  isCertificate,
+  listenError,
+  NodeHttpsClient,
+  parseAddress,
+  readApiFile,
+  requestedOrganizations,
+  sendMessages,
+  type HostPort,
+} from '../../base/node';
+import type { Kv } from '../../store';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
+import type { Defer, ServiceContext } from '../service';
+import { advertisedAddress } from './advertised';
+import { openAuditLog } from './audit-log';
+import { checkApiFeatures, loadTokens } from './check-options';
+import { openEncryption } from './encryption-file';
+
+/** The options of an API server that do not depend on its store. */
+export interface ServeApiOptions extends AccessOptions, ApiFeatureOptions, ApiFileOptions {
+  readonly name: string;
+  readonly listen: string;
+  readonly tokenFile?: string;
+  readonly cache: boolean;
+}
+
+/** The server side of TLS, as PEM. */
+export interface ServingCertificates {
+  readonly certificate: string;
+  readonly key: string;
+  /** Verifies client certificates. */
+  readonly clientCa: string;
+  /** The CA of `certificate`, if known. It is published in `kube-root-ca.crt`. */
+  readonly servingCa?: string;
+}
+
+/** The store and credentials of an API server. */
+export interface ApiBackend {
+  readonly kv: Kv;
+  readonly serving: ServingCertificates;
+  readonly tokens: ServiceAccountTokens;
+  /** Rejects if the store does not accept this server's credentials. */
+  readonly checkAccess?: () => Promise<void> | undefined;
+  /** Settings that only this kind of backend has. */
+  readonly overrides?: Partial<ApiServerOptions>;
+}
+
+/** An API server that is ready. */
+export interface ServedApi {
+  readonly api: ApiServer;
+  readonly http: ApiHttpServer;
+  /** `host:port`, with the port that was bound. */
+  readonly address: string;
+}
+
+/** Listens, bootstraps and resolves once ready. All that it opens is released through `defer`. */
+export async function serveApi(
+  options: ServeApiOptions,
+  backend: ApiBackend,
+  context: ServiceContext,
+  defer: Defer,
+): Promise<ServedApi> {
+  const api = createApiServer({
+    ...apiServerOptions(options, backend, context, defer),
+    ...backend.overrides,
+  });
+  const http = new ApiHttpServer({
+    handle: api.handle,
+    limits: api.limits,
+    sendMessages,
+    clock: context.clock,
+    logger: context.logger,
+    ...backend.serving,
+  });
+  const address = await listen(http, options.listen);
+  defer(() => http.close());
+  defer(() => api.close());
+  const advertised = advertisedAddress(address, networkInterfaces());
+  await Promise.all([backend.checkAccess?.(), api.start(advertised)]);
+  return { api, http, address };
+}
+
+function apiServerOptions(
+  options: ServeApiOptions,
+  { kv, serving, tokens }: ApiBackend,
+  context: ServiceContext,
+  defer: Defer,
+): ApiServerOptions {
+  const { clock, random, logger } = context;
+  checkApiFeatures(options);
+  const staticTokens = loadTokens(options.tokenFile);
+  const closed = new AbortController();
+  defer(() => closed.abort());
+  const encryption = openEncryption(options.encryptionProviderConfig, context, closed.signal);
+  const auditLog = openAuditLog(options, context);
+  defer(() => auditLog?.close());
+  const https = new NodeHttpsClient();
+  defer(() => https.close());
+  return {
+    name: options.name,
+    authorities: {
+      clients: serving.clientCa,
+      ...(serving.servingCa === undefined ? {} : { serving: serving.servingCa }),
+    },
+    kv,
+    clock,
+    random: random.fork('apiserver'),
+    logger,
+    readApiFile,
+    authenticators: ({ storageOf }) => [
+      new X509Authenticator(),
+      new StaticTokenAuthenticator(staticTokens),
+      new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
+    ],
+    allowAnonymous: options.anonymousAuth,
+    authorizer: (server) => authorizerOf(options, server),
+    serviceAccountTokens: tokens,
+    admissionPlugins: (server) =>
+      standardPlugins(
+        { ...server, certificates: { isCertificate, requestedOrganizations } },
+        options,
+      ),
+    controllers: selectControllers(options.controllers ?? ['*']),
+    serviceClusterIpRange: options.serviceClusterIpRange,
+    https,
+    serviceAddress: options.serviceAddress,
+    withoutCache: !options.cache,
+    ...(encryption === undefined ? {} : { encryption }),
+    ...(auditLog === undefined ? {} : { auditLog }),
+  };
+}
+
+function authorizerOf({ authorizationMode }: AccessOptions, server: ApiServerParts): Authorizer {
+  if (authorizationMode === 'AlwaysAllow') return allowAllAuthorizer;
+  return unionAuthorizer(mastersAuthorizer, rbacAuthorizer(server));
+}
+
+async function listen(server: ApiHttpServer, address: string): Promise<string> {
+  const { host, port } = parseAddress(address) as HostPort;
+  try {
+    return formatAddress({ host, port: await server.listen({ host, port }) });
+  } catch (error) {
+    throw new CommandError(`${listenError(address, error).message}: choose another address.`);
+  }
+}

@@ -1,0 +1,68 @@
+/** The certificates of an in-memory server: generated at each start and never written to disk. */
+import { isIP } from 'node:net';
+import { createAuthority, issueCertificate, type CertifiedKey } from '../../base/node';
+
+const VALID_DAYS = 365;
+
+const API_SERVER_HOSTS = [
+  'localhost',
+  'kubernetes',
+  'kubernetes.default',
+  'kubernetes.default.svc',
+  'kubernetes.default.svc.cluster.local',
+  '127.0.0.1',
+  '::1',
+];
+
+/** A CA, and the two certificates that every server needs from it. */
+export interface MemoryPki {
+  readonly ca: CertifiedKey;
+  readonly serving: CertifiedKey;
+  /** A client certificate in the group `system:masters`. */
+  readonly admin: CertifiedKey;
+}
+
+/** Generates a PKI. The serving certificate is valid for loopback and for `hosts`. */
+export async function createMemoryPki(hosts: readonly string[], nowMs: number): Promise<MemoryPki> {
+  const ca = await createAuthority({ commonName: 'keelson CA', validDays: VALID_DAYS, nowMs });
+  const [serving, admin] = await Promise.all([
+    issueServingCertificate(ca, [...API_SERVER_HOSTS, ...hosts], nowMs),
+    issueUserCertificate(ca, { name: 'kubernetes-admin', groups: ['system:masters'] }, nowMs),
+  ]);
+  return { ca, serving, admin };
+}
+
+/** Issues a server certificate for DNS names and IP addresses. */
+export function issueServingCertificate(
+  ca: CertifiedKey,
+  hosts: readonly string[],
+  nowMs: number,
+): Promise<CertifiedKey> {
+  const unique = [...new Set(hosts)];
+  return issueCertificate(ca, {
+    commonName: 'keelson',
+    organizations: [],
+    dnsNames: unique.filter((host) => isIP(host) === 0),
+    ipAddresses: unique.filter((host) => isIP(host) !== 0),
+    usages: ['server'],
+    validDays: VALID_DAYS,
+    nowMs,
+  });
+}
+
+/** Issues the client certificate of a Kubernetes user. */
+export function issueUserCertificate(
+  ca: CertifiedKey,
+  user: { readonly name: string; readonly groups: readonly string[] },
+  nowMs: number,
+): Promise<CertifiedKey> {
+  return issueCertificate(ca, {
+    commonName: user.name,
+    organizations: user.groups,
+    dnsNames: [],
+    ipAddresses: [],
+    usages: ['client'],
+    validDays: VALID_DAYS,
+    nowMs,
+  });
+}
