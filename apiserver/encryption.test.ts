@@ -2,7 +2,7 @@
 import { createDecipheriv } from 'node:crypto';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
-import { aesGcm } from '../base/node';
+import { ciphers } from '../base/node';
 import { Encryption, parseEncryptionConfig } from './storage';
 import { startTestApi, type TestApi } from './testing/test-api';
 
@@ -30,7 +30,7 @@ async function storedValue(api: TestApi, key: string): Promise<Uint8Array> {
 const prefixOf = (value: Uint8Array): string => Buffer.from(value).toString('latin1').slice(0, 22);
 
 t.test('values are stored in Kubernetes’ bytes, bound to their key (K78)', async (t) => {
-  const encryption = new Encryption(aesGcm, parseEncryptionConfig(config('old')));
+  const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
   const api = await startTestApi(t, { encryption });
   const secret = { metadata: { name: 's' }, stringData: {}, data: { a: 'aGVsbG8=' } };
   t.equal((await api.post(SECRETS, secret)).status, 201);
@@ -54,8 +54,55 @@ t.test('values are stored in Kubernetes’ bytes, bound to their key (K78)', asy
   t.equal((await api.get(`${SECRETS}/stolen`)).status, 500, 'a value moved to another key');
 });
 
+/** Stored by kube-apiserver 1.34.3 with `KEYS.old`. */
+const FOREIGN_VALUES = [
+  {
+    provider: 'aescbc',
+    resource: 'secrets',
+    data: { a: 'aGVsbG8=' },
+    stored:
+      'azhzOmVuYzphZXNjYmM6djE6b2xkOlfilds9+ODf92cTY7qx/pW2NstMbgJyym6lsDPGUK2L4km4m1+f6u/nUmvs' +
+      'NgjmwN6FYKg4iOtnL5Nkk2dqGaUCwmMhkEVyCsWhzsz1wZyVnMb9+8y2wiFtxNvTK2dJm7w7C6ORA2+swaaA61yO' +
+      'wG6/pFYaLSNFFDJnQJGJaEPueSBySiyDQY7DB8EHKqiCQg==',
+  },
+  {
+    provider: 'secretbox',
+    resource: 'configmaps',
+    data: { a: 'hello' },
+    stored:
+      'azhzOmVuYzpzZWNyZXRib3g6djE6b2xkOmkB2kH4YU8cgq7sjKdbfsUBAMqjS41H7kfzNDPg5ego2E63xoliIjZb' +
+      '0iUfWablSI73gfPWudm9CHKdHegv3z2QlKOQmZ/v8Wt6bH/27ezgQk1/H8LJLXp10CzKaUrfRSpX6oLA0heuhJcz' +
+      'fl95+gJ/TJd7KQDxHka2GdbvmI7oFrBiXiuR/Mjgn3gSx2R/0VY2VEyh',
+  },
+];
+
+for (const { provider, resource, data, stored } of FOREIGN_VALUES) {
+  t.test(`${provider} reads what kube-apiserver wrote, and writes the same format`, async (t) => {
+    const text = config('old').replace('secrets', resource).replace('aesgcm', provider);
+    const encryption = new Encryption(ciphers, parseEncryptionConfig(text));
+    const api = await startTestApi(t, { encryption });
+    const key = utf8(`/registry/${resource}/default/s`);
+    const value = Buffer.from(stored, 'base64');
+    await api.kv.commit([{ key, value }]);
+    t.same((await api.get(`/api/v1/namespaces/default/${resource}/s`)).json.data, data);
+
+    const transformer = encryption.transformerOf({ group: '', resource });
+    const plain = transformer.fromStore(key, value).value;
+    const written = transformer.toStore(key, plain);
+    t.equal(written.length, value.length);
+    t.same(transformer.fromStore(key, written).value, plain);
+    t.notSame(transformer.toStore(key, plain), written, 'each write has a new nonce');
+    const unreadable = /No configured encryption provider/;
+    for (const end of [-1, 50, 38, 30]) {
+      t.throws(() => transformer.fromStore(key, value.subarray(0, end)), unreadable, 'truncated');
+    }
+    encryption.use(parseEncryptionConfig(text.replace('AQEB', 'AgIC')));
+    t.throws(() => transformer.fromStore(key, value), unreadable, 'wrong key');
+  });
+}
+
 t.test('keys are rotated while the server runs; an update stores anew (K78)', async (t) => {
-  const encryption = new Encryption(aesGcm, parseEncryptionConfig(config('identity')));
+  const encryption = new Encryption(ciphers, parseEncryptionConfig(config('identity')));
   const api = await startTestApi(t, { encryption });
   const key = '/registry/secrets/default/s';
   const { json } = await api.post(SECRETS, { metadata: { name: 's' } });
@@ -82,7 +129,7 @@ t.test('keys are rotated while the server runs; an update stores anew (K78)', as
 t.test(
   'a value that cannot be decrypted fails by its key, and the server says so (K81)',
   async (t) => {
-    const encryption = new Encryption(aesGcm, parseEncryptionConfig(config('old')));
+    const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
     const api = await startTestApi(t, { encryption });
     await api.post(SECRETS, { metadata: { name: 's' } });
     encryption.use(parseEncryptionConfig(config('new', 'identity')));
@@ -105,7 +152,7 @@ t.test(
 
 t.test('keys are exchanged on two servers, one after the other, unseen (K78)', async (t) => {
   const open = async (options = {}): Promise<{ api: TestApi; encryption: Encryption }> => {
-    const encryption = new Encryption(aesGcm, parseEncryptionConfig(config('old')));
+    const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
     return { api: await startTestApi(t, { encryption, ...options }), encryption };
   };
   const first = await open();
@@ -156,7 +203,11 @@ t.test('a configuration that is wrong is refused by field, without its secrets',
     ['kind: EncryptionConfiguration', 'apiVersion: Required value'],
     ['apiVersion: v1\nkind: Secret', 'apiVersion: Unsupported value: "v1"'],
     [provider(''), 'resources[0].providers: Required value'],
-    [provider('{aescbc: {keys: []}}'), `${at}.aescbc: not supported by keelson: use aesgcm`],
+    [provider('{aescbc: {keys: []}}'), `${at}.aescbc.keys: Required value`],
+    [
+      provider(`{secretbox: {keys: [{name: a, secret: ${KEYS.new.toString('base64')}}]}}`),
+      `${at}.secretbox.keys[0].secret: Invalid value: "REDACTED": must be base64 of 32 bytes`,
+    ],
     [provider('{kms: {name: k}}'), `${at}.kms: not supported by keelson`],
     [provider('{aesgmc: {}}'), `unknown field "${at}.aesgmc"`],
     [provider('{aesgcm: {keys: []}}'), `${at}.aesgcm.keys: Required value`],

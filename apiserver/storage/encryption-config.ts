@@ -16,10 +16,18 @@ import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-
 import { duplicateField, invalidField, requiredField } from '../machinery/field-error';
 import { canonicalName, checkResourceName, wildcardsOf } from './encrypted-resources';
 
+/** The providers that encrypt with a local key. */
+export type CipherName = 'aesgcm' | 'aescbc' | 'secretbox';
+
+/** One key of a provider, and the prefix of the values that it encrypts. */
+export interface EncryptedForm {
+  readonly kind: CipherName;
+  readonly prefix: Uint8Array;
+  readonly secret: Uint8Array;
+}
+
 /** One way a value may be stored. */
-export type StoredForm =
-  | { readonly kind: 'identity' }
-  | { readonly kind: 'aesgcm'; readonly prefix: Uint8Array; readonly secret: Uint8Array };
+export type StoredForm = { readonly kind: 'identity' } | EncryptedForm;
 
 /** The ways of some resources; the first is that of new values. */
 export interface EncryptionRule {
@@ -32,7 +40,8 @@ const TYPES = [
   { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' },
   { apiVersion: 'v1', kind: 'EncryptionConfig' },
 ] as const;
-const SECRET_LENGTHS = [16, 24, 32];
+const SECRET_LENGTHS = { aesgcm: [16, 24, 32], aescbc: [16, 24, 32], secretbox: [32] };
+const SUPPORTED = 'aesgcm, aescbc, secretbox or identity';
 
 /** Reads the file; throws a `ConfigError` in which no secret occurs. */
 export function parseEncryptionConfig(text: string): readonly EncryptionRule[] {
@@ -77,33 +86,34 @@ function formsOf(provider: ConfigField): readonly StoredForm[] {
   const known = provider.fields('aesgcm', 'identity', 'aescbc', 'secretbox', 'kms');
   const given = Object.entries(known).filter(([, { value }]) => value !== undefined);
   const [name, field] = given[0] ?? [];
-  if (field === undefined) provider.refuse(requiredField(path, 'aesgcm or identity'));
+  if (field === undefined) provider.refuse(requiredField(path, SUPPORTED));
   if (given.length > 1) throw new ConfigError(`${path}: only one provider may be set`);
   if (name === 'identity') return [{ kind: 'identity' }];
-  if (name === 'aesgcm') return keysOf(field);
-  throw new ConfigError(`${field.path}: not supported by keelson: use aesgcm or identity`);
+  if (name === 'aesgcm' || name === 'aescbc' || name === 'secretbox') return keysOf(name, field);
+  throw new ConfigError(`${field.path}: not supported by keelson: use ${SUPPORTED}`);
 }
 
-function keysOf(aesgcm: ConfigField): readonly StoredForm[] {
-  const { keys } = aesgcm.fields('keys');
+function keysOf(kind: CipherName, provider: ConfigField): readonly StoredForm[] {
+  const { keys } = provider.fields('keys');
   const names = new Set<string>();
   const forms = keys.items().map((key): StoredForm => {
     const { name, secret } = key.fields('name', 'secret');
     const text = name.text();
     if (names.has(text)) name.refuse(duplicateField(name.path, text));
     names.add(text);
-    return { kind: 'aesgcm', prefix: utf8(`k8s:enc:aesgcm:v1:${text}:`), secret: bytesOf(secret) };
+    const prefix = utf8(`k8s:enc:${kind}:v1:${text}:`);
+    return { kind, prefix, secret: bytesOf(secret, SECRET_LENGTHS[kind]) };
   });
   if (forms.length === 0) keys.refuse(requiredField(keys.path, ''));
   return forms;
 }
 
-function bytesOf(secret: ConfigField): Uint8Array {
+function bytesOf(secret: ConfigField, lengths: readonly number[]): Uint8Array {
   // Go's base64 decoder skips line breaks, which a block scalar ends with.
   const text = secret.text().replace(/[\r\n]/g, '');
   const bytes = Buffer.from(text, 'base64');
   const isWhole = bytes.toString('base64').replace(/=+$/, '') === text.replace(/=+$/, '');
-  if (isWhole && SECRET_LENGTHS.includes(bytes.length)) return bytes;
-  const why = `must be base64 of ${SECRET_LENGTHS.join(', ')} bytes`;
+  if (isWhole && lengths.includes(bytes.length)) return bytes;
+  const why = `must be base64 of ${lengths.join(', ')} bytes`;
   return secret.refuse(invalidField(secret.path, 'REDACTED', why));
 }

@@ -1,15 +1,17 @@
 /**
- * Encryption at rest with AES-GCM (K78), in the bytes that Kubernetes writes:
+ * Encryption at rest (K78), in the bytes that Kubernetes writes:
  *
- *   k8s:enc:aesgcm:v1:<key name>:  nonce (12)  ciphertext  tag (16)
+ *   k8s:enc:aesgcm:v1:<key name>:     nonce (12)  ciphertext  tag (16)
+ *   k8s:enc:aescbc:v1:<key name>:     IV (16)     padded ciphertext
+ *   k8s:enc:secretbox:v1:<key name>:  nonce (24)  tag (16)  ciphertext
  *
- * The storage key is authenticated with it, so a value moved to another key is not accepted there.
+ * Only aesgcm authenticates the storage key, and so rejects a value that was moved to another key.
  * Keys change while the server runs: a value under an old one is read as before, and the next
  * update of its object stores it under the new one.
  */
 import { concatBytes } from '../../base/encoding/bytes';
 import { groupResourceName, type GroupResource } from '../machinery/object';
-import type { EncryptionRule, StoredForm } from './encryption-config';
+import type { CipherName, EncryptedForm, EncryptionRule, StoredForm } from './encryption-config';
 import { UndecodableValue } from './value-format';
 import {
   isEncrypted,
@@ -26,7 +28,7 @@ export interface SealKey {
   readonly authenticated: Uint8Array;
 }
 
-/** Authenticated encryption; the sealed bytes hold all but the key. */
+/** A cipher; the sealed bytes hold all but the key. */
 export interface Sealer {
   seal(plain: Uint8Array, key: SealKey): Uint8Array;
   /** Undefined if the bytes are not what was sealed with this key. */
@@ -35,11 +37,11 @@ export interface Sealer {
 
 /** The keys of an API server, and the values under them. */
 export class Encryption {
-  readonly #sealer: Sealer;
+  readonly #ciphers: Readonly<Record<CipherName, Sealer>>;
   #rules: readonly EncryptionRule[];
 
-  constructor(sealer: Sealer, rules: readonly EncryptionRule[]) {
-    this.#sealer = sealer;
+  constructor(ciphers: Readonly<Record<CipherName, Sealer>>, rules: readonly EncryptionRule[]) {
+    this.#ciphers = ciphers;
     this.#rules = rules;
   }
 
@@ -55,7 +57,7 @@ export class Encryption {
         const [form] = this.#formsOf(resource);
         return form === undefined || form.kind === 'identity'
           ? plainValues.toStore(key, value)
-          : concatBytes(form.prefix, this.#sealer.seal(value, keyOf(form, key)));
+          : concatBytes(form.prefix, this.#ciphers[form.kind].seal(value, keyOf(form, key)));
       },
       fromStore: (key, stored) => {
         const forms = this.#formsOf(resource);
@@ -86,10 +88,10 @@ export class Encryption {
   #openAs(form: StoredForm, key: Uint8Array, stored: Uint8Array): Uint8Array | undefined {
     if (form.kind === 'identity') return isEncrypted(stored) ? undefined : stored;
     if (!startsWith(stored, form.prefix)) return undefined;
-    return this.#sealer.open(stored.subarray(form.prefix.length), keyOf(form, key));
+    return this.#ciphers[form.kind].open(stored.subarray(form.prefix.length), keyOf(form, key));
   }
 }
 
-function keyOf(form: StoredForm & { readonly kind: 'aesgcm' }, key: Uint8Array): SealKey {
+function keyOf(form: EncryptedForm, key: Uint8Array): SealKey {
   return { secret: form.secret, authenticated: key };
 }

@@ -1,5 +1,4 @@
 /** The real edges: clock, chance, disk, sockets, certificates. Only the top floor imports them. */
-export { aesGcm } from './aes-gcm';
 export { formatAddress, listenError, parseAddress, type HostPort } from './address';
 export { readApiFile } from './api-files';
 export { isCertificate, requestedOrganizations } from './certificate-reader';
@@ -14,6 +13,7 @@ export {
   type CertificateRequest,
   type CertifiedKey,
 } from './certificates';
+export { ciphers } from './ciphers';
 export { NODE_ERRORS, nodeError, systemCode, type NodeErrorCode } from './errors';
 export {
   startHttpListener,

@@ -104,6 +104,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^level$|^classic-level$/, /^store\/engine\/level-engine\.ts$/],
   [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
+  [/^@noble\/ciphers/, /^base\/node\/ciphers\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
   [/^@peculiar\//, /^base\/node\/certificates\.ts$/],
   [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
-import { aesGcm } from '../../base/node';
+import { ciphers } from '../../base/node';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
 import { checkApiFiles, loadTokens } from './check-options';
@@ -53,7 +53,7 @@ t.test('a token file is CSV', (t) => {
 
 t.test('every accepted spelling of Secrets encrypts them', (t) => {
   const transformer = (text: string) =>
-    new Encryption(aesGcm, parseEncryptionConfig(text)).transformerOf({
+    new Encryption(ciphers, parseEncryptionConfig(text)).transformerOf({
       group: '',
       resource: 'secrets',
     });

@@ -8,7 +8,7 @@ import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import { aesGcm } from '../../base/node';
+import { ciphers } from '../../base/node';
 import { CommandError } from '../../base/failure';
 
 const READ_AGAIN_MS = 5_000;
@@ -24,7 +24,7 @@ export function openEncryption(
   let encryption: Encryption;
   try {
     known = decodeTextFile(readFileSync(file));
-    encryption = new Encryption(aesGcm, parseEncryptionConfig(known));
+    encryption = new Encryption(ciphers, parseEncryptionConfig(known));
   } catch (error) {
     throw new CommandError(`Cannot load the encryption configuration ${file}: ${textOf(error)}`);
   }
