@@ -62,6 +62,8 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     ...forStores,
     computed,
     clusterIpRanges: assembly.clusterIpRanges,
+    logger,
+    runBeside: parts.runBeside,
   });
   const discovery = new DiscoveryEndpoint(definitions);
   const openapi = new OpenapiEndpoint(types.openapi, options.readApiFile);

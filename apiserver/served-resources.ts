@@ -15,6 +15,8 @@ import type { ApiServerLimits } from './limits';
 import { selectableFieldsOf } from './machinery/field-selector';
 import { groupResourceName, type GroupResource } from './machinery/object';
 import {
+  ClaimRepair,
+  ClaimStore,
   RegistryStore,
   ServiceClaims,
   versionForms,
@@ -163,16 +165,21 @@ export function routedResources(
   options: StoreOptions & {
     readonly computed: readonly Storage[];
     readonly clusterIpRanges: ClusterIpRanges;
+    readonly logger: Logger;
+    readonly runBeside: (loop: (signal: AbortSignal) => Promise<void>) => void;
   },
 ): readonly RoutedResource[] {
-  const claims = {
+  const { clusterIpRanges, clock, random, logger } = options;
+  const store = new ClaimStore({
     services: storages.of({ group: '', resource: 'services' }),
     addresses: storages.of({ group: 'networking.k8s.io', resource: 'ipaddresses' }),
     nodePorts: storages.nodePorts,
-    clusterIpRanges: options.clusterIpRanges,
-    clock: options.clock,
-    random: options.random,
-  };
+    clock,
+    random,
+  });
+  const repair = new ClaimRepair(store, logger);
+  options.runBeside((signal) => repair.run(signal));
+  const claims = { store, repair, clusterIpRanges, random };
   const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {
@@ -182,7 +189,7 @@ export function routedResources(
     }
     const storage = storages.of(definition);
     const versions = definitions.filter(({ keySegment }) => keySegment === definition.keySegment);
-    const claiming = storage === claims.services ? { beginClaims } : {};
+    const claiming = storage === store.services ? { beginClaims } : {};
     return servedResource(definition, { storage, versions }, { ...options, ...claiming });
   });
 }

@@ -1,5 +1,6 @@
 /** The addresses and node ports of services: given, kept, unique and given back. */
 import t from 'tap';
+import { utf8 } from '../base/encoding/bytes';
 import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
 
 const path = '/api/v1/namespaces/default/services';
@@ -159,4 +160,65 @@ t.test('addresses come from the configured ranges, which may change later', asyn
   const labelled = await next.patch(`${path}/six`, 'merge', { metadata: { labels: { a: 'b' } } });
   t.equal(labelled.json.spec['clusterIP'], 'fd00::a');
   await next.close();
+});
+
+/** Stores a Service without touching claims, as kube-apiserver does for node ports. */
+async function storeService(api: TestApi, name: string, n: number): Promise<void> {
+  const metadata = { name, namespace: 'default', uid: name };
+  const object = { kind: 'Service', apiVersion: 'v1', metadata, spec: numbered(n) };
+  const key = utf8(`/registry/services/specs/default/${name}`);
+  await api.kv.commit([{ key, value: utf8(JSON.stringify(object)) }]);
+}
+
+function numbered(n: number) {
+  return {
+    type: 'NodePort',
+    clusterIP: `10.96.0.${n}`,
+    ports: [{ port: 80, nodePort: 30000 + n }],
+  };
+}
+
+t.test('starting servers rebuild claims from Services before they allocate', async (t) => {
+  const api = await startTestApi(t);
+  await api.post(path, service('a', numbered(11)));
+  await api.post(path, service('b', numbered(12)));
+  const parentRef = { name: 'absent', namespace: 'default', resource: 'services' };
+  await api.post(addresses, { metadata: { name: '10.96.0.20' }, spec: { parentRef } });
+  api.clock.advance(61_000);
+  const labels = { 'ipaddress.kubernetes.io/managed-by': 'ipallocator.k8s.io' };
+  await api.post(addresses, { metadata: { name: '10.96.0.21', labels }, spec: { parentRef } });
+  // 11 is leaked, 12 has the wrong owner, and 13 has two Services and no claim.
+  await storeService(api, 'a', 12);
+  await storeService(api, 'b', 13);
+  await storeService(api, 'duplicate', 13);
+
+  const servers = [1, 2].map(() => new TestApi({ withoutCache: true }, api.clock, api.kv));
+  const creates = servers.flatMap((server) =>
+    [numbered(12), numbered(13)].flatMap(({ type, ports, clusterIP }) => [
+      server.post(path, service('port', { type, ports })),
+      server.post(path, service('address', { clusterIP })),
+    ]),
+  );
+  await Promise.all(servers.map(({ server }) => server.start()));
+  for (const { json } of await Promise.all(creates)) t.match(json.message, /already allocated/);
+  t.strictSame(
+    await claimed(api),
+    ['a', 'b', 'absent', 'absent'],
+    'the leaked claim is released, but not a recent one or one created by a user',
+  );
+  await api.delete(`${path}/a`);
+  t.equal((await api.post(path, service('c', numbered(12)))).status, 201);
+  await Promise.all(servers.map((server) => server.close()));
+});
+
+t.test('a Service that is deleted while its claims are rebuilt leaves none', async (t) => {
+  const api = await startTestApi(t);
+  await storeService(api, 'a', 11);
+  const put = api.kv.optimisticPut.bind(api.kv);
+  api.kv.optimisticPut = async (key, ...rest) => {
+    if (Buffer.from(key).includes('/30011')) await api.delete(`${path}/a`);
+    return put(key, ...rest);
+  };
+  const next = await startTestApi(t, { kv: api.kv });
+  t.equal((await next.post(path, service('b', numbered(11)))).status, 201);
 });

@@ -45,6 +45,8 @@ export type {
 export {
   builtinResources,
   parseClusterIpRanges,
+  ClaimRepair,
+  ClaimStore,
   ServiceClaims,
   type ClusterIpRanges,
 } from './resources';

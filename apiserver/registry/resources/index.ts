@@ -11,6 +11,8 @@ import { printerOf } from './printers';
 import { storedFormat } from './stored-format';
 import { builtinStrategy } from './strategies';
 
+export { ClaimRepair } from './networking/service/claim-repair';
+export { ClaimStore } from './networking/service/claim-store';
 export { ServiceClaims } from './networking/service/claims';
 export {
   parseClusterIpRanges,

@@ -4,33 +4,27 @@
  * behind is taken over when somebody asks for just that address or port, by the same service at
  * once.
  */
-import type { Clock } from '../../../../../base/ports/clock';
 import type { Random } from '../../../../../base/ports/random';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { internalError, invalid, isApiError } from '../../../../machinery/status';
-import { formatTime, parseTime } from '../../../../machinery/time';
-import type { Storage, StoredObject } from '../../../../storage';
+import type { StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
-import { newUid } from '../../../uid';
-import { listAt, numberAt, objectAt, textAt } from '../../fields';
+import { listAt, numberAt, objectAt } from '../../fields';
+import type { ClaimRepair } from './claim-repair';
+import { claimName, heldBy, isClaimOf, isServiceClaim, type ClaimStore } from './claim-store';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
 import { ipFields } from './validation';
-import { canonicalIp, familyOf } from '../../validation/addresses';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
-  readonly services: Storage;
-  readonly addresses: Storage;
-  readonly nodePorts: Storage;
+  readonly store: ClaimStore;
+  readonly repair: ClaimRepair;
   readonly clusterIpRanges: ClusterIpRanges;
-  readonly clock: Clock;
   readonly random: Random;
 }
 
-/** So long a claim may be without its service: the service is about to be written. */
-const claimAgeMs = 60_000;
 const none = { uid: undefined, resourceVersion: undefined };
 const taken = new Error('the claim is that of another service');
 
@@ -167,10 +161,6 @@ export class ServiceClaims implements Claims {
     throw internalError(`failed to allocate a ${what}: range is full`);
   }
 
-  #storageOf(name: string): Storage {
-    return isAddressClaim(name) ? this.#parts.addresses : this.#parts.nodePorts;
-  }
-
   async #claim(name: string, service: KubernetesObject): Promise<boolean> {
     return (await this.#create(name, service)) || (await this.#takeOver(name, service));
   }
@@ -178,8 +168,10 @@ export class ServiceClaims implements Claims {
   async #create(name: string, service: KubernetesObject): Promise<boolean> {
     const { isDryRun, signal } = this.#write;
     const options = { dryRun: isDryRun, signal };
+    const { store, repair } = this.#parts;
+    await repair.ensure();
     try {
-      await this.#storageOf(name).create(name, this.#claimObject(name, service), options);
+      await store.storageOf(name).create(name, store.newClaim(name, service), options);
     } catch (error) {
       if (isApiError(error, 'AlreadyExists')) return false;
       throw error;
@@ -194,11 +186,11 @@ export class ServiceClaims implements Claims {
       // A generated name that was taken has claimed it for a service that never came to be.
       const isFree = current === undefined || this.#claimed.has(name);
       if (!isFree && (await this.#isTaken(name, current.object, service))) throw taken;
-      return { object: this.#claimObject(name, service) };
+      return { object: this.#parts.store.newClaim(name, service) };
     };
     try {
       const options = { dryRun: isDryRun, signal };
-      await this.#storageOf(name).guaranteedUpdate(name, none, replace, options);
+      await this.#parts.store.storageOf(name).guaranteedUpdate(name, none, replace, options);
     } catch (error) {
       if (error === taken) return false;
       throw error;
@@ -215,78 +207,23 @@ export class ServiceClaims implements Claims {
   ): Promise<boolean> {
     // Two servers may create the same service at once: its own write says which of them does.
     if (isClaimOf(claim, service)) return false;
-    const created = parseTime(claim.metadata.creationTimestamp ?? '') ?? 0;
-    if (this.#parts.clock.wallMs() - created < claimAgeMs) return true;
-    const isService = textAt(claim, 'spec', 'parentRef', 'resource') === 'services';
-    return !isService || this.#isUsed(name, claim);
-  }
-
-  /** Whether the service that a claim names has what it claims. */
-  async #isUsed(name: string, claim: KubernetesObject): Promise<boolean> {
-    const parent = objectAt(claim, 'spec', 'parentRef');
-    const path = `${textAt(parent, 'namespace')}/${textAt(parent, 'name')}`;
-    const service = await this.#parts.services.get(path, { kind: 'consistent' });
-    return heldBy(service?.object).includes(name);
+    const { store } = this.#parts;
+    return store.isRecent(claim) || !isServiceClaim(claim) || store.isUsed(name, claim);
   }
 
   async #free(name: string, owner: KubernetesObject | undefined): Promise<void> {
     const check = async ({ object: claim }: StoredObject): Promise<void> => {
       const isOwn = this.#claimed.has(name) || isClaimOf(claim, owner);
       // Whoever was faster with the same service has it.
-      if (!isOwn || (await this.#isUsed(name, claim))) throw taken;
+      if (!isOwn || (await this.#parts.store.isUsed(name, claim))) throw taken;
     };
     try {
-      await this.#storageOf(name).delete(name, none, check);
+      await this.#parts.store.storageOf(name).delete(name, none, check);
     } catch (error) {
       // The write itself is done; what stays claimed for nobody is taken over in time.
       if (error !== taken && !isApiError(error)) throw error;
     }
   }
-
-  #claimObject(name: string, { metadata }: KubernetesObject): KubernetesObject {
-    const { name: service = '', namespace = '' } = metadata;
-    const isAddress = isAddressClaim(name);
-    const labels = {
-      'ipaddress.kubernetes.io/ip-family': familyOf(name),
-      'ipaddress.kubernetes.io/managed-by': 'ipallocator.k8s.io',
-    };
-    return {
-      kind: isAddress ? 'IPAddress' : 'NodePort',
-      apiVersion: isAddress ? 'networking.k8s.io/v1' : 'v1',
-      metadata: {
-        name,
-        uid: newUid(this.#parts.random),
-        creationTimestamp: formatTime(this.#parts.clock.wallMs()),
-        ...(isAddress ? { labels } : {}),
-      },
-      spec: { parentRef: { group: '', name: service, namespace, resource: 'services' } },
-    };
-  }
-}
-
-/** An IPv6 address has many spellings, which must all claim the same IPAddress. */
-function claimName(address: string): string {
-  return canonicalIp(address) ?? address;
-}
-
-function isAddressClaim(name: string): boolean {
-  return /[.:]/.test(name);
-}
-
-function isClaimOf(claim: KubernetesObject, service: KubernetesObject | undefined): boolean {
-  const { namespace, name, resource } = objectAt(claim, 'spec', 'parentRef');
-  const { metadata } = service ?? {};
-  return resource === 'services' && namespace === metadata?.namespace && name === metadata?.name;
-}
-
-/** The names of all claims that a service needs. */
-function heldBy(service: KubernetesObject | undefined): readonly string[] {
-  const spec = objectAt(service, 'spec');
-  const ports = listAt(spec, 'ports').map((port) => numberAt(port, 'nodePort'));
-  return [
-    ...listAt(spec, 'clusterIPs').map((address) => claimName(textAt(address))),
-    ...[...ports, numberAt(spec, 'healthCheckNodePort')].map((port) => String(port ?? 0)),
-  ].filter((name) => name !== 'None' && name !== '0' && name !== '');
 }
 
 function refused(

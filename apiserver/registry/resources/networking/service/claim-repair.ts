@@ -1,0 +1,126 @@
+/**
+ * Rebuilds claims from Services, once per server and before its first allocation. kube-apiserver
+ * keeps node ports in a bitmap, so data that it wrote has Services without claims, and claims
+ * without Services.
+ *
+ * Other servers may be writing meanwhile, so the lists only select candidates. Each change reads
+ * the claim, then the Services, and is a compare-and-swap on the claim.
+ */
+import type { Logger } from '../../../../../base/ports/logger';
+import type { KubernetesObject } from '../../../../machinery/object';
+import { isApiError } from '../../../../machinery/status';
+import { everything, type Storage, type StoredObject } from '../../../../storage';
+import { heldBy, isClaimOf, isManaged, isServiceClaim, type ClaimStore } from './claim-store';
+
+const CONCURRENT_WRITES = 32;
+const none = { uid: undefined, resourceVersion: undefined };
+const unchanged = new Error('the claim needs no repair');
+
+/** Repairs the claims of all Services. */
+export class ClaimRepair {
+  readonly #store: ClaimStore;
+  readonly #logger: Logger;
+  #pass: Promise<void> | undefined;
+
+  constructor(store: ClaimStore, logger: Logger) {
+    this.#store = store;
+    this.#logger = logger;
+  }
+
+  /** Repairs at startup. After a failure, the next allocation tries again. */
+  async run(signal: AbortSignal): Promise<void> {
+    try {
+      await this.ensure(signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!isApiError(error)) throw error;
+      this.#logger.warn('cannot rebuild the allocations of Services', { cause: error.message });
+    }
+  }
+
+  /** Resolves once a pass has succeeded. Callers share a pass, so `signal` is the server's. */
+  ensure(signal?: AbortSignal): Promise<void> {
+    this.#pass ??= this.#repair(signal).catch((error: unknown) => {
+      this.#pass = undefined;
+      throw error;
+    });
+    return this.#pass;
+  }
+
+  async #repair(signal: AbortSignal | undefined): Promise<void> {
+    const [services, addresses, ports] = await Promise.all([
+      listAll(this.#store.services, signal),
+      listAll(this.#store.addresses, signal),
+      listAll(this.#store.nodePorts, signal),
+    ]);
+    const claims = new Map([...addresses, ...ports].map(({ path, object }) => [path, object]));
+    const unused = new Map(claims);
+    const repairs: (() => Promise<void>)[] = [];
+    for (const { object: service } of services) {
+      for (const name of new Set(heldBy(service))) {
+        unused.delete(name);
+        const claim = claims.get(name);
+        if (claim !== undefined && isClaimOf(claim, service)) continue;
+        repairs.push(() => this.#assign(name, service));
+      }
+    }
+    for (const [name, claim] of unused) {
+      if (!isManaged(name, claim) || this.#store.isRecent(claim)) continue;
+      repairs.push(() => this.#releaseIfUnused(name, claim));
+    }
+    while (repairs.length > 0) {
+      signal?.throwIfAborted();
+      const batch = repairs.splice(0, CONCURRENT_WRITES);
+      await Promise.all(batch.map((repair) => repair().catch(ignoreLostRace)));
+    }
+  }
+
+  async #assign(name: string, service: KubernetesObject): Promise<void> {
+    const claim = this.#store.newClaim(name, service);
+    await this.#store.storageOf(name).guaranteedUpdate(name, none, async (current) => {
+      if (current !== undefined && isClaimOf(current.object, service)) throw unchanged;
+      if (!(await this.#store.isUsed(name, claim))) throw unchanged;
+      if (current === undefined || !(await this.#isHeld(name, current))) return { object: claim };
+      const { namespace = '', name: serviceName = '' } = service.metadata;
+      this.#logger.warn('a cluster IP or node port is allocated twice; recreate the Service', {
+        service: `${namespace}/${serviceName}`,
+        value: name,
+      });
+      throw unchanged;
+    });
+    // If the Service was deleted just now, its deletion found no claim to release.
+    await this.#releaseIfUnused(name, claim);
+  }
+
+  /** A write that takes a claim over gives it a new uid, so this never releases that one. */
+  async #releaseIfUnused(name: string, { metadata }: KubernetesObject): Promise<void> {
+    const preconditions = { ...none, uid: metadata.uid };
+    await this.#store.storageOf(name).delete(name, preconditions, async (current) => {
+      if (await this.#isHeld(name, current)) throw unchanged;
+    });
+  }
+
+  async #isHeld(name: string, { object: claim }: StoredObject): Promise<boolean> {
+    return !isServiceClaim(claim) || this.#store.isUsed(name, claim);
+  }
+}
+
+function ignoreLostRace(error: unknown): void {
+  if (error === unchanged || isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
+  throw error;
+}
+
+async function listAll(
+  storage: Storage,
+  signal: AbortSignal | undefined,
+): Promise<readonly StoredObject[]> {
+  const { items } = await storage.list({
+    scope: { namespace: undefined, name: undefined },
+    freshness: { kind: 'consistent' },
+    predicate: everything,
+    limit: 0,
+    continueToken: undefined,
+    ...(signal && { signal }),
+  });
+  return items;
+}

@@ -1,0 +1,115 @@
+/** The stored claims on cluster IPs and node ports. Each is named after what it claims. */
+import type { Clock } from '../../../../../base/ports/clock';
+import type { Random } from '../../../../../base/ports/random';
+import type { KubernetesObject } from '../../../../machinery/object';
+import { formatTime, parseTime } from '../../../../machinery/time';
+import type { Storage } from '../../../../storage';
+import { newUid } from '../../../uid';
+import { listAt, numberAt, objectAt, textAt } from '../../fields';
+import { canonicalIp, familyOf } from '../../validation/addresses';
+
+/** The dependencies of a {@link ClaimStore}. */
+export interface ClaimStoreOptions {
+  readonly services: Storage;
+  readonly addresses: Storage;
+  readonly nodePorts: Storage;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const RECENT_MS = 60_000;
+const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
+const ALLOCATOR = 'ipallocator.k8s.io';
+
+/** Claims and the Services that own them. */
+export class ClaimStore {
+  readonly services: Storage;
+  readonly addresses: Storage;
+  readonly nodePorts: Storage;
+  readonly #clock: Clock;
+  readonly #random: Random;
+
+  constructor(options: ClaimStoreOptions) {
+    this.services = options.services;
+    this.addresses = options.addresses;
+    this.nodePorts = options.nodePorts;
+    this.#clock = options.clock;
+    this.#random = options.random;
+  }
+
+  storageOf(name: string): Storage {
+    return isAddressClaim(name) ? this.addresses : this.nodePorts;
+  }
+
+  /** Whether the write of the claim's Service may still be in flight. */
+  isRecent(claim: KubernetesObject): boolean {
+    const created = parseTime(claim.metadata.creationTimestamp ?? '') ?? 0;
+    return this.#clock.wallMs() - created < RECENT_MS;
+  }
+
+  /** Whether the service that a claim names has what it claims. */
+  async isUsed(name: string, claim: KubernetesObject): Promise<boolean> {
+    const parent = objectAt(claim, 'spec', 'parentRef');
+    const path = `${textAt(parent, 'namespace')}/${textAt(parent, 'name')}`;
+    const service = await this.services.get(path, { kind: 'consistent' });
+    return heldBy(service?.object).includes(name);
+  }
+
+  newClaim(name: string, { metadata }: KubernetesObject): KubernetesObject {
+    const { name: service = '', namespace = '' } = metadata;
+    const isAddress = isAddressClaim(name);
+    const labels = {
+      'ipaddress.kubernetes.io/ip-family': familyOf(name),
+      [MANAGED_BY]: ALLOCATOR,
+    };
+    return {
+      kind: isAddress ? 'IPAddress' : 'NodePort',
+      apiVersion: isAddress ? 'networking.k8s.io/v1' : 'v1',
+      metadata: {
+        name,
+        uid: newUid(this.#random),
+        creationTimestamp: formatTime(this.#clock.wallMs()),
+        ...(isAddress ? { labels } : {}),
+      },
+      spec: { parentRef: { group: '', name: service, namespace, resource: 'services' } },
+    };
+  }
+}
+
+/** An IPv6 address has many spellings, which must all claim the same IPAddress. */
+export function claimName(address: string): string {
+  return canonicalIp(address) ?? address;
+}
+
+function isAddressClaim(name: string): boolean {
+  return /[.:]/.test(name);
+}
+
+/** Whether the claim names `service` as its parent. */
+export function isClaimOf(claim: KubernetesObject, service: KubernetesObject | undefined): boolean {
+  const { namespace, name, resource } = objectAt(claim, 'spec', 'parentRef');
+  const { metadata } = service ?? {};
+  return resource === 'services' && namespace === metadata?.namespace && name === metadata?.name;
+}
+
+/** The names of all claims that a service needs. */
+export function heldBy(service: KubernetesObject | undefined): readonly string[] {
+  const spec = objectAt(service, 'spec');
+  const ports = listAt(spec, 'ports').map((port) => numberAt(port, 'nodePort'));
+  return [
+    // A Service last written before Kubernetes 1.20 has no `clusterIPs`.
+    claimName(textAt(spec, 'clusterIP')),
+    ...listAt(spec, 'clusterIPs').map((address) => claimName(textAt(address))),
+    ...[...ports, numberAt(spec, 'healthCheckNodePort')].map((port) => String(port ?? 0)),
+  ].filter((name) => name !== 'None' && name !== '0' && name !== '');
+}
+
+/** Whether the parent is a Service. An IPAddress may belong to any object. */
+export function isServiceClaim(claim: KubernetesObject): boolean {
+  return textAt(claim, 'spec', 'parentRef', 'resource') === 'services';
+}
+
+/** Whether an API server created the claim, as opposed to a user. */
+export function isManaged(name: string, claim: KubernetesObject): boolean {
+  return !isAddressClaim(name) || claim.metadata.labels?.[MANAGED_BY] === ALLOCATOR;
+}
