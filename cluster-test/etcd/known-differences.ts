@@ -23,6 +23,8 @@ export interface KnownDifference {
   readonly explains: (difference: Difference) => boolean;
   /** A long run may do without it. */
   readonly isRare?: boolean;
+  /** Over the etcd API this difference is a failure. */
+  readonly isNativeOnly?: boolean;
 }
 
 /** What keelson names, and what etcd does where both are true. */
@@ -78,6 +80,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       'compact revision, so none before an event at it.',
     versions: /^3\./,
     explains: (found) => isLeftAtCompaction(found, () => true),
+    isNativeOnly: true,
   },
 ];
 

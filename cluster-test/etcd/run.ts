@@ -5,7 +5,7 @@ import { Comparison } from './comparison';
 import { etcdVersion, startOracle } from './etcd-oracle';
 import { drawStep } from './generator';
 import { KeelsonStore, startServedStore } from './keelson-store';
-import { KNOWN_DIFFERENCES, type Difference } from './known-differences';
+import { KNOWN_DIFFERENCES, type Difference, type KnownDifference } from './known-differences';
 import type { Step } from './step';
 
 /** Each round has stores of its own: what fails then has few steps before it. */
@@ -68,13 +68,15 @@ export async function runSteps(options: RunOptions): Promise<RunReport> {
     return { complaints: [describe(report.failure.difference)], outcomes, failing };
   }
   const version = etcdVersion(options.etcd) ?? '';
-  const complaints = KNOWN_DIFFERENCES.filter(
-    ({ name, versions, isRare = false }) =>
-      !isRare &&
-      operations - from >= COMPLETE_OPERATIONS &&
-      versions.test(version) &&
-      !known.has(name),
-  ).map(({ name }) => `Known difference "${name}" was not met: take it off the list`);
+  const complaints = knownDifferences(options.face)
+    .filter(
+      ({ name, versions, isRare = false }) =>
+        !isRare &&
+        operations - from >= COMPLETE_OPERATIONS &&
+        versions.test(version) &&
+        !known.has(name),
+    )
+    .map(({ name }) => `Known difference "${name}" was not met: take it off the list`);
   return { complaints, outcomes, failing: [] };
 }
 
@@ -90,7 +92,7 @@ export async function runRound(
   const random = new SeededRandom(`${seed}/store`);
   const keelson = await (face === 'wire' ? KeelsonStore.start(random) : startServedStore(random));
   const comparison = new Comparison({ keelson, etcd }, (found) => {
-    const reason = KNOWN_DIFFERENCES.find(
+    const reason = knownDifferences(face).find(
       ({ versions, explains }) => versions.test(version) && explains(found),
     );
     if (reason === undefined) unexplained.push(found);
@@ -126,4 +128,8 @@ async function shorten(
     if (Date.now() > endMs) return false;
     return (await runRound(options, part)).failure !== undefined;
   });
+}
+
+function knownDifferences(face: RunOptions['face']): readonly KnownDifference[] {
+  return KNOWN_DIFFERENCES.filter(({ isNativeOnly = false }) => face === 'wire' || !isNativeOnly);
 }

@@ -74,6 +74,23 @@ t.test('watches: ids, filters, previous values, progress of all, and their end',
   call.on('error', () => undefined);
 });
 
+t.test('an event at the compact revision has no previous value', async (t) => {
+  const { caller } = await withEtcd(t);
+  const key = utf8('a');
+  for (const value of '234') await caller.ask(KV.put, { key, value: utf8(value) });
+  await caller.ask(KV.compact, { revision: 3 as Revision });
+  const call = caller.open(Watch.watch) as WatchCall;
+  const next = answersOf(call);
+  call.write({ createRequest: { key, startRevision: 3, prevKv: true } });
+  const previous = [];
+  while (previous.length < 2) {
+    previous.push(...(await next()).events.map(({ prevKv }) => prevKv?.modRevision));
+  }
+  t.strictSame(previous, [undefined, 3]);
+  call.cancel();
+  call.on('error', () => undefined);
+});
+
 t.test('a reader that stops holds up nobody, and misses nothing', async (t) => {
   const { caller, address } = await withEtcd(t);
   const slow = new EtcdCaller(address);

@@ -70,6 +70,10 @@ export class WatchFeed implements WatchSource {
     return this.#state.revision();
   }
 
+  compactRevision(): Revision {
+    return this.#compactRevision;
+  }
+
   /** A batch is visible to reads: its events go to all who are up to date. */
   publish(outcome: Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'>): void {
     this.#hub.publish(outcome.changes, outcome.revision);

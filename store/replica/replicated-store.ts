@@ -241,6 +241,10 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.feed.localRevision();
   }
 
+  compactRevision(): Revision {
+    return this.#options.feed.compactRevision();
+  }
+
   openWatch(...watch: Parameters<ServedStore['openWatch']>): WatchHandle {
     return this.#options.feed.openWatch(...watch);
   }

@@ -46,12 +46,15 @@ const FRAGMENT_BYTES = 2 * 1024 * 1024;
 /** The sending end. */
 export class StreamWatch implements WatchSink, ProgressingWatch {
   readonly #options: StreamWatchOptions;
+  /** When the watch was created. */
+  readonly #compactRevision: Revision;
   #handle: WatchHandle | undefined;
   #isBlocked = false;
   #isRefused = false;
 
   constructor(options: StreamWatchOptions) {
     this.#options = options;
+    this.#compactRevision = options.member.store.compactRevision();
   }
 
   get startRevision(): Revision {
@@ -80,7 +83,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
       return false;
     }
     const { revision } = batch;
-    if (batch.kind === 'events') this.#send(revision, batch.events);
+    if (batch.kind === 'events') this.#send(revision, this.#withoutCompacted(batch.events));
     else if (!onProgress(this, revision) && request.progressNotify) {
       call.send({ header: headerOf(member, revision), watchId });
     }
@@ -122,6 +125,19 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
     onEnd(this);
     const cancelReason = shownByGo(refusal('permissionDenied'));
     call.send({ header: headerOf(member), watchId, canceled: true, cancelReason });
+  }
+
+  /**
+   * etcd has no previous value for an event at the compact revision. The store keeps these values
+   * for the native protocol (S31).
+   */
+  #withoutCompacted(events: readonly WatchEvent[]): readonly WatchEvent[] {
+    if (events[0]?.keyValue.modRevision !== this.#compactRevision) return events;
+    return events.map((event) =>
+      event.keyValue.modRevision === this.#compactRevision
+        ? { ...event, previous: undefined }
+        : event,
+    );
   }
 
   #send(revision: Revision, events: readonly WatchEvent[]): void {

@@ -62,6 +62,8 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
   readonly atLeader: LeaseClocks;
   /** Hands leadership over if this member leads: to a member, or to whom it thinks best. */
   transferLeadership(targetId: string | undefined): Promise<TransferResult>;
+  /** The lowest revision from which this replica can start a watch. */
+  compactRevision(): Revision;
   /** Of what this member has; 0 is the latest revision. Throws what a read there would. */
   historyHash(revision: Revision): HistoryHash;
   /** Whoever is responsible for it raises it again if it must be. */
