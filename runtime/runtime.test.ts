@@ -8,6 +8,7 @@ import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
 import { storeError, type Revision } from '../store';
 import { createKvClient } from '../store/wire';
+import { clusterStatus } from './admin/status';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
@@ -181,6 +182,8 @@ t.test('a moved directory keeps its ports unless a copy of it is running', async
   t.notSame(addresses('b'), original, 'beside a cluster that does not listen yet');
 
   const replica = await replicaAt('moved');
+  const { responses } = await clusterStatus(at('c'));
+  t.match(responses, [{ reachable: false, reason: /no replica is running in .*c\/replica-1/ }]);
   await prepare('c');
   await prepare('moved');
   await replica.close();

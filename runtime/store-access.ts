@@ -1,10 +1,11 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
 import { CommandError } from '../base/failure';
-import { WsNetwork, type WsNetworkLimits } from '../base/node';
-import { redirectsOf, rejectCopy } from './data-dir/copies';
+import { WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../base/node';
+import { dialCheckOf, redirectsOf, rejectCopy } from './data-dir/copies';
 import { dataPaths, requireClusterFile, type ClusterMember } from './data-dir/data-directory';
 import type { StoreOptions } from './options';
-import { peerNameOf, pkiPaths, readIdentity } from './pki/pki';
+import { loadOnce, type CertificateLoader } from './pki/certificate-reloader';
+import { clientNameOf, peerNameOf, pkiPaths } from './pki/pki';
 
 /** A way to the store. */
 export interface StoreAccess {
@@ -12,21 +13,19 @@ export interface StoreAccess {
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
-  /** Reads the certificate files again, after they were renewed. */
-  renew(): void;
 }
 
 /** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
 export function openStoreAccess(
   options: StoreOptions,
-  limits: Partial<WsNetworkLimits> = {},
+  certificates: CertificateLoader = loadOnce,
 ): StoreAccess {
   return options.endpoints === undefined
-    ? accessByDirectory(options, limits)
-    : accessByEndpoints(options, options.endpoints, limits);
+    ? accessByDirectory(options, certificates)
+    : accessByEndpoints(options, options.endpoints, certificates);
 }
 
-function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimits>): StoreAccess {
+function accessByDirectory(options: StoreOptions, certificates: CertificateLoader): StoreAccess {
   const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
   if (cluster.storage === 'etcd') {
@@ -36,33 +35,28 @@ function accessByDirectory(options: StoreOptions, limits: Partial<WsNetworkLimit
   }
   rejectCopy(paths, cluster);
   const pki = pkiPaths(paths.pki);
-  const identity = (): ReturnType<typeof readIdentity> =>
-    readIdentity(pki.storeClient, pki.storeAuthority.certificate);
-  const network = new WsNetwork({
-    security: {
-      kind: 'mutualTls',
-      identity: identity(),
-      peerName: peerNameOf(cluster.clusterId),
-    },
-    limits,
+  const network = tlsNetwork(certificates, {
+    files: { ...pki.storeClient, authority: pki.storeAuthority.certificate },
+    names: [clientNameOf(cluster.clusterId)],
+    peerName: peerNameOf(cluster.clusterId),
     redirects: redirectsOf(cluster),
+    checkDial: dialCheckOf(paths, cluster),
   });
   return {
     network,
     endpoints: cluster.members.map((member) => member.address),
     members: cluster.members,
-    renew: () => network.replaceIdentity(identity()),
   };
 }
 
 function accessByEndpoints(
   options: StoreOptions,
   endpoints: readonly string[],
-  limits: Partial<WsNetworkLimits>,
+  certificates: CertificateLoader,
 ): StoreAccess {
   if (options.insecurePlaintext === true) {
-    const network = new WsNetwork({ security: { kind: 'plaintext' }, limits });
-    return { network, endpoints, members: [], renew: () => undefined };
+    const network = new WsNetwork({ security: { kind: 'plaintext' } });
+    return { network, endpoints, members: [] };
   }
   const { ca, cert, key, peerName } = options;
   if (ca === undefined || cert === undefined || key === undefined || peerName === undefined) {
@@ -71,11 +65,27 @@ function accessByEndpoints(
         'replicas without TLS). For a local cluster, use --data-dir instead.',
     );
   }
-  const identity = (): ReturnType<typeof readIdentity> =>
-    readIdentity({ certificate: cert, key }, ca);
+  const files = { certificate: cert, key, authority: ca };
+  const network = tlsNetwork(certificates, { files, names: [], peerName });
+  return { network, endpoints, members: [] };
+}
+
+interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkDial'> {
+  readonly files: TlsIdentity;
+  /** Expected in the client's own certificate. */
+  readonly names: readonly string[];
+  readonly peerName: string;
+}
+
+function tlsNetwork(certificates: CertificateLoader, options: TlsNetworkOptions): WsNetwork {
+  const { files, names, peerName, ...routing } = options;
+  const identity: TlsIdentity = certificates.load(
+    { files, names, usages: ['client'], hasSharedCa: true },
+    (renewed) => network.replaceIdentity(renewed),
+  );
   const network = new WsNetwork({
-    security: { kind: 'mutualTls', identity: identity(), peerName },
-    limits,
+    ...routing,
+    security: { kind: 'mutualTls', identity, peerName },
   });
-  return { network, endpoints, members: [], renew: () => network.replaceIdentity(identity()) };
+  return network;
 }

@@ -46,6 +46,10 @@ export interface WsNetworkOptions {
   readonly limits?: Partial<WsNetworkLimits>;
   /** Addresses to dial in place of others. */
   readonly redirects?: ReadonlyMap<string, string> | undefined;
+  /** Returns why an address must not be dialled now, if so. */
+  readonly checkDial?: ((address: string) => string | undefined) | undefined;
+  /** The address to bind in place of the advertised one that `listen` is given. */
+  readonly listenAddress?: string | undefined;
   /** Who is served beside WebSockets where this network listens. */
   readonly web?: WebHandler;
 }
@@ -63,6 +67,8 @@ const PROTOCOLS = new Map(
 export class WsNetwork implements Network {
   #security: WsNetworkOptions['security'];
   readonly #redirects: WsNetworkOptions['redirects'];
+  readonly #checkDial: WsNetworkOptions['checkDial'];
+  readonly #listenAddress: string | undefined;
   readonly #web: WebHandler | undefined;
   #secureContext: SecureContext | undefined;
   readonly #limits: WsNetworkLimits;
@@ -75,6 +81,8 @@ export class WsNetwork implements Network {
     this.#security = options.security;
     this.#web = options.web;
     this.#redirects = options.redirects;
+    this.#checkDial = options.checkDial;
+    this.#listenAddress = options.listenAddress;
     this.#limits = { ...WS_NETWORK_LIMITS, ...options.limits };
   }
 
@@ -102,7 +110,7 @@ export class WsNetwork implements Network {
       });
     });
     const closeServer = closerOf(server);
-    const bound = await listenOn(server, address);
+    const bound = await listenOn(server, this.#listenAddress ?? address);
     this.#servers.add(server);
     return {
       address: bound,
@@ -115,6 +123,8 @@ export class WsNetwork implements Network {
   }
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
+    const denial = this.#checkDial?.(address);
+    if (denial !== undefined) return unusableLink(address, handler, denial);
     let webSocket: WebSocket;
     try {
       webSocket = this.#connect(this.#redirects?.get(address) ?? address, protocol);

@@ -113,6 +113,6 @@ t.test('flags of an etcd that do not go together are refused by name', (t) => {
   const { random } = systemRandom();
   const parts = { clock: new RealClock(), random, logger: nullLogger };
   const wrong = { etcdServers: tls, etcdCafile: __filename };
-  t.throws(() => openEtcd(wrong, parts), /Invalid --etcd-cafile .*test.js: /);
+  t.throws(() => openEtcd(wrong, parts), /test.js contains no PEM certificate/);
   t.end();
 });

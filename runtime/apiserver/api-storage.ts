@@ -4,6 +4,7 @@ import { createKvClient } from '../../store/wire';
 import { checkEtcdAccess } from '../etcd/check-access';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type { StoreOptions } from '../options';
+import { CertificateReloader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../store-access';
 
@@ -33,8 +34,8 @@ export function openApiStorage(
 const REQUEST_TIMEOUT_MS = 4_500;
 
 function replicas(options: StoreOptions, { clock, random, logger }: ServiceContext): ApiStorage {
-  const access = openStoreAccess(options);
-  const { network, endpoints } = access;
+  const certificates = new CertificateReloader({ clock, logger });
+  const { network, endpoints } = openStoreAccess(options, certificates);
   const kv = createKvClient({
     network,
     clock,
@@ -44,19 +45,28 @@ function replicas(options: StoreOptions, { clock, random, logger }: ServiceConte
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
   });
-  return { kv, renew: () => access.renew(), close: () => kv.close() };
+  return {
+    kv,
+    renew: () => certificates.check(),
+    close: () => {
+      certificates.close();
+      kv.close();
+    },
+  };
 }
 
 function etcd(servers: EtcdServers, context: ServiceContext): ApiStorage {
   const { openEtcd, EtcdCompactor } = require('../etcd/client') as typeof import('../etcd/client');
   const { clock, random, logger } = context;
-  const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger });
+  const certificates = new CertificateReloader(context);
+  const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger }, certificates);
   const compactor = new EtcdCompactor({ kv, clock, logger });
   return {
     kv,
     checkAccess: () => checkEtcdAccess(kv, clock),
-    renew: () => undefined,
+    renew: () => certificates.check(),
     close: () => {
+      certificates.close();
       compactor.stop();
       kv.close();
     },

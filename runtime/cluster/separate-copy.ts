@@ -17,7 +17,7 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { pkiPaths } from '../pki/pki';
+import { peerNameOf, pkiPaths } from '../pki/pki';
 import { LOOPBACK } from './options';
 
 /**
@@ -60,15 +60,26 @@ export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): 
 }
 
 /** Finds what takes no identity lock, such as 0.1.0: a member responds, but not from here. */
-async function runsElsewhere(paths: DataPaths, { members }: ClusterFile): Promise<boolean> {
+async function runsElsewhere(
+  paths: DataPaths,
+  { clusterId, members }: ClusterFile,
+): Promise<boolean> {
   const taken = new Set<string>();
   for (const member of members) {
     if (await isPortTakenByOther(paths, member)) taken.add(member.address);
   }
   if (taken.size === 0) return false;
   const { clusterStatus } = require('../admin/status') as typeof import('../admin/status');
-  const { responses } = await clusterStatus({ dataDir: paths.root });
-  return responses.some(({ address, reachable }) => reachable && taken.has(address));
+  const { storeAuthority, storeClient } = pkiPaths(paths.pki);
+  const { responses } = await clusterStatus({
+    dataDir: paths.root,
+    endpoints: [...taken],
+    ca: storeAuthority.certificate,
+    cert: storeClient.certificate,
+    key: storeClient.key,
+    peerName: peerNameOf(clusterId),
+  });
+  return responses.some(({ reachable }) => reachable);
 }
 
 async function isPortTakenByOther(paths: DataPaths, member: ClusterMember): Promise<boolean> {

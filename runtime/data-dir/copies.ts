@@ -1,5 +1,6 @@
 /** Recognizes a copied data directory, whose addresses and certificates lead to the original. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { dataPaths, readClusterFile, type ClusterFile, type DataPaths } from './data-directory';
 
@@ -34,6 +35,25 @@ export function rejectCopy(paths: DataPaths, cluster: ClusterFile): void {
     `${paths.root} is a copy of ${original} and still has its addresses. Run \`keelson up\` on ` +
       'it first, which makes it an independent cluster.',
   );
+}
+
+/**
+ * Keeps the clients of an unrecognized copy away from its original. In a directory that `up` has
+ * not claimed, such as one of 0.1.0, a member whose data is here but unlocked is not running, so
+ * any replica at its local address belongs to another directory.
+ */
+export function dialCheckOf(
+  paths: DataPaths,
+  cluster: ClusterFile,
+): ((address: string) => string | undefined) | undefined {
+  if (cluster.directory === realpathSync(paths.root)) return undefined;
+  return (address) => {
+    const member = cluster.members.find((each) => each.address === address);
+    if (member === undefined || !address.startsWith('127.0.0.1:')) return undefined;
+    const directory = paths.member(member.name);
+    const isStopped = existsSync(directory) && !existsSync(join(directory, 'lock'));
+    return isStopped ? `no replica is running in ${directory}` : undefined;
+  };
 }
 
 /** Current addresses by former address: a copy's WAL and state still name the original's. */

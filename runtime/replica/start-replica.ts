@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import { RealDisk, WsNetwork } from '../../base/node';
+import { RealDisk, WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
@@ -13,9 +13,12 @@ import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
 import type { NamedMember, RetentionOptions } from '../options';
-import { peerNameOf, pkiPaths, readIdentity, type CertificatePaths } from '../pki/pki';
+import { CertificateReloader } from '../pki/certificate-reloader';
+import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
+import { observeCluster } from './observe-cluster';
 import { replicaPages, startReplicaListener } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 
@@ -33,6 +36,8 @@ export interface StartReplicaOptions extends RetentionOptions {
   readonly key?: string;
   readonly insecurePlaintext?: boolean;
   readonly profile: keyof typeof PROFILES;
+  /** Default: the member's address, which is what peers and clients dial. */
+  readonly listen?: string;
   readonly metricsListen?: string;
 }
 
@@ -65,7 +70,8 @@ async function assemble(
   defer: Defer,
 ): Promise<Omit<RunningService, 'close'>> {
   const { clock, random, logger } = context;
-  const { config, directory, tls, redirects } = membershipOf(options);
+  const membership = membershipOf(options);
+  const { config, directory, tls } = membership;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const metrics = new ReplicaMetrics(clock);
   const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
@@ -73,19 +79,17 @@ async function assemble(
   defer(() => lock.release());
   defer(() => disk.close());
   checkMemberFile(directory, config, options.existing === true);
-  const identity = tls && readIdentity(tls.pair, tls.authority);
+  const certificates = new CertificateReloader(context);
+  defer(() => certificates.close());
   const etcd = new EtcdFace();
-  const peerName = peerNameOf(config.clusterId);
-  const security = identity && ({ kind: 'mutualTls', identity, peerName } as const);
-  const network = new WsNetwork({
-    security: security ?? { kind: 'plaintext' },
+  const network = openNetwork(membership, certificates, {
     web: etcd,
-    redirects,
+    listenAddress: options.listen,
   });
   const replica = await openReplica({
     config: {
       ...config,
-      isMutuallyAuthenticated: identity !== undefined,
+      isMutuallyAuthenticated: tls !== undefined,
       // Its votes were in the log, even if state and log are gone together (R66).
       isLogCreationAllowed: options.existing !== true,
       ...keptBy(options),
@@ -99,6 +103,11 @@ async function assemble(
   });
   defer(() => replica.close());
   defer(() => etcd.close());
+  const log = new ClusterLog(logger, config.peers);
+  // A copy's addresses differ until `up` has published them.
+  if ((membership.redirects?.size ?? 0) === 0)
+    log.checkAddresses(await replica.kv.membership.memberList());
+  defer(observeCluster(replica, clock, (view) => log.observe(view)));
   const scrape = metrics.attach({
     replica,
     etcdAnswers: () => etcd.answers,
@@ -106,7 +115,7 @@ async function assemble(
     residentBytes: () => process.memoryUsage.rss(),
   });
   const shown = { figures: () => replica.figures(), scrape };
-  const scheme = identity === undefined ? 'http' : 'https';
+  const scheme = tls === undefined ? 'http' : 'https';
   const pages = replicaPages(shown);
   etcd.begin({ replica, config, scheme, pages, network, clock, random });
   const listener =
@@ -118,10 +127,29 @@ async function assemble(
     addresses: [replica.address],
     ...(listener && { metrics: listener.address }),
     ended: replica.run(),
-    renewCertificates: () => {
-      if (tls !== undefined) network.replaceIdentity(readIdentity(tls.pair, tls.authority));
-    },
+    renewCertificates: () => certificates.check(),
   };
+}
+
+function openNetwork(
+  { config, tls, redirects }: Membership,
+  certificates: CertificateReloader,
+  listener: Pick<WsNetworkOptions, 'web' | 'listenAddress'>,
+): WsNetwork {
+  if (tls === undefined) return new WsNetwork({ ...listener, security: { kind: 'plaintext' } });
+  const peerName = peerNameOf(config.clusterId);
+  const identity: TlsIdentity = certificates.load(
+    {
+      files: { ...tls.pair, authority: tls.authority },
+      names: [config.name, peerName],
+      usages: ['server', 'client'],
+      hasSharedCa: true,
+    },
+    (renewed) => network.replaceIdentity(renewed),
+  );
+  const security = { kind: 'mutualTls', identity, peerName } as const;
+  const network = new WsNetwork({ ...listener, security, redirects });
+  return network;
 }
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
@@ -147,6 +175,9 @@ async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise
   try {
     return await Replica.open(options);
   } catch (error) {
+    if (hasCode(error, 'NETWORK_ADDRESS_UNUSABLE')) {
+      throw new CommandError(`${error.message}. Behind NAT, set --listen to a local address.`);
+    }
     if (!hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
     throw new CommandError(
       `${error.message}. Peers expect this member at that address: stop the process that uses it.`,

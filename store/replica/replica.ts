@@ -108,6 +108,16 @@ export class Replica {
     return this.#parts.figures();
   }
 
+  /** The state of its connection to each peer. */
+  peers(): ReturnType<Parts['transport']['peers']> {
+    return this.#parts.transport.peers();
+  }
+
+  /** Calls `listener` when the term or the leader changes. Returns how to unsubscribe. */
+  onLeadershipChange(listener: () => void): () => void {
+    return this.#parts.node.onLeadershipChange(listener);
+  }
+
   /** Ends with the replica: resolves after `close`, rejects on what must end the process (R95). */
   async run(): Promise<void> {
     await this.#ended;

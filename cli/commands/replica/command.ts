@@ -22,6 +22,7 @@ export function registerReplica(program: Command): void {
       'all cluster members; use name/id=host:port for members added later',
       memberList,
     )
+    .option('--listen <host:port>', "listen address (default: the member's address)", address)
     .option('--join', 'join a running cluster after `keelson member add`')
     .option('--cluster-id <id>', 'cluster ID: 16 hex digits, the same on all members', hexId)
     .option('--member-dir <dir>', "this member's data directory")

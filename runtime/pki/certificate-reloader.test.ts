@@ -1,0 +1,101 @@
+/** Renewed files are loaded; unusable ones are logged once and never replace working ones. */
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { createAuthority, issueCertificate } from '../../base/node';
+import { nullLogger, type LogFields } from '../../base/ports/logger';
+import { ManualClock } from '../../base/testing/manual-clock';
+import { CertificateReloader, loadOnce } from './certificate-reloader';
+import { servingProfile } from './profiles';
+import type { TlsSet } from './tls-files';
+
+const HOUR_MS = 3_600_000;
+
+async function setUp(t: Test, validDays = 365) {
+  const clock = new ManualClock();
+  const request = { ...servingProfile(['a.test']), nowMs: clock.wallMs(), validDays };
+  const ca = await createAuthority(request);
+  const issue = async (changes = {}, issuer = ca) => ({
+    ...(await issueCertificate(issuer, { ...request, ...changes })),
+    authority: ca.certificate,
+  });
+  const directory = t.testdir();
+  const files = {
+    certificate: join(directory, 'a.crt'),
+    key: join(directory, 'a.key'),
+    authority: join(directory, 'ca.crt'),
+  };
+  const write = (pem: TlsSet) => {
+    for (const [name, text] of Object.entries(pem))
+      writeFileSync(files[name as keyof TlsSet], text as string);
+  };
+  write(await issue());
+  const warnings: string[] = [];
+  const warn = (message: string, fields?: LogFields) =>
+    warnings.push(String(fields?.['error'] ?? message));
+  const reloader = new CertificateReloader({ clock, logger: { ...nullLogger, warn } });
+  const source = { files, names: ['a.test'], usages: ['server'], hasSharedCa: true } as const;
+  const loaded: TlsSet[] = [];
+  reloader.load(source, (pem) => loaded.push(pem));
+  return { clock, request, issue, source, write, warnings, reloader, loaded };
+}
+
+t.test('only a complete and valid set replaces the one in use', async (t) => {
+  const { clock, request, issue, source, write, warnings, reloader, loaded } = await setUp(t);
+  const good = await issue();
+  const cases: [TlsSet, RegExp][] = [
+    [{ certificate: '' }, /a.crt contains no PEM certificate/],
+    [{ certificate: good.certificate.slice(0, 300) }, /a.crt is incomplete/],
+    [{ key: good.key.slice(0, 100) }, /a.key is incomplete/],
+    [{ key: (await issue()).key }, /a.key does not match .*a.crt/],
+    [{ authority: '' }, /ca.crt contains no PEM certificate/],
+    [{ authority: good.authority + good.authority.slice(0, 300) }, /ca.crt is incomplete/],
+    [await issue({}, await createAuthority(request)), /a.crt was not issued by .*ca.crt/],
+    [await issue({ nowMs: request.nowMs - 48 * HOUR_MS, validDays: 1 }), /a.crt expired on/],
+    [await issue({ dnsNames: ['b.test'] }), /a.crt is not valid for a.test/],
+    [await issue({ usages: ['client'] }), /a.crt does not permit server use/],
+  ];
+  for (const [pem, message] of cases) {
+    write({ ...good, ...pem });
+    clock.advance(6_000);
+    t.equal(warnings.length, 1);
+    t.match(warnings.pop(), message);
+  }
+  rmSync(source.files.key);
+  clock.advance(2_000);
+  t.match(warnings.pop(), /a.key: ENOENT/);
+  t.same(loaded, []);
+
+  write(good);
+  clock.advance(6_000);
+  t.same(loaded, [good]);
+  reloader.close();
+  t.equal(clock.pending, 0);
+});
+
+t.test('a certificate from a clock that is ahead is loaded once it is valid', async (t) => {
+  const { clock, issue, write, warnings, loaded } = await setUp(t);
+  const early = await issue({ nowMs: clock.wallMs() + HOUR_MS + 5_000 });
+  write(early);
+  clock.advance(4_000);
+  t.match(warnings, [/is not valid before/]);
+  t.same(loaded, []);
+  clock.advance(2_000);
+  t.same(loaded, [early]);
+});
+
+t.test('a certificate in its last month is reported without a flood', async (t) => {
+  const { clock, warnings } = await setUp(t, 29);
+  clock.advance(60_000);
+  t.same(warnings, ['a certificate needs renewal']);
+});
+
+t.test('PEM files may have CRLF, comments, and the key beside the certificate', async (t) => {
+  const { issue, source, write } = await setUp(t);
+  const { certificate, key } = await issue();
+  const combined = `subject=a\n${key}${certificate}`.replaceAll('\n', '\r\n');
+  write({ certificate: combined });
+  t.throws(() => loadOnce.load(source, () => undefined), /does not match/);
+  copyFileSync(source.files.certificate, source.files.key);
+  t.equal(loadOnce.load(source, () => undefined).key, combined);
+});

@@ -1,0 +1,74 @@
+/**
+ * Issues a batch of certificates, and writes them only once all were issued. Leaves last a year and
+ * are renewed in their last third. A CA is renewed, key kept, when it could not outlive a new leaf.
+ */
+import { basename, dirname } from 'node:path';
+import { utf8 } from '../../base/encoding/bytes';
+import { certificateFault, issueCertificate, RealDisk, type CertifiedKey } from '../../base/node';
+import { readOptionalFile } from '../data-dir/data-directory';
+import { loadAuthority, type CertificatePaths } from './authority';
+import type { LeafProfile } from './profiles';
+
+const LEAF_DAYS = 365;
+const LEAF_MS = LEAF_DAYS * 24 * 60 * 60 * 1000;
+
+/** Options of an {@link Issuer}. */
+export interface IssuerOptions {
+  readonly nowMs: number;
+  /** Also replaces leaves that are still good. */
+  readonly renewAll?: boolean;
+}
+
+/** One batch. */
+export class Issuer {
+  readonly #options: IssuerOptions;
+  readonly #pending: { readonly path: CertificatePaths; readonly pair: CertifiedKey }[] = [];
+
+  constructor(options: IssuerOptions) {
+    this.#options = options;
+  }
+
+  /** Loads, renews or creates a CA. */
+  async authority(path: CertificatePaths, commonName: string): Promise<CertifiedKey> {
+    const { nowMs } = this.#options;
+    const untilMs = nowMs + LEAF_MS;
+    const { pair, isChanged } = await loadAuthority(path, { commonName, nowMs, untilMs });
+    if (isChanged) this.#pending.push({ path, pair });
+    return pair;
+  }
+
+  /** Issues a leaf, unless the one at `path` is still good. */
+  async leaf(path: CertificatePaths, authority: CertifiedKey, profile: LeafProfile): Promise<void> {
+    const { nowMs, renewAll = false } = this.#options;
+    const existing = renewAll ? undefined : readPair(path);
+    const demand = {
+      ...profile,
+      authority: authority.certificate,
+      validFromMs: nowMs,
+      validUntilMs: nowMs + LEAF_MS / 3,
+    };
+    if (existing !== undefined && certificateFault(existing, demand) === undefined) return;
+    const pair = await issueCertificate(authority, { ...profile, validDays: LEAF_DAYS, nowMs });
+    this.#pending.push({ path, pair });
+  }
+
+  /** Writes the batch, and returns the paths of its certificates. */
+  write(): Promise<readonly string[]> {
+    return Promise.all(
+      this.#pending.splice(0).map(async ({ path, pair }) => {
+        const disk = new RealDisk(dirname(path.key));
+        // Key first: a crash between the two leaves a pair that does not match and is reissued.
+        await disk.replaceFile(basename(path.key), utf8(pair.key));
+        await disk.replaceFile(basename(path.certificate), utf8(pair.certificate));
+        return path.certificate;
+      }),
+    );
+  }
+}
+
+/** Undefined if either file is missing. */
+export function readPair(path: CertificatePaths): CertifiedKey | undefined {
+  const certificate = readOptionalFile(path.certificate);
+  const key = readOptionalFile(path.key);
+  return certificate === undefined || key === undefined ? undefined : { certificate, key };
+}

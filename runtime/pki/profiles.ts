@@ -1,0 +1,75 @@
+/** The subject, names and usages of each certificate that keelson issues. */
+import { isIP } from 'node:net';
+import { parseAddress, type CertificateRequest } from '../../base/node';
+import type { NamedMember } from '../options';
+
+/** A certificate request without its validity. */
+export type LeafProfile = Omit<CertificateRequest, 'validDays' | 'nowMs'>;
+
+/** The name in the certificate that API servers and commands show to replicas. */
+export const STORE_CLIENT = 'keelson store client';
+
+const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '::1'];
+const SERVICE_NAMES = [
+  'kubernetes',
+  'kubernetes.default',
+  'kubernetes.default.svc',
+  'kubernetes.default.svc.cluster.local',
+];
+
+/** The user of the generated kubeconfig. */
+export const ADMIN_PROFILE: LeafProfile = {
+  ...clientProfile('kubernetes-admin'),
+  organizations: ['system:masters'],
+};
+
+/** An API server as a client of aggregated API servers. */
+export const FRONT_PROXY_PROFILE: LeafProfile = clientProfile('front-proxy-client');
+
+/** The DNS name in every member's certificate, which clients and peers verify (T1). */
+export function peerNameOf(clusterId: string): string {
+  return `peer.${clusterId}`;
+}
+
+/** The DNS name in the certificate of the store's clients. */
+export function clientNameOf(clusterId: string): string {
+  return `client.${clusterId}`;
+}
+
+/** An API server or a command as a client of the store. */
+export function storeClientProfile(clusterId: string): LeafProfile {
+  return { ...clientProfile(STORE_CLIENT), dnsNames: [clientNameOf(clusterId)] };
+}
+
+/** A replica. Its host is included for etcd clients, which verify the address they dial. */
+export function memberProfile(clusterId: string, { name, address }: NamedMember): LeafProfile {
+  const host = parseAddress(address)?.host ?? name;
+  return {
+    commonName: name,
+    organizations: [],
+    ...splitNames([name, peerNameOf(clusterId), ...LOOPBACK_NAMES, host]),
+    usages: ['server', 'client'],
+  };
+}
+
+/** An API server that is reached under `names`, besides the usual ones. */
+export function servingProfile(names: readonly string[]): LeafProfile {
+  return {
+    commonName: 'keelson apiserver',
+    organizations: [],
+    ...splitNames([...LOOPBACK_NAMES, ...SERVICE_NAMES, ...names]),
+    usages: ['server'],
+  };
+}
+
+function clientProfile(commonName: string): LeafProfile {
+  return { commonName, organizations: [], dnsNames: [], ipAddresses: [], usages: ['client'] };
+}
+
+function splitNames(names: readonly string[]): Pick<LeafProfile, 'dnsNames' | 'ipAddresses'> {
+  const all = [...new Set(names)];
+  return {
+    dnsNames: all.filter((name) => isIP(name) === 0),
+    ipAddresses: all.filter((name) => isIP(name) !== 0),
+  };
+}
