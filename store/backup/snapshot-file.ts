@@ -24,6 +24,8 @@ import { SnapshotCheck } from '../state';
 import type { OnProgress } from './progress';
 
 const MAGIC = utf8('keelsnap');
+/** In the first meta page of a bbolt database, after the page header. */
+const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
 const VERSION = 1;
 const PADDED_VERSION = 2;
 const PADDING_LENGTH_BYTES = 2;
@@ -98,11 +100,26 @@ export async function* snapshotBytes(
   yield hash.digest();
 }
 
+/** Whether a file starts like a snapshot of etcd. */
+export function isEtcdSnapshot(path: string): Promise<boolean> {
+  return withFile(path, async (file) => isBbolt(await read(file, 0, FIXED_BYTES)));
+}
+
+function isBbolt(start: Uint8Array): boolean {
+  return equalBytes(start.subarray(16, 20), BBOLT_MAGIC);
+}
+
 /** Reads the begin of a file. */
 export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
   return withFile(path, async (file) => {
     const { size } = await file.stat();
     const fixed = await read(file, 0, FIXED_BYTES);
+    if (isBbolt(fixed)) {
+      throw new CommandError(
+        `${path} is an etcd snapshot. keelson snapshot restore reads it; to inspect it, use ` +
+          'etcdutl snapshot status.',
+      );
+    }
     if (fixed.length < FIXED_BYTES || !equalBytes(fixed.subarray(0, MAGIC.length), MAGIC)) {
       throw new CommandError(`${path} is not a keelson snapshot.`);
     }

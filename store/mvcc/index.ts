@@ -1,7 +1,14 @@
 /** The multi-version keyspace: its records, and the evaluation of commands on them. Pure. */
 export { decodeAlarm } from './alarm-record';
 export { decodeAuth } from './auth-record';
-export { checkedBody, corrupt, decodeBody, RecordWriter, type RecordSink } from './checked-record';
+export {
+  checkedBody,
+  corrupt,
+  decodeBody,
+  describeKey,
+  RecordWriter,
+  type RecordSink,
+} from './checked-record';
 export { dueRevisions, supersededKey } from './compaction-plan';
 export { CountIndex, type CountPlan } from './count-index';
 export {
@@ -27,7 +34,13 @@ export {
   revisionLogKey,
   type Bounds,
 } from './keyspace';
-export { decodeAttachment, decodeLease, type LeaseRecord } from './lease-record';
+export {
+  decodeAttachment,
+  decodeLease,
+  putAttachment,
+  putLease,
+  type LeaseRecord,
+} from './lease-record';
 export {
   decodeMember,
   decodeRemovedMember,

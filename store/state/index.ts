@@ -5,6 +5,7 @@ export { checkGrant } from './apply/evaluate';
 export { EventReader, type EventLimits, type EventSlice } from './read/event-reader';
 export type { KeyCounter } from './read/key-counter';
 export { RangeReader, type RangeRead } from './read/range-reader';
+export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
 export { SnapshotCheck } from './snapshot/snapshot-check';
 export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';

@@ -23,7 +23,8 @@ const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
 
 /** Longest lengths that a whole stream can hold: escaped keys of 64 KiB, values of a request. */
 const KEY_BYTES_MAX = 256 * 1024;
-const VALUE_BYTES_MAX = 4 * 1024 * 1024;
+/** The largest record value that a snapshot can carry. */
+export const VALUE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What the receiver is told before the first piece. */
 export interface SnapshotHeader {
