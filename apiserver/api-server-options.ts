@@ -7,8 +7,9 @@ import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionParts, AdmissionPlugin } from './admission';
 import type { Authenticator, Authorizer, ServiceAccountTokens } from './auth';
+import type { CacherLimits } from './cacher';
 import type { ControlOptions } from './control';
-import type { ControllerName } from './controllers';
+import type { ControllerName, Leadership } from './controllers';
 import type { AuditLog } from './http';
 import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
@@ -53,6 +54,7 @@ export interface ApiServerOptions {
   /** Which routes under `/keelson/v1/` are served besides the read-only ones. */
   readonly control?: ControlOptions | undefined;
   readonly limits?: Partial<ApiServerLimits>;
+  readonly cacheLimits?: Partial<CacherLimits>;
   /** Key prefix of all objects (K76); `/registry` by default. */
   readonly keyPrefix?: string;
   /** Names this server among those that share the store; `apiserver` by default. */
@@ -61,6 +63,8 @@ export interface ApiServerOptions {
   readonly authorities?: Authorities;
   /** Which controllers this server runs when it is elected for them; all by default (K87). */
   readonly controllers?: readonly ControllerName[];
+  /** Replaces the controllers' leader election, for a server that has its store to itself. */
+  readonly leadership?: Leadership;
   /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
   readonly serviceClusterIpRange?: string | undefined;
   /** Calls webhooks and aggregated API servers; without it they fail. The caller closes it. */

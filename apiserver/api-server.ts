@@ -104,6 +104,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     keptObjects: kept,
     resources,
     names: options.controllers ?? CONTROLLER_NAMES,
+    leadership: options.leadership,
     name: options.name ?? 'apiserver',
     uid: newUid(options.random.fork('controllers')),
   });
@@ -172,6 +173,7 @@ function openStorages(
     clock,
     logger,
     keyPrefix,
+    cacheLimits: options.cacheLimits ?? {},
     withoutCache: options.withoutCache ?? false,
     encryption: options.encryption,
     metrics: facts.forStorage,

@@ -8,7 +8,7 @@ import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionChain } from './admission';
 import { MergeTypes, type MergeType } from './apply';
-import { Cacher } from './cacher';
+import { Cacher, type CacherLimits } from './cacher';
 import { DEFAULT_PRINTER, type ServedResource } from './http';
 import type { RoutedResource } from './http';
 import type { ApiServerLimits } from './limits';
@@ -41,6 +41,7 @@ export interface StoragesOptions {
   readonly logger: Logger;
   readonly keyPrefix: string;
   readonly withoutCache: boolean;
+  readonly cacheLimits: Partial<CacherLimits>;
   readonly metrics: StorageMetrics;
   /** Without it values are stored as they are. */
   readonly encryption: Encryption | undefined;
@@ -131,7 +132,8 @@ export class Storages {
       ...(transformer === undefined ? {} : { transformer }),
     });
     if (this.#options.withoutCache) return storage;
-    return new Cacher({ storage, clock, logger: logger.with({ resource }) });
+    const limits = this.#options.cacheLimits;
+    return new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
   }
 }
 

@@ -9,15 +9,7 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { readOptionalFile, writePrivateFile } from './data-dir/data-directory';
 import { CommandError } from '../base/failure';
-
-/** What a kubeconfig says. */
-export interface KubeconfigOptions {
-  readonly authority: string;
-  readonly certificate: string;
-  readonly key: string;
-  /** The first is the current context. */
-  readonly contexts: readonly { readonly name: string; readonly server: string }[];
-}
+import { renderKubeconfig, type KubeconfigOptions } from './kubeconfig-text';
 
 /** A comment, so it is gone once kubectl has written the file. */
 const MARK = '# Written by keelson up, which keeps it current. Change it with `kubectl config`.';
@@ -65,8 +57,8 @@ export function checkKubeconfigPath(path: string): void {
 }
 
 /** Writes the file, readable by its owner alone. */
-export function writeKubeconfig(path: string, options: KubeconfigOptions): void {
-  const text = renderKubeconfig(options);
+export function writeKubeconfig(path: string, options: Omit<KubeconfigOptions, 'user'>): void {
+  const text = `${MARK}\n${renderKubeconfig({ ...options, user: USER })}`;
   const before = existsSync(path) ? readFileSync(path, 'utf8') : MARK;
   writePrivateFile(path, before.startsWith(MARK) ? text : withChanges(text, before));
 }
@@ -108,26 +100,4 @@ function parsed(text: string): Kubeconfig {
 /** It takes a while to load, and is needed only once kubectl has written the file. */
 function yaml(): typeof import('yaml') {
   return require('yaml') as typeof import('yaml');
-}
-
-/** The text of a kubeconfig. Strings are quoted as JSON, which is YAML too. */
-export function renderKubeconfig(options: KubeconfigOptions): string {
-  const base64 = (text: string): string => Buffer.from(text).toString('base64');
-  const quoted = (text: string): string => JSON.stringify(text);
-  const current = options.contexts[0]?.name ?? '';
-  const lines = [MARK, 'apiVersion: v1', 'kind: Config', `current-context: ${quoted(current)}`];
-  lines.push('clusters:');
-  for (const { name, server } of options.contexts) {
-    lines.push(`- name: ${quoted(name)}`, '  cluster:', `    server: ${quoted(server)}`);
-    lines.push(`    certificate-authority-data: ${base64(options.authority)}`);
-  }
-  lines.push('contexts:');
-  for (const { name } of options.contexts) {
-    lines.push(`- name: ${quoted(name)}`, '  context:', `    cluster: ${quoted(name)}`);
-    lines.push(`    user: ${USER}`);
-  }
-  lines.push('users:', `- name: ${USER}`, '  user:');
-  lines.push(`    client-certificate-data: ${base64(options.certificate)}`);
-  lines.push(`    client-key-data: ${base64(options.key)}`);
-  return `${lines.join('\n')}\n`;
 }

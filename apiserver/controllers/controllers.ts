@@ -51,6 +51,12 @@ export type ControllerName = keyof typeof CONTROLLERS;
 /** All of them: what runs unless something else is said. */
 export const CONTROLLER_NAMES = Object.keys(CONTROLLERS) as readonly ControllerName[];
 
+/** Decides when an API server runs the controllers. */
+export interface Leadership {
+  /** Calls `lead` once per term, with a signal that ends the term, until `signal` aborts. */
+  run(signal: AbortSignal, lead: (term: AbortSignal) => Promise<void>): Promise<void>;
+}
+
 /** What the controllers of an API server are made of. */
 export interface ControllersOptions extends ControllerParts {
   /** Names this API server among all that share the store. */
@@ -58,6 +64,8 @@ export interface ControllersOptions extends ControllerParts {
   readonly uid: string;
   /** Those that run here. */
   readonly names: readonly ControllerName[];
+  /** An election through a Lease by default. */
+  readonly leadership?: Leadership | undefined;
 }
 
 /** The controllers of one API server. */
@@ -79,7 +87,7 @@ export class Controllers {
     if (names.length === 0) return Promise.resolve();
     const endpoints = address === undefined ? [] : kubernetesEndpoints(address);
     const options = { ...this.#options, keptObjects: [...keptObjects, ...endpoints] };
-    const election = new Election(options);
+    const election = options.leadership ?? new Election(options);
     this.#running = election.run(this.#end.signal, (term) => lead(options, term));
     return this.#running;
   }

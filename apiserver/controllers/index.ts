@@ -4,6 +4,7 @@ export {
   Controllers,
   type ControllerName,
   type ControllersOptions,
+  type Leadership,
 } from './controllers';
 export { keepObject } from './kept-objects';
 export { collectionPath, ResourceTable } from './resource-table';

@@ -3,7 +3,7 @@
  * server differ only in where their store and credentials come from; all features are wired here.
  */
 import { networkInterfaces } from 'node:os';
-import { standardPlugins } from '../../apiserver/admission';
+import { standardPlugins, type AdmissionPlugin } from '../../apiserver/admission';
 import {
   createApiServer,
   type ApiServer,
@@ -70,6 +70,8 @@ export interface ApiBackend {
   readonly checkAccess?: () => Promise<void> | undefined;
   /** Settings that only this kind of backend has. */
   readonly overrides?: Partial<ApiServerOptions>;
+  /** Adds to the admission plugins that the options select. */
+  readonly wrapAdmission?: (plugins: readonly AdmissionPlugin[]) => readonly AdmissionPlugin[];
 }
 
 /** An API server that is ready. */
@@ -87,8 +89,11 @@ export async function serveApi(
   context: ServiceContext,
   defer: Defer,
 ): Promise<ServedApi> {
+  const { wrapAdmission = (plugins) => plugins } = backend;
+  const shared = apiServerOptions(options, backend, context, defer);
   const api = createApiServer({
-    ...apiServerOptions(options, backend, context, defer),
+    ...shared,
+    admissionPlugins: (parts) => wrapAdmission(shared.admissionPlugins(parts)),
     ...backend.overrides,
   });
   const http = new ApiHttpServer({

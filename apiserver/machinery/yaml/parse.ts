@@ -20,14 +20,14 @@ const EXPANSION_FACTOR_MAX = 100;
 const DUPLICATES_MAX = 100;
 
 /** Parses the first document of a YAML text. */
-export function parseYaml(bytes: Uint8Array): JsonParseResult {
+export function parseYaml(bytes: Uint8Array, bytesMax = yamlBytesMax): JsonParseResult {
   try {
     const text = decodeTextFile(bytes);
     // All JSON is YAML, and the JSON parser is much faster.
     const json = text.startsWith('{') ? parseJsonText(text) : undefined;
     if (json?.kind === 'parsed') return json;
-    if (bytes.length > yamlBytesMax) {
-      throw new YamlError(`limit is ${yamlBytesMax} bytes, received ${bytes.length}: send JSON`);
+    if (bytes.length > bytesMax) {
+      throw new YamlError(`limit is ${bytesMax} bytes, received ${bytes.length}: send JSON`);
     }
     const root = parseFirstDocument(text);
     checkExpansion(root);

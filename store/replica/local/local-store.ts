@@ -37,6 +37,8 @@ export interface LocalStore {
 
 /** There are no elections; leases still have a shortest time. */
 const ELECTION_TIMEOUT_MS = 500;
+/** The memory engine keeps every batch until the next flush, which costs it nothing. */
+const FLUSH_BYTES = 1024 * 1024;
 const LOCAL_ID = '0000000000000001';
 
 /** Opens a store on `engine`. */
@@ -47,6 +49,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
   const state = await StateStore.open({
     engine,
     clusterId,
+    flushBytes: FLUSH_BYTES,
     onApplied: (outcome) => applier.visible(outcome),
   });
   const applier = new Applier(state, fail);
