@@ -2,7 +2,7 @@
 /** The `keelson` command: loads `cli/main`, which the build bundles into `main.js`. */
 import * as nodeModule from 'node:module';
 import { join } from 'node:path';
-import { runWithCompiledCode } from '../cli/compiled-code';
+import { runWithCompiledCode } from '../base/node/compiled-code';
 
 const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () => unknown };
 
