@@ -36,6 +36,10 @@ export interface TokenClaims extends JsonObject {
 export interface ServiceAccountTokensOptions {
   /** The URL in `iss`; also the audience of tokens that are for this API. */
   readonly issuer: string;
+  /** Further issuers whose tokens are accepted. */
+  readonly acceptedIssuers?: readonly string[];
+  /** The audiences of tokens for this API; the issuers if absent or empty. */
+  readonly audiences?: readonly string[];
   /** PEM: the private key that signs. */
   readonly signingKey: string;
   /** PEM: further keys, public or private, that tokens may be signed with; several in a text. */
@@ -54,22 +58,23 @@ interface NamedKey {
 /** Signs and verifies the tokens of one issuer. */
 export class ServiceAccountTokens {
   readonly issuer: string;
+  /** The audiences of tokens for this API. */
+  readonly audiences: readonly string[];
+  readonly #issuers: readonly string[];
   readonly #signingKey: KeyObject;
   readonly #signer: NamedKey;
   readonly #accepted: ReadonlyMap<string, NamedKey>;
 
   /** Fails for a text that holds no key, and for a key of another kind. */
-  constructor({ issuer, signingKey, acceptedKeys }: ServiceAccountTokensOptions) {
+  constructor(options: ServiceAccountTokensOptions) {
+    const { issuer, acceptedIssuers = [], audiences = [], signingKey, acceptedKeys } = options;
     this.issuer = issuer;
+    this.#issuers = [issuer, ...acceptedIssuers];
+    this.audiences = audiences.length === 0 ? this.#issuers : audiences;
     this.#signingKey = createPrivateKey(signingKey);
     this.#signer = namedKey(createPublicKey(signingKey));
     const others = acceptedKeys.flatMap(keyTexts).map((text) => namedKey(createPublicKey(text)));
     this.#accepted = new Map([this.#signer, ...others].map((key) => [key.kid, key]));
-  }
-
-  /** The audiences of tokens for this API. */
-  get audiences(): readonly string[] {
-    return [this.issuer];
   }
 
   sign(claims: TokenClaims): Promise<string> {
@@ -89,7 +94,7 @@ export class ServiceAccountTokens {
       });
       // Signed with a key of ours, and by this issuer: it has the form that `sign` gives.
       const claims = parseTrustedJson(payload) as TokenClaims;
-      return claims.iss === this.issuer ? claims : undefined;
+      return this.#issuers.includes(claims.iss) ? claims : undefined;
     } catch {
       // Not a JWT, or not signed by a key of ours: another kind of credential, or none.
       return undefined;

@@ -3,6 +3,7 @@
  * comes first creates it: several may try at once, so an object that is there already is as good
  * as one's own.
  */
+import { requestHeaderData, type RequestHeaderConfig } from '../../auth';
 import type { GroupVersionResource, KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
 import type { AddressRange } from '../resources';
@@ -46,11 +47,8 @@ function rootCertificates(authority: string): KeptObject {
 }
 
 /** By what the API server knows its clients, for API servers behind it. */
-function extensionAuthentication(clientAuthority: string): KeptObject {
-  return configMap(
-    { name: 'extension-apiserver-authentication', namespace: 'kube-system' },
-    { 'client-ca-file': clientAuthority },
-  );
+function extensionAuthentication(data: Readonly<Record<string, string>>): KeptObject {
+  return configMap({ name: 'extension-apiserver-authentication', namespace: 'kube-system' }, data);
 }
 
 function configMap(
@@ -125,12 +123,17 @@ export interface Authorities {
 export function keptObjects(
   { serving, clients }: Authorities,
   serviceRange: AddressRange,
+  requestHeader?: RequestHeaderConfig,
 ): readonly KeptObject[] {
+  const authentication = {
+    ...(clients === undefined ? {} : { 'client-ca-file': clients }),
+    ...(requestHeader === undefined ? {} : requestHeaderData(requestHeader)),
+  };
   return [
     DEFAULT_SERVICE_ACCOUNT,
     kubernetesService(serviceRange),
     ...(serving === undefined ? [] : [rootCertificates(serving)]),
-    ...(clients === undefined ? [] : [extensionAuthentication(clients)]),
+    ...(Object.keys(authentication).length === 0 ? [] : [extensionAuthentication(authentication)]),
   ];
 }
 

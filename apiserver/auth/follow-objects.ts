@@ -1,0 +1,71 @@
+/** Feeds the objects of one resource to a consumer that keeps its own copy of them. */
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import type { KubernetesObject } from '../machinery/object';
+import { everything, type Storage } from '../storage';
+
+/** How long after a failure the watch begins again. */
+const RETRY_MS = 1_000;
+
+/** Takes an object as it is now, or undefined for one that is gone. */
+export type ObjectSink = (path: string, object: KubernetesObject | undefined) => void;
+
+/** One resource and where its objects go. */
+interface Feed {
+  readonly storage: Storage;
+  readonly sink: ObjectSink;
+  /** Called when the whole state was handed on. */
+  readonly filled: () => void;
+}
+
+/** Runs until the signal aborts, and relists whenever the watch ends. */
+export async function followObjects(
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  feed: Feed,
+  signal: AbortSignal,
+): Promise<void> {
+  const known = new Set<string>();
+  const isStopping = (): boolean => signal.aborted;
+  while (!isStopping()) {
+    try {
+      await feed.storage.whenReady(signal);
+      await watchOnce(feed, known, signal);
+    } catch (error) {
+      if (isStopping()) return;
+      const { resource } = feed.storage.resource;
+      logger.warn('an internal watch failed; retrying', { resource, cause: String(error) });
+      await delay(clock, RETRY_MS, signal);
+    }
+  }
+}
+
+/** Hands on the state and all changes until the watch ends. `known` outlives it. */
+async function watchOnce(feed: Feed, known: Set<string>, signal: AbortSignal): Promise<void> {
+  const gone = new Set(known);
+  const events = await feed.storage.watch({
+    scope: { namespace: undefined, name: undefined },
+    start: { kind: 'initialState', freshness: { kind: 'any' } },
+    predicate: everything,
+    bookmarks: true,
+    initialEventsEnd: true,
+    signal,
+  });
+  for await (const event of events) {
+    if (event.kind === 'bookmark') {
+      if (!event.initialEventsEnd) continue;
+      // What was known and is not in the state was deleted while nobody watched.
+      for (const path of gone) {
+        known.delete(path);
+        feed.sink(path, undefined);
+      }
+      gone.clear();
+      feed.filled();
+      continue;
+    }
+    const { path, object } = event.object;
+    gone.delete(path);
+    if (event.kind === 'deleted') known.delete(path);
+    else known.add(path);
+    feed.sink(path, event.kind === 'deleted' ? undefined : object);
+  }
+}
