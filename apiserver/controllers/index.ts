@@ -9,3 +9,4 @@ export {
 export { keepObject } from './kept-objects';
 export { collectionPath, ResourceTable } from './resource-table';
 export { selectControllers } from './selection';
+export { WorkQueue } from './work-queue';

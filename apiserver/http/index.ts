@@ -1,6 +1,6 @@
 /** The API over HTTP (layer 7): pipeline, router, handlers, and the server with its sockets. */
 export type { AuditLog } from './filters/audit-stage';
-export { DiscoveryEndpoint } from './discovery';
+export { aggregatedContentType, DiscoveryEndpoint, type Registration } from './discovery';
 export type { HealthCheck } from './endpoints/health';
 export { apiMetrics, type ApiMetrics } from './filters/metrics';
 export {
@@ -17,7 +17,13 @@ export { openidEndpoint } from './endpoints/openid-endpoint';
 export { OpenWatches } from './filters/open-watches';
 export { pipeline, type PipelineParts } from './pipeline';
 export type { Handler, OpenContext, RequestContext, WatchTap } from './request-context';
-export { CONTROL_PREFIX, isControlPath, requestInfoOf, type RequestInfo } from './request-info';
+export {
+  CONTROL_PREFIX,
+  isControlPath,
+  isLongRunning,
+  requestInfoOf,
+  type RequestInfo,
+} from './request-info';
 export {
   Router,
   type CustomResourceTable,
@@ -27,3 +33,5 @@ export {
 export type { HandlerParts, ServedResource } from './served-resource';
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
+export { observedBody } from './filters/observed-body';
+export { textResponse } from './encoding/respond';

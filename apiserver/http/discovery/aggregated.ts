@@ -4,7 +4,7 @@
  */
 import type { JsonObject } from '../../machinery/object';
 import type { ResourceDefinition, SubresourceDefinition } from '../../registry';
-import { servedGroups, type ServedGroup, type ServedVersion } from './legacy';
+import { servedGroups, type Registration, type ServedGroup, type ServedVersion } from './groups';
 
 /** Versions of `apidiscovery.k8s.io` that are served; they differ in name only. */
 export type AggregatedVersion = 'v2' | 'v2beta1';
@@ -34,8 +34,9 @@ export function aggregatedDocument(
   resources: readonly ResourceDefinition[],
   root: 'api' | 'apis',
   version: AggregatedVersion,
+  registrations: readonly Registration[] = [],
 ): JsonObject {
-  const groups = servedGroups(resources).filter(
+  const groups = servedGroups(resources, registrations).filter(
     (group) => (group.name === '') === (root === 'api'),
   );
   return {
@@ -53,8 +54,9 @@ function groupItem(group: ServedGroup): JsonObject {
   };
 }
 
-function versionItem({ version, resources }: ServedVersion): JsonObject {
-  return { version, resources: resources.map(resourceItem), freshness: 'Current' };
+function versionItem({ version, resources, remote }: ServedVersion): JsonObject {
+  if (remote === 'stale') return { version, freshness: 'Stale' };
+  return { version, resources: remote ?? resources.map(resourceItem), freshness: 'Current' };
 }
 
 function resourceItem(resource: ResourceDefinition): JsonObject {

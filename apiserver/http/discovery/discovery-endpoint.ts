@@ -8,6 +8,7 @@ import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import type { ResourceDefinition } from '../../registry';
 import { aggregatedContentType, aggregatedDocument, aggregatedVersionOf } from './aggregated';
+import type { Registration } from './groups';
 import { coreVersions, groupDocument, groupList, resourceList } from './legacy';
 
 /** What matters of a discovery request. */
@@ -28,6 +29,7 @@ interface Document {
 /** The discovery documents of one API server. */
 export class DiscoveryEndpoint {
   #resources: readonly ResourceDefinition[];
+  #registrations: readonly Registration[] = [];
   readonly #documents = new Map<string, Document>();
 
   constructor(resources: readonly ResourceDefinition[]) {
@@ -40,6 +42,12 @@ export class DiscoveryEndpoint {
     this.#documents.clear();
   }
 
+  /** Adds the group versions of aggregated API servers, and orders all groups by priority. */
+  replaceRegistrations(registrations: readonly Registration[]): void {
+    this.#registrations = registrations;
+    this.#documents.clear();
+  }
+
   /** The answer; undefined if this is no discovery path or nothing is served there (404). */
   answer(request: DiscoveryRequest): ApiResponse | undefined {
     const [, root, group, version, more] = request.path.split('/');
@@ -49,7 +57,7 @@ export class DiscoveryEndpoint {
     if (group === undefined) return this.#answerRoot(request, 'apis', () => this.#groupList());
     const resources = this.#resources;
     return this.#answerLegacy(request.path, () => {
-      if (version === undefined) return groupDocument(resources, group);
+      if (version === undefined) return groupDocument(resources, group, this.#registrations);
       return resourceList(resources, group, version);
     });
   }
@@ -77,7 +85,7 @@ export class DiscoveryEndpoint {
     // Not kept: the core document names the address that this client used.
     if (version === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
     const document = this.#document(`${root} ${version}`, () => {
-      return aggregatedDocument(this.#resources, root, version);
+      return aggregatedDocument(this.#resources, root, version, this.#registrations);
     });
     const headers = {
       ...vary,
@@ -98,7 +106,7 @@ export class DiscoveryEndpoint {
   }
 
   #groupList(): JsonObject {
-    return groupList(this.#resources);
+    return groupList(this.#resources, this.#registrations);
   }
 
   #document(key: string, make: () => JsonObject | undefined): Document | undefined {

@@ -7,7 +7,8 @@ import { OpenapiEndpoint } from '../endpoints/openapi-endpoint';
 import { versionDocument } from '../endpoints/version';
 import { aggregatedDocument } from './aggregated';
 import { DiscoveryEndpoint } from './discovery-endpoint';
-import { resourceList, servedGroups } from './legacy';
+import { servedGroups } from './groups';
+import { resourceList } from './legacy';
 
 const types = loadBuiltinTypes({
   resources: JSON.parse(readApiFile('resources.json')) as unknown,

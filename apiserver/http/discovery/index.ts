@@ -6,12 +6,5 @@ export {
   type AggregatedVersion,
 } from './aggregated';
 export { DiscoveryEndpoint, type DiscoveryRequest } from './discovery-endpoint';
-export {
-  coreVersions,
-  groupDocument,
-  groupList,
-  resourceList,
-  servedGroups,
-  type ServedGroup,
-  type ServedVersion,
-} from './legacy';
+export { servedGroups, type Registration, type ServedGroup, type ServedVersion } from './groups';
+export { coreVersions, groupDocument, groupList, resourceList } from './legacy';

@@ -4,39 +4,9 @@
  */
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import type { ResourceDefinition, SubresourceDefinition } from '../../registry';
+import { servedGroups, type Registration, type ServedGroup } from './groups';
 
 type Resources = readonly ResourceDefinition[];
-
-/** A group with its versions, the preferred one first. */
-export interface ServedGroup {
-  readonly name: string;
-  readonly versions: readonly ServedVersion[];
-}
-
-/** A version of a group with its resources, sorted by name. */
-export interface ServedVersion {
-  readonly version: string;
-  readonly resources: Resources;
-}
-
-/** The groups of a list of definitions, in the order in which they first occur. */
-export function servedGroups(resources: Resources): readonly ServedGroup[] {
-  const groups = new Map<string, Map<string, ResourceDefinition[]>>();
-  for (const resource of resources) {
-    const versions = groups.get(resource.group) ?? new Map<string, ResourceDefinition[]>();
-    groups.set(resource.group, versions);
-    const found = versions.get(resource.version);
-    if (found === undefined) versions.set(resource.version, [resource]);
-    else found.push(resource);
-  }
-  return [...groups].map(([name, versions]) => ({
-    name,
-    versions: [...versions].map(([version, members]) => ({
-      version,
-      resources: members.sort((a, b) => (a.resource < b.resource ? -1 : 1)),
-    })),
-  }));
-}
 
 /** `/api`: the versions of the core group. `serverAddress` is where this server listens. */
 export function coreVersions(resources: Resources, serverAddress: string): JsonObject {
@@ -49,14 +19,23 @@ export function coreVersions(resources: Resources, serverAddress: string): JsonO
 }
 
 /** `/apis`: all groups but core. */
-export function groupList(resources: Resources): JsonObject {
-  const groups = servedGroups(resources).filter((group) => group.name !== '');
+export function groupList(
+  resources: Resources,
+  registrations: readonly Registration[] = [],
+): JsonObject {
+  const groups = servedGroups(resources, registrations).filter((group) => group.name !== '');
   return { kind: 'APIGroupList', apiVersion: 'v1', groups: groups.map(groupFields) };
 }
 
 /** `/apis/<group>`; undefined if it is not served. */
-export function groupDocument(resources: Resources, name: string): JsonObject | undefined {
-  const group = servedGroups(resources).find((each) => each.name === name && name !== '');
+export function groupDocument(
+  resources: Resources,
+  name: string,
+  registrations: readonly Registration[] = [],
+): JsonObject | undefined {
+  const group = servedGroups(resources, registrations).find(
+    (each) => each.name === name && name !== '',
+  );
   if (group === undefined) return undefined;
   return { kind: 'APIGroup', apiVersion: 'v1', ...groupFields(group) };
 }

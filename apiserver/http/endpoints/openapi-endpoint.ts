@@ -56,6 +56,7 @@ const yearSeconds = 31_536_000;
 export class OpenapiEndpoint {
   readonly #builtin: readonly OpenapiDocument[];
   #makeCustom: () => readonly CustomOpenapiDocument[] = () => [];
+  #proxied: readonly string[] = [];
   #known: Documents | undefined;
 
   constructor(documents: readonly BuiltinOpenapiDocument[], readApiFile: ReadApiFile) {
@@ -79,12 +80,19 @@ export class OpenapiEndpoint {
     this.#known = undefined;
   }
 
+  /** Lists the documents of aggregated API servers in the index, as `apis/GROUP/VERSION`. */
+  replaceProxied(paths: readonly string[]): void {
+    if (paths.join() === this.#proxied.join()) return;
+    this.#proxied = paths;
+    this.#known = undefined;
+  }
+
   get #documents(): Documents {
     if (this.#known !== undefined) return this.#known;
     const custom = this.#makeCustom();
     const all = [...this.#builtin, ...custom];
     const byPath = new Map(all.map((each) => [each.path, each]));
-    this.#known = { custom, byPath, index: encodeJson(indexOf(all)) };
+    this.#known = { custom, byPath, index: encodeJson(indexOf(all, this.#proxied)) };
     return this.#known;
   }
 
@@ -125,7 +133,9 @@ function urlOf(document: OpenapiDocument): string {
   return `${root}/${document.path}?hash=${document.hash}`;
 }
 
-function indexOf(documents: readonly OpenapiDocument[]): JsonObject {
+function indexOf(documents: readonly OpenapiDocument[], proxied: readonly string[]): JsonObject {
   const paths = documents.map((each) => [each.path, { serverRelativeURL: urlOf(each) }] as const);
+  // Without a hash, clients revalidate: a backend may change its document at any time.
+  for (const path of proxied) paths.push([path, { serverRelativeURL: `${root}/${path}` }]);
   return { paths: Object.fromEntries(paths) };
 }
