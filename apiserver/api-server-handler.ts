@@ -29,7 +29,7 @@ import type { ApiHandler, ApiRequest } from './machinery/api-handler';
 import { parameterReader } from './policy-parameters';
 import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registry';
 import type { BuiltinTypes } from './schema';
-import { mergeTypesOf, routedResources, type Storages } from './served-resources';
+import { routedResources, storeOptions, type Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
 
 /** What the handler is put together from, beyond the options. */
@@ -56,7 +56,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
   const { clock, random, logger, kv } = options;
   const authorizer = options.authorizer(parts);
   const admission = admissionChain(options, assembly, authorizer);
-  const forStores = { admission, clock, random, limits, typeOf: mergeTypesOf(types) };
+  const forStores = storeOptions({ admission, clock, random, limits, types });
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
   const resources = routedResources(definitions, storages, {
     ...forStores,
@@ -79,6 +79,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     readApiFile: options.readApiFile,
     resources: assembly.resources,
     metrics: parts.metrics,
+    webhooks: parts.webhooks,
   });
   parts.runBeside((signal) => custom.run(signal));
   const tokens = options.serviceAccountTokens;

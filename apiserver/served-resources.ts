@@ -9,20 +9,23 @@ import type { Kv } from '../store/index';
 import type { AdmissionChain } from './admission';
 import { MergeTypes, type MergeType } from './apply';
 import { Cacher, type CacherLimits } from './cacher';
+import { conversionCache, ConvertingStorage, type ConversionCache } from './conversion';
 import { DEFAULT_PRINTER, type ServedResource } from './http';
 import type { RoutedResource } from './http';
 import type { ApiServerLimits } from './limits';
 import { selectableFieldsOf } from './machinery/field-selector';
 import { groupResourceName, type GroupResource } from './machinery/object';
 import {
+  builtinConversion,
+  builtinVersions,
   ClaimRepair,
   ClaimStore,
   RegistryStore,
   ServiceClaims,
-  versionForms,
   type BeginClaims,
   type ClusterIpRanges,
   type ResourceDefinition,
+  type ResourceVersions,
 } from './registry';
 import type { BuiltinTypes } from './schema';
 import {
@@ -156,6 +159,8 @@ export interface StoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: ApiServerLimits;
+  readonly types: BuiltinTypes;
+  readonly conversionCache: ConversionCache;
   /** What ownership of fields takes the objects of a resource for (K54). */
   readonly typeOf: (definition: ResourceDefinition) => MergeType;
 }
@@ -187,10 +192,16 @@ export function routedResources(
     if (!definition.strategy.isStored) {
       const storage = options.computed.find((each) => isOf(definition, each));
       if (storage === undefined) return { definition };
-      return servedResource(definition, { storage, versions: [definition] }, options);
+      return servedResource(
+        definition,
+        { storage, versions: builtinVersions([definition]) },
+        options,
+      );
     }
     const storage = storages.of(definition);
-    const versions = definitions.filter(({ keySegment }) => keySegment === definition.keySegment);
+    const versions = builtinVersions(
+      definitions.filter(({ keySegment }) => keySegment === definition.keySegment),
+    );
     const claiming = storage === store.services ? { beginClaims } : {};
     return servedResource(definition, { storage, versions }, { ...options, ...claiming });
   });
@@ -203,24 +214,40 @@ function isOf({ group, resource }: ResourceDefinition, storage: Storage): boolea
 /** A resource with what its handlers need. */
 export function servedResource(
   definition: ResourceDefinition,
-  shared: { readonly storage: Storage; readonly versions: readonly ResourceDefinition[] },
+  shared: { readonly storage: Storage; readonly versions: ResourceVersions },
   options: StoreOptions & { readonly beginClaims?: BeginClaims },
 ): ServedResource {
-  const { storage } = shared;
-  const versions = versionForms(shared.versions, options.typeOf);
+  const { storage, versions } = shared;
+  const conversion = builtinConversion(definition);
+  const reader = conversion
+    ? new ConvertingStorage(storage, conversion, options.conversionCache)
+    : storage;
   return {
     definition,
-    store: new RegistryStore({ ...options, definition, storage, versions }),
+    store: new RegistryStore({ ...options, definition, storage, reader, versions }),
     printer: definition.printer ?? DEFAULT_PRINTER,
     selectable: selectableOf(definition),
   };
 }
 
+/** Completes what the stores of one API server share. */
+export function storeOptions(
+  given: Omit<StoreOptions, 'typeOf' | 'conversionCache'>,
+): StoreOptions {
+  return { ...given, typeOf: mergeTypesOf(given.types), conversionCache: conversionCache() };
+}
+
 /** Finds the type that a resource's objects have in a merge. */
-export function mergeTypesOf(types: BuiltinTypes): StoreOptions['typeOf'] {
+function mergeTypesOf(types: BuiltinTypes): StoreOptions['typeOf'] {
   const mergeTypes = new MergeTypes((name) => types.definition(name));
+  const known = new WeakMap<ResourceDefinition, MergeType>();
   return (definition) => {
-    const name = types.schemaName(definition) ?? '';
-    return mergeTypes.ofObject(definition.custom?.schema ?? types.definition(name) ?? {});
+    let type = known.get(definition);
+    if (type === undefined) {
+      const name = types.schemaName(definition) ?? '';
+      type = mergeTypes.ofObject(definition.custom?.schema ?? types.definition(name) ?? {});
+      known.set(definition, type);
+    }
+    return type;
   };
 }

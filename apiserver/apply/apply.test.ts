@@ -9,7 +9,7 @@ import type { Json, JsonObject } from '../machinery/object';
 import { configurationProblem } from './index';
 import { isThere, Story, storyType, timeless, unordered } from './testing/story';
 
-t.test('what is applied is owned, and the same again changes nothing (K55, T16)', (t) => {
+t.test('what is applied is owned, and the same again changes nothing (K55, T16)', async (t) => {
   const story = new Story();
   const configuration = {
     a: 1,
@@ -17,7 +17,7 @@ t.test('what is applied is owned, and the same again changes nothing (K55, T16)'
     labels: { k: 'v' },
     items: [{ name: 'i', x: 1 }],
   };
-  t.equal(story.apply('m', configuration), undefined);
+  t.equal(await story.apply('m', configuration), undefined);
   t.same(story.fields, configuration);
   t.same(story.owned('m'), [
     {
@@ -28,56 +28,65 @@ t.test('what is applied is owned, and the same again changes nothing (K55, T16)'
     },
   ]);
   const before = story.object;
-  story.apply('m', configuration);
+  await story.apply('m', configuration);
   t.same(timeless(story.object), timeless(before));
-  t.end();
 });
 
-t.test('another value of what others own is a conflict, until it is forced (K55, T16)', (t) => {
-  const story = new Story();
-  story.apply('one', { a: 1, b: 1 });
-  t.equal(story.apply('two', { a: 2 }), 'Apply failed with 1 conflict: conflict with "one": .a');
-  t.equal(
-    story.apply('two', { a: 2, b: 2 }),
-    'Apply failed with 2 conflicts: conflicts with "one":\n- .a\n- .b',
-  );
-  t.same(story.fields, { a: 1, b: 1 }, 'nothing is written');
-  t.equal(story.apply('two', { a: 2 }, { isForced: true }), undefined);
-  t.same(story.owned('one'), [{ 'f:b': {} }]);
-  t.match(story.apply('one', { a: 1, b: 1 }), /"two": \.a/, 'now the other one has a conflict');
-  t.end();
-});
+t.test(
+  'another value of what others own is a conflict, until it is forced (K55, T16)',
+  async (t) => {
+    const story = new Story();
+    await story.apply('one', { a: 1, b: 1 });
+    t.equal(
+      await story.apply('two', { a: 2 }),
+      'Apply failed with 1 conflict: conflict with "one": .a',
+    );
+    t.equal(
+      await story.apply('two', { a: 2, b: 2 }),
+      'Apply failed with 2 conflicts: conflicts with "one":\n- .a\n- .b',
+    );
+    t.same(story.fields, { a: 1, b: 1 }, 'nothing is written');
+    t.equal(await story.apply('two', { a: 2 }, { isForced: true }), undefined);
+    t.same(story.owned('one'), [{ 'f:b': {} }]);
+    t.match(
+      await story.apply('one', { a: 1, b: 1 }),
+      /"two": \.a/,
+      'now the other one has a conflict',
+    );
+  },
+);
 
-t.test('equal values are shared, and stay until the last owner drops them (K55)', (t) => {
+t.test('equal values are shared, and stay until the last owner drops them (K55)', async (t) => {
   const story = new Story();
-  story.apply('one', { a: 1, struct: { x: 1 }, set: ['p', 'q'] });
-  t.equal(story.apply('two', { a: 1, struct: { x: 1 }, set: ['q'] }), undefined);
-  story.apply('one', { b: 1 });
+  await story.apply('one', { a: 1, struct: { x: 1 }, set: ['p', 'q'] });
+  t.equal(await story.apply('two', { a: 1, struct: { x: 1 }, set: ['q'] }), undefined);
+  await story.apply('one', { b: 1 });
   t.same(story.fields, { a: 1, struct: { x: 1 }, set: ['q'], b: 1 });
-  story.apply('two', {});
+  await story.apply('two', {});
   t.same(story.fields, { b: 1 });
   t.same(story.owned('two'), []);
-  t.end();
 });
 
-t.test('a plain write takes what it changes, and leaves the rest to its owners (K54)', (t) => {
-  const story = new Story();
-  story.apply('applier', { a: 1, struct: { x: 1 } });
-  story.update('writer', { a: 2, struct: { x: 1, y: 1 } });
-  t.same(story.owned('applier'), [{ 'f:struct': { 'f:x': {} } }]);
-  t.same(story.owned('writer'), [{ 'f:a': {}, 'f:struct': { 'f:y': {} } }]);
-  t.equal(
-    story.apply('applier', { a: 1, struct: { x: 1 } }),
-    'Apply failed with 1 conflict: conflict with "writer" using v1: .a',
-  );
-  story.apply('applier', { struct: { x: 1 } });
-  t.same(story.fields, { a: 2, struct: { x: 1, y: 1 } }, 'what another owns stays');
-  story.update('writer', { struct: undefined });
-  t.same([story.owned('applier'), story.owned('writer')], [[], [{ 'f:a': {} }]]);
-  t.end();
-});
+t.test(
+  'a plain write takes what it changes, and leaves the rest to its owners (K54)',
+  async (t) => {
+    const story = new Story();
+    await story.apply('applier', { a: 1, struct: { x: 1 } });
+    await story.update('writer', { a: 2, struct: { x: 1, y: 1 } });
+    t.same(story.owned('applier'), [{ 'f:struct': { 'f:x': {} } }]);
+    t.same(story.owned('writer'), [{ 'f:a': {}, 'f:struct': { 'f:y': {} } }]);
+    t.equal(
+      await story.apply('applier', { a: 1, struct: { x: 1 } }),
+      'Apply failed with 1 conflict: conflict with "writer" using v1: .a',
+    );
+    await story.apply('applier', { struct: { x: 1 } });
+    t.same(story.fields, { a: 2, struct: { x: 1, y: 1 } }, 'what another owns stays');
+    await story.update('writer', { struct: undefined });
+    t.same([story.owned('applier'), story.owned('writer')], [[], [{ 'f:a': {} }]]);
+  },
+);
 
-t.test('lists: items are merged by key in the order of the configuration (K55)', (t) => {
+t.test('lists: items are merged by key in the order of the configuration (K55)', async (t) => {
   const cases: readonly [live: string, configuration: string, merged: string][] = [
     ['abc', 'b', 'abc'],
     ['abc', 'cba', 'cba'],
@@ -91,97 +100,104 @@ t.test('lists: items are merged by key in the order of the configuration (K55)',
   const itemsOf = (names: string): Json => Array.from(names, (name) => ({ name, x: 1 }));
   for (const [live, configuration, merged] of cases) {
     const story = new Story();
-    story.update('writer', { items: itemsOf(live), set: Array.from(live) });
-    story.apply('m', { items: itemsOf(configuration), set: Array.from(configuration) });
+    await story.update('writer', { items: itemsOf(live), set: Array.from(live) });
+    await story.apply('m', { items: itemsOf(configuration), set: Array.from(configuration) });
     t.same(
       story.fields,
       { items: itemsOf(merged), set: Array.from(merged) },
       `${live}+${configuration}`,
     );
   }
-  t.end();
 });
 
-t.test('lists: an item goes with all that is in it, unless another owns the item (K55)', (t) => {
-  const story = new Story();
-  story.apply('one', {
-    items: [
-      { name: 'p', x: 1 },
-      { name: 'q', x: 1 },
-    ],
-  });
-  story.apply('two', { items: [{ name: 'q', y: 1 }] });
-  story.update('writer', {
-    items: [
-      { name: 'p', x: 1, y: 5 },
-      { name: 'q', x: 1, y: 1 },
-    ],
-  });
-  story.apply('one', {});
-  t.same(story.fields, { items: [{ name: 'q', y: 1 }] });
-  t.same(story.owned('writer'), []);
-  t.end();
-});
+t.test(
+  'lists: an item goes with all that is in it, unless another owns the item (K55)',
+  async (t) => {
+    const story = new Story();
+    await story.apply('one', {
+      items: [
+        { name: 'p', x: 1 },
+        { name: 'q', x: 1 },
+      ],
+    });
+    await story.apply('two', { items: [{ name: 'q', y: 1 }] });
+    await story.update('writer', {
+      items: [
+        { name: 'p', x: 1, y: 5 },
+        { name: 'q', x: 1, y: 1 },
+      ],
+    });
+    await story.apply('one', {});
+    t.same(story.fields, { items: [{ name: 'q', y: 1 }] });
+    t.same(story.owned('writer'), []);
+  },
+);
 
-t.test('keys that are left out have their default; atomic values are one field (K55)', (t) => {
-  const story = new Story();
-  story.update('writer', {
-    ports: [{ port: 1, protocol: 'TCP', x: 1 }],
-    list: [1],
-    whole: { k: 'v' },
-    freeWhole: { k: 'v' },
-  });
-  story.apply('m', {
-    ports: [
-      { port: 1, x: 1 },
+t.test(
+  'keys that are left out have their default; atomic values are one field (K55)',
+  async (t) => {
+    const story = new Story();
+    await story.update('writer', {
+      ports: [{ port: 1, protocol: 'TCP', x: 1 }],
+      list: [1],
+      whole: { k: 'v' },
+      freeWhole: { k: 'v' },
+    });
+    await story.apply('m', {
+      ports: [
+        { port: 1, x: 1 },
+        { port: 1, protocol: 'UDP' },
+      ],
+    });
+    t.same(story.fields['ports'], [
+      { port: 1, protocol: 'TCP', x: 1 },
       { port: 1, protocol: 'UDP' },
-    ],
-  });
-  t.same(story.fields['ports'], [
-    { port: 1, protocol: 'TCP', x: 1 },
-    { port: 1, protocol: 'UDP' },
-  ]);
-  t.match(
-    story.apply('m', { list: [1, 2], whole: { l: 'w' }, freeWhole: { l: 'w' } }),
-    /using v1:\n- \.freeWhole\n- \.list\n- \.whole$/,
-  );
-  t.end();
-});
+    ]);
+    t.match(
+      await story.apply('m', { list: [1, 2], whole: { l: 'w' }, freeWhole: { l: 'w' } }),
+      /using v1:\n- \.freeWhole\n- \.list\n- \.whole$/,
+    );
+  },
+);
 
-t.test('a map that loses its last field becomes null, without a conflict (K55)', (t) => {
+t.test('a map that loses its last field becomes null, without a conflict (K55)', async (t) => {
   const story = new Story();
-  story.apply('other', { labels: {} });
-  story.apply('m', { struct: { x: 1 }, labels: { k: 'v' } });
-  t.equal(story.apply('m', { struct: {} }), undefined);
+  await story.apply('other', { labels: {} });
+  await story.apply('m', { struct: { x: 1 }, labels: { k: 'v' } });
+  t.equal(await story.apply('m', { struct: {} }), undefined);
   t.strictSame(story.fields, { struct: null, labels: null });
-  t.match(story.apply('other', { struct: {} }), /conflict with "m": \.struct/, '{} is not null');
-  t.end();
-});
-
-t.test('null leaves what has parts to its owners, and conflicts with other values (K55)', (t) => {
-  const story = new Story();
-  const parts = { labels: { k: 'v' }, struct: { x: 1 }, set: ['p'], items: [{ name: 'i' }] };
-  const whole = { a: 1, list: [1], whole: { k: 'v' } };
-  story.update('writer', { ...parts, ...whole });
-  const nulls = { labels: null, struct: null, set: null, items: null };
-  t.equal(story.apply('m', nulls), undefined);
   t.match(
-    story.apply('m', { a: null, list: null, whole: null }),
-    /3 conflicts.* using v1:\n- \.a\n- \.list\n- \.whole$/,
+    await story.apply('other', { struct: {} }),
+    /conflict with "m": \.struct/,
+    '{} is not null',
   );
-  t.same(story.fields, { ...parts, ...whole });
-  t.equal(story.apply('m', { a: null }, { isForced: true }), undefined);
-  t.equal(story.fields['a'], null);
-  t.end();
 });
 
-t.test('what nobody declared is merged where it is an object', (t) => {
+t.test(
+  'null leaves what has parts to its owners, and conflicts with other values (K55)',
+  async (t) => {
+    const story = new Story();
+    const parts = { labels: { k: 'v' }, struct: { x: 1 }, set: ['p'], items: [{ name: 'i' }] };
+    const whole = { a: 1, list: [1], whole: { k: 'v' } };
+    await story.update('writer', { ...parts, ...whole });
+    const nulls = { labels: null, struct: null, set: null, items: null };
+    t.equal(await story.apply('m', nulls), undefined);
+    t.match(
+      await story.apply('m', { a: null, list: null, whole: null }),
+      /3 conflicts.* using v1:\n- \.a\n- \.list\n- \.whole$/,
+    );
+    t.same(story.fields, { ...parts, ...whole });
+    t.equal(await story.apply('m', { a: null }, { isForced: true }), undefined);
+    t.equal(story.fields['a'], null);
+  },
+);
+
+t.test('what nobody declared is merged where it is an object', async (t) => {
   const story = new Story();
-  story.apply('one', { free: { deep: { p: 1 }, list: [1] } });
-  t.equal(story.apply('two', { free: { deep: { q: [2] } } }), undefined);
-  t.match(story.apply('two', { free: { list: [2] } }), /"one": \.free\.list/);
+  await story.apply('one', { free: { deep: { p: 1 }, list: [1] } });
+  t.equal(await story.apply('two', { free: { deep: { q: [2] } } }), undefined);
+  t.match(await story.apply('two', { free: { list: [2] } }), /"one": \.free\.list/);
   t.same(story.fields, { free: { deep: { p: 1, q: [2] }, list: [1] } });
-  t.end();
 });
 
 t.test('a configuration is checked as it was sent, in the words of Kubernetes', (t) => {
@@ -214,80 +230,85 @@ t.test('a configuration is checked as it was sent, in the words of Kubernetes', 
   t.end();
 });
 
-t.test('each version owns in its own words (K55)', (t) => {
+t.test('each version owns in its own words (K55)', async (t) => {
   const story = new Story();
-  story.apply('two', { first: 1 }, { version: 'v2' });
+  await story.apply('two', { first: 1 }, { version: 'v2' });
   t.same(story.fields, { a: 1 });
-  t.match(story.apply('one', { a: 2 }), /"two": \.first/);
-  story.apply('one', { a: 1, b: 1 });
-  story.apply('two', {}, { version: 'v2' });
+  t.match(await story.apply('one', { a: 2 }), /"two": \.first/);
+  await story.apply('one', { a: 1, b: 1 });
+  await story.apply('two', {}, { version: 'v2' });
   t.same(story.fields, { a: 1, b: 1 }, 'the other version still owns it');
-  story.apply('one', {});
+  await story.apply('one', {});
   t.same(story.fields, {});
-  t.end();
 });
 
-t.test('entries: subresources, those before the first apply, the oldest of many (K54)', (t) => {
-  const story = new Story();
-  story.update('writer', { a: 1, status: { x: 1 } });
-  t.same(story.owned('writer'), [{ 'f:a': {} }], 'what the write cannot change is not owned');
-  story.update('writer', { b: 1 }, { subresource: 'scale' });
-  t.match(story.apply('m', { b: 2 }), /"writer" with subresource "scale" using v1: \.b/);
-  story.update('writer', { metadata: { managedFields: [] } });
-  t.same(story.entries, [], 'an empty list forgets all owners');
-  story.update('writer', { a: 3 });
-  t.same(story.entries, [], 'until somebody applies');
-  t.match(story.apply('m', { a: 4 }), /"before-first-apply" using v1: \.a/);
-  story.apply('m', { a: 3 });
-  for (let i = 0; i < 12; i++)
-    story.update(`w${String(i)}`, { labels: { [`k${String(i)}`]: 'v' } });
-  const updates = story.entries.filter(({ operation }) => operation === 'Update');
-  t.equal(updates.length, 3, 'each write took the label of the one before');
-  for (let i = 0; i < 12; i++) {
-    const labels = { ...(story.fields['labels'] as JsonObject), [`n${String(i)}`]: 'v' };
-    story.update(`w${String(i)}`, { labels });
-  }
-  t.equal(story.entries.filter(({ operation }) => operation === 'Update').length, 10);
-  t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': {}, 'f:n1': {} } }]);
-  t.end();
-});
+t.test(
+  'entries: subresources, those before the first apply, the oldest of many (K54)',
+  async (t) => {
+    const story = new Story();
+    await story.update('writer', { a: 1, status: { x: 1 } });
+    t.same(story.owned('writer'), [{ 'f:a': {} }], 'what the write cannot change is not owned');
+    await story.update('writer', { b: 1 }, { subresource: 'scale' });
+    t.match(await story.apply('m', { b: 2 }), /"writer" with subresource "scale" using v1: \.b/);
+    await story.update('writer', { metadata: { managedFields: [] } });
+    t.same(story.entries, [], 'an empty list forgets all owners');
+    await story.update('writer', { a: 3 });
+    t.same(story.entries, [], 'until somebody applies');
+    t.match(await story.apply('m', { a: 4 }), /"before-first-apply" using v1: \.a/);
+    await story.apply('m', { a: 3 });
+    for (let i = 0; i < 12; i++)
+      await story.update(`w${String(i)}`, { labels: { [`k${String(i)}`]: 'v' } });
+    const updates = story.entries.filter(({ operation }) => operation === 'Update');
+    t.equal(updates.length, 3, 'each write took the label of the one before');
+    for (let i = 0; i < 12; i++) {
+      const labels = { ...(story.fields['labels'] as JsonObject), [`n${String(i)}`]: 'v' };
+      await story.update(`w${String(i)}`, { labels });
+    }
+    t.equal(story.entries.filter(({ operation }) => operation === 'Update').length, 10);
+    t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': {}, 'f:n1': {} } }]);
+  },
+);
 
-t.test('a client may rewrite the list of owners, nonsense in it changes nothing (K54)', (t) => {
-  const story = new Story();
-  story.update('writer', { a: 1 });
-  const [entry = {}] = story.entries;
-  for (const managedFields of [
-    [{ ...entry, operation: 'X' }],
-    [{ ...entry, fieldsV1: { x: {} } }],
-  ]) {
-    story.update('writer', { metadata: { managedFields } });
-    t.same(story.entries, [entry]);
-  }
-  const moved = { ...entry, manager: 'kubectl', operation: 'Apply' };
-  story.update('kubectl', { metadata: { managedFields: [moved] } });
-  t.same(story.entries, [moved]);
-  story.object = { ...story.object, metadata: { managedFields: [{ manager: 'broken' }] } };
-  t.throws(() => story.apply('m', { a: 1 }), /failed to decode managed fields: operation must be/);
-  story.update('writer', { a: 2 });
-  t.same(story.entries, [], 'a plain write forgets a list that cannot be read');
-  t.end();
-});
+t.test(
+  'a client may rewrite the list of owners, nonsense in it changes nothing (K54)',
+  async (t) => {
+    const story = new Story();
+    await story.update('writer', { a: 1 });
+    const [entry = {}] = story.entries;
+    for (const managedFields of [
+      [{ ...entry, operation: 'X' }],
+      [{ ...entry, fieldsV1: { x: {} } }],
+    ]) {
+      await story.update('writer', { metadata: { managedFields } });
+      t.same(story.entries, [entry]);
+    }
+    const moved = { ...entry, manager: 'kubectl', operation: 'Apply' };
+    await story.update('kubectl', { metadata: { managedFields: [moved] } });
+    t.same(story.entries, [moved]);
+    story.object = { ...story.object, metadata: { managedFields: [{ manager: 'broken' }] } };
+    await t.rejects(
+      story.apply('m', { a: 1 }),
+      /failed to decode managed fields: operation must be/,
+    );
+    await story.update('writer', { a: 2 });
+    t.same(story.entries, [], 'a plain write forgets a list that cannot be read');
+  },
+);
 
-t.test('kubectl has no conflict with what it applied on the client side (K55)', (t) => {
+t.test('kubectl has no conflict with what it applied on the client side (K55)', async (t) => {
   const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
   const story = new Story();
   const last = JSON.stringify({ apiVersion: 'v1', a: 1, b: 1 });
   const metadata = { annotations: { [annotation]: last } };
-  story.update('kubectl-client-side-apply', { a: 1, b: 1, metadata });
-  t.match(story.apply('m', { a: 2 }), /client-side-apply/, 'others have');
-  t.equal(story.apply('kubectl', { apiVersion: 'v1', a: 2 }), undefined);
+  await story.update('kubectl-client-side-apply', { a: 1, b: 1, metadata });
+  t.match(await story.apply('m', { a: 2 }), /client-side-apply/, 'others have');
+  t.equal(await story.apply('kubectl', { apiVersion: 'v1', a: 2 }), undefined);
   t.same(story.object.metadata.annotations, { [annotation]: '{"apiVersion":"v1","a":2}\n' });
-  story.update('other', { b: 7 });
+  await story.update('other', { b: 7 });
   t.match(
-    story.apply('kubectl', { a: 2, b: 1 }),
+    await story.apply('kubectl', { a: 2, b: 1 }),
     /1 conflict: conflict with "other" using v1: \.b/,
   );
-  t.end();
 });
 
 /** Every field has one value, so that nobody disagrees; whoever writes chooses which to name. */
@@ -307,26 +328,30 @@ const intent = fc.record(
   { requiredKeys: [] },
 );
 
-t.test('intents without conflicts give the same object in any order (K55)', (t) => {
+t.test('intents without conflicts give the same object in any order (K55)', async () => {
   const both = fc
     .array(intent, { minLength: 2, maxLength: 4 })
     .chain((all) =>
       fc.tuple(fc.constant(all), fc.shuffledSubarray([...all.keys()], { minLength: all.length })),
     );
-  fc.assert(
-    fc.property(both, ([intents, order]) => {
+  await fc.assert(
+    fc.asyncProperty(both, async ([intents, order]) => {
       const [one, other] = [new Story(), new Story()];
-      const apply = (story: Story, i: number): boolean =>
-        story.apply(`m${String(i)}`, intents[i] ?? {}) === undefined;
-      const isAgreed = [...intents.keys()].every((i) => apply(one, i));
-      if (!isAgreed || !order.every((i) => apply(other, i))) return false;
+      for (const [story, indexes] of [
+        [one, intents.keys()],
+        [other, order],
+      ] as const) {
+        for (const i of indexes) {
+          const conflict = await story.apply(`m${String(i)}`, intents[i] ?? {});
+          if (conflict !== undefined) return false;
+        }
+      }
       return sameJson(unordered(one.fields), unordered(other.fields));
     }),
   );
-  t.end();
 });
 
-t.test('owners name only what is there, and an apply is done at once (K54, K55)', (t) => {
+t.test('owners name only what is there, and an apply is done at once (K54, K55)', async () => {
   const step = fc.record({
     manager: fc.constantFrom('m', 'n', 'o'),
     isApply: fc.boolean(),
@@ -343,19 +368,19 @@ t.test('owners name only what is there, and an apply is done at once (K54, K55)'
       { requiredKeys: [] },
     ),
   });
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), (steps) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
       const story = new Story();
       for (const { manager, isApply, fields } of steps) {
         if (isApply) {
-          story.apply(manager, fields, { isForced: true });
+          await story.apply(manager, fields, { isForced: true });
           const before = story.object;
-          story.apply(manager, fields);
+          await story.apply(manager, fields);
           if (!sameJson(timeless(before), timeless(story.object))) return false;
         } else {
           const gone: JsonObject = { a: undefined, b: undefined, struct: undefined };
           const others: JsonObject = { list: undefined, set: undefined, items: undefined };
-          story.update(manager, { ...gone, ...others, ...fields });
+          await story.update(manager, { ...gone, ...others, ...fields });
         }
         for (const { fieldsV1 } of story.entries) {
           if (!isThere(story.object, fieldsV1 as JsonObject)) return false;
@@ -364,5 +389,4 @@ t.test('owners name only what is there, and an apply is done at once (K54, K55)'
       return true;
     }),
   );
-  t.end();
 });

@@ -22,15 +22,15 @@ import type { OwnedKind, VersionForm } from './owned-kind';
 /** Every object has metadata, whoever owns what is in it. */
 const neverDropped: FieldSet = { 'f:metadata': MEMBER };
 
-/** The merged object, in stored form, without what `previous` had and nobody has now. */
-export function withoutDropped(
+/** The merged object without what `previous` had and nobody has now. */
+export async function withoutDropped(
   kind: OwnedKind,
   merged: JsonObject,
   {
     previous,
     owners,
   }: { readonly previous: ManagedEntry; readonly owners: readonly ManagedEntry[] },
-): JsonObject {
+): Promise<JsonObject> {
   const form = kind.version(previous.apiVersion);
   if (form === undefined) return merged;
   const owned = fieldsByVersion(owners);
@@ -39,23 +39,23 @@ export function withoutDropped(
     withNamedFields(form.type, owned.get(previous.apiVersion) ?? {}),
   );
   if (isNothing(dropped)) return merged;
-  let left = form.toStored(removeFields(form.type, form.fromStored(merged), dropped));
+  let left = await form.toHub(removeFields(form.type, await form.fromHub(merged), dropped));
   for (const [apiVersion, fields] of owned) {
     const other = apiVersion === previous.apiVersion ? undefined : kind.version(apiVersion);
-    if (other !== undefined) left = restored(other, { merged, left, fields });
+    if (other !== undefined) left = await restored(other, { merged, left, fields });
   }
   return left;
 }
 
 /** What is left, and again what somebody owns in another version. */
-function restored(
+async function restored(
   form: VersionForm,
   objects: { readonly merged: JsonObject; readonly left: JsonObject; readonly fields: FieldSet },
-): JsonObject {
-  const merged = form.fromStored(objects.merged);
-  const { removed } = compareObjects(form.type, merged, form.fromStored(objects.left));
+): Promise<JsonObject> {
+  const merged = await form.fromHub(objects.merged);
+  const { removed } = compareObjects(form.type, merged, await form.fromHub(objects.left));
   const gone = difference(removed, withNamedFields(form.type, objects.fields));
-  return form.toStored(removeFields(form.type, merged, gone));
+  return form.toHub(removeFields(form.type, merged, gone));
 }
 
 function fieldsByVersion(entries: readonly ManagedEntry[]): ReadonlyMap<string, FieldSet> {

@@ -1,7 +1,7 @@
-/** Ownership of fields and server-side apply, without I/O (K54, K55). */
+/** Ownership of fields and server-side apply (K54, K55). Version conversion is injected. */
 export { configurationProblem } from './configuration';
-export type { Owner } from './managed-fields';
+export { readManagedFields, writeManagedFields, type Owner } from './managed-fields';
 export { MergeTypes, type MergeType } from './merge-type';
-export type { OwnedKind, VersionForm } from './owned-kind';
+export { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 export { serverSideApply, type ApplyRequest } from './server-side-apply';
 export { withoutIdleTimes, withOwners, type PlainWrite } from './update-tracking';

@@ -6,25 +6,25 @@ import { intersection, isNothing, type FieldSet } from './field-set';
 import type { ManagedEntry } from './managed-fields';
 import type { MergeType } from './merge-type';
 
-/** One served version of a resource. */
+/** One version of a resource. The hub is the version in which objects are passed in. */
 export interface VersionForm {
   readonly type: MergeType;
-  fromStored(object: JsonObject): JsonObject;
-  toStored(object: JsonObject): JsonObject;
+  fromHub(object: JsonObject): JsonObject | Promise<JsonObject>;
+  toHub(object: JsonObject): JsonObject | Promise<JsonObject>;
   /** An object of this version with every field that its JSON always has, even as null. */
   marshal(object: JsonObject): JsonObject;
 }
 
 /** A resource, seen through the subresource that a request writes. */
 export interface OwnedKind {
-  /** Undefined if the version is not served (any more): who owned fields in it owns nothing. */
+  /** Undefined if the version no longer exists, in which case its entries are dropped. */
   version(apiVersion: string): VersionForm | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */
   writes(field: string): boolean;
   /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */
   readonly unowned?: readonly string[] | undefined;
   /** The only fields that the subresource shows, as `/scale` shows the replicas. Default: all. */
-  readonly visible?: FieldSet | undefined;
+  readonly visible?: ((apiVersion: string) => FieldSet) | undefined;
 }
 
 /** The entries as the request's subresource sees them. */
@@ -34,7 +34,7 @@ export function visibleEntries(
 ): readonly ManagedEntry[] {
   if (visible === undefined) return entries;
   return entries
-    .map((entry) => ({ ...entry, fields: intersection(entry.fields, visible) }))
+    .map((entry) => ({ ...entry, fields: intersection(entry.fields, visible(entry.apiVersion)) }))
     .filter(({ fields }) => !isNothing(fields));
 }
 

@@ -3,7 +3,7 @@
  * write takes what it changes. An applied configuration owns what it says, may not change what
  * others own unless it is forced to, and takes back what it no longer says.
  *
- * Objects are given as they are stored; each entry is judged in the version it was made in.
+ * Objects are given in the hub version; each entry is compared in its own version.
  */
 import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
@@ -25,35 +25,30 @@ export interface OwnedWrite {
   readonly entries: readonly ManagedEntry[];
 }
 
-/** The changes of a write in each version that is asked for, computed once. */
-class VersionedChanges {
-  readonly #kind: OwnedKind;
-  readonly #old: JsonObject;
-  readonly #now: (form: VersionForm) => JsonObject;
-  readonly #known = new Map<string, Changes | undefined>();
+/** The changes of a write, by `apiVersion`. */
+type VersionedChanges = ReadonlyMap<string, Changes>;
 
-  constructor(kind: OwnedKind, old: JsonObject, now: (form: VersionForm) => JsonObject) {
-    this.#kind = kind;
-    this.#old = old;
-    this.#now = now;
+/** Compares once in each existing version that one of the owners uses. */
+async function changesFor(
+  kind: OwnedKind,
+  owners: readonly Owner[],
+  old: JsonObject,
+  nowIn: (form: VersionForm, apiVersion: string) => JsonObject | Promise<JsonObject>,
+): Promise<VersionedChanges> {
+  const changes = new Map<string, Changes>();
+  for (const { apiVersion } of owners) {
+    const form = changes.has(apiVersion) ? undefined : kind.version(apiVersion);
+    if (form === undefined) continue;
+    const before = ownedPart(await servedAs(form, old), kind);
+    const after = ownedPart(await nowIn(form, apiVersion), kind);
+    changes.set(apiVersion, compareObjects(form.type, before, after));
   }
-
-  in(apiVersion: string): Changes | undefined {
-    if (!this.#known.has(apiVersion)) this.#known.set(apiVersion, this.#compare(apiVersion));
-    return this.#known.get(apiVersion);
-  }
-
-  #compare(apiVersion: string): Changes | undefined {
-    const form = this.#kind.version(apiVersion);
-    if (form === undefined) return undefined;
-    const [old, now] = [servedAs(form, this.#old), this.#now(form)];
-    return compareObjects(form.type, ownedPart(old, this.#kind), ownedPart(now, this.#kind));
-  }
+  return changes;
 }
 
-/** A stored object as clients see it. One that does not exist yet is its type's zero value. */
-function servedAs(form: VersionForm, stored: JsonObject): JsonObject {
-  return form.marshal(form.fromStored(stored));
+/** An object as clients see it. One that does not exist yet is its type's zero value. */
+async function servedAs(form: VersionForm, object: JsonObject): Promise<JsonObject> {
+  return form.marshal(await form.fromHub(object));
 }
 
 /** The entries with what a write changed or removed taken from them. */
@@ -62,7 +57,7 @@ function withoutChanges(
   changes: VersionedChanges,
 ): readonly ManagedEntry[] {
   return entries.flatMap((entry) => {
-    const found = changes.in(entry.apiVersion);
+    const found = changes.get(entry.apiVersion);
     if (found === undefined) return [];
     const fields = difference(difference(entry.fields, found.set), found.removed);
     return isNothing(fields) ? [] : [{ ...entry, fields }];
@@ -70,16 +65,16 @@ function withoutChanges(
 }
 
 /** The entries after a plain write, which made `now` out of `old`. */
-export function trackUpdate(
+export async function trackUpdate(
   write: OwnedWrite,
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
-): readonly ManagedEntry[] {
+): Promise<readonly ManagedEntry[]> {
   const { kind, owner, entries } = write;
   // k8s reads the old object in the request's version, so what that version drops is no change.
   const version = kind.version(owner.apiVersion);
-  const seen = version?.toStored(version.fromStored(old)) ?? old;
-  const changes = new VersionedChanges(kind, seen, (form) => servedAs(form, now));
-  const own = changes.in(owner.apiVersion);
+  const seen = version === undefined ? old : await version.toHub(await version.fromHub(old));
+  const changes = await changesFor(kind, [owner, ...entries], seen, (form) => servedAs(form, now));
+  const own = changes.get(owner.apiVersion);
   const others = withoutChanges(entries, changes);
   if (own === undefined || isNothing(own.set)) return others;
   // k8s cannot track an object with a list item that lacks its key, and forgets all its managers.
@@ -98,7 +93,7 @@ export interface OwnerConflicts {
 
 /** What is applied to what. */
 export interface ApplyInput {
-  /** As it is stored. */
+  /** In the hub version. */
   readonly live: JsonObject;
   /** In the owner's version, checked. */
   readonly configuration: JsonObject;
@@ -110,35 +105,35 @@ export interface ApplyInput {
 export type ApplyOutcome =
   | {
       readonly kind: 'applied';
-      /** In stored form; what the configuration said is in it as it was sent. */
+      /** In the hub version; what the configuration said is in it as it was sent. */
       readonly object: JsonObject;
       readonly entries: readonly ManagedEntry[];
     }
   | { readonly kind: 'conflict'; readonly conflicts: readonly OwnerConflicts[] };
 
 /** Applies a configuration; `form` is the version of both owner and configuration. */
-export function applyConfiguration(
+export async function applyConfiguration(
   write: OwnedWrite,
   form: VersionForm,
   { live, configuration, isForced }: ApplyInput,
-): ApplyOutcome {
+): Promise<ApplyOutcome> {
   const { kind, owner, entries } = write;
   const previous = entries.find((entry) => ownerId(entry) === ownerId(owner));
   const others = entries.filter((entry) => entry !== previous);
   const fields = fieldsOf(form.type, ownedPart(configuration, kind));
   const own: ManagedEntry = { ...owner, time: write.now, fields };
-  const served = servedAs(form, live);
+  const served = await servedAs(form, live);
   const unconverted = mergeConfiguration(form.type, served, configuration);
-  const merged = form.toStored(unconverted);
+  const merged = await form.toHub(unconverted);
   const object =
     previous === undefined
       ? merged
-      : withoutDropped(kind, merged, { previous, owners: [...others, own] });
+      : await withoutDropped(kind, merged, { previous, owners: [...others, own] });
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
-  const result = sameJson(object, merged) ? unconverted : form.fromStored(object);
-  const resultIn = (each: VersionForm): JsonObject =>
-    each === form ? result : servedAs(each, object);
-  const changes = new VersionedChanges(kind, form.toStored(served), resultIn);
+  const result = sameJson(object, merged) ? unconverted : await form.fromHub(object);
+  const changes = await changesFor(kind, others, await form.toHub(served), (each, apiVersion) =>
+    apiVersion === owner.apiVersion ? result : servedAs(each, object),
+  );
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
   const time = sameJson(served, result) ? previous?.time : write.now;
@@ -151,7 +146,7 @@ function conflictsOf(
   changes: VersionedChanges,
 ): readonly OwnerConflicts[] {
   return entries.flatMap((owner) => {
-    const fields = intersection(owner.fields, changes.in(owner.apiVersion)?.set ?? {});
+    const fields = intersection(owner.fields, changes.get(owner.apiVersion)?.set ?? {});
     return isNothing(fields) ? [] : [{ owner, fields }];
   });
 }

@@ -31,16 +31,16 @@ const entry = fc.record({
   time: mostly(fc.constant('2026-01-01T00:00:00Z')),
 });
 
-t.test('whatever the owners are said to be, writes go on and lose nothing (K54)', (t) => {
+t.test('whatever the owners are said to be, writes go on and lose nothing (K54)', async (t) => {
   const live = { a: 1, struct: { x: 1 }, set: ['p'], items: [{ name: 'i', x: 1 }], list: [1] };
   let read = 0;
-  fc.assert(
-    fc.property(mostly(fc.array(entry, { maxLength: 3 })), (managedFields) => {
+  await fc.assert(
+    fc.asyncProperty(mostly(fc.array(entry, { maxLength: 3 })), async (managedFields) => {
       const story = new Story();
       const damaged = { ...live, metadata: { managedFields } };
       story.object = damaged;
       try {
-        story.apply('new', { b: 2, struct: { y: 2 } }, { isForced: true });
+        await story.apply('new', { b: 2, struct: { y: 2 } }, { isForced: true });
         read++;
         const wanted = { ...live, b: 2, struct: { x: 1, y: 2 } };
         if (!sameJson(story.fields, wanted)) throw new Error('An apply must add what it says');
@@ -48,14 +48,13 @@ t.test('whatever the owners are said to be, writes go on and lose nothing (K54)'
         if (!isApiError(error) || !error.message.startsWith('failed to decode')) throw error;
       }
       story.object = damaged;
-      story.update('writer', { b: 2 });
+      await story.update('writer', { b: 2 });
       if (!sameJson(story.fields, { ...live, b: 2 })) throw new Error('A write must be as sent');
       // Whoever is said to own the fields may take them away, and nothing else.
-      story.apply('m', {}, { isForced: true });
+      await story.apply('m', {}, { isForced: true });
       return story.fields['b'] === 2;
     }),
     { numRuns: 3_000 },
   );
   t.ok(read > 500, `${String(read)} lists were read`);
-  t.end();
 });

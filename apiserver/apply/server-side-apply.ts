@@ -35,16 +35,19 @@ export interface ApplyRequest {
 const beforeFirstApply = 'before-first-apply';
 
 /**
- * The object with the configuration in it and its owners beside it, in stored form, not decoded.
+ * The object with the configuration in it and its owners beside it, in hub form, not decoded.
  * `live` has no uid if there is no object yet. Throws the 409 of a conflict.
  */
-export function serverSideApply(request: ApplyRequest, live: KubernetesObject): JsonObject {
+export async function serverSideApply(
+  request: ApplyRequest,
+  live: KubernetesObject,
+): Promise<JsonObject> {
   const { form, owner, configuration, isForced } = request;
-  const write: OwnedWrite = { ...request, entries: ownersOf(request, live) };
-  const applied = applyConfiguration(write, form, { live, configuration, isForced });
+  const write: OwnedWrite = { ...request, entries: await ownersOf(request, live) };
+  const applied = await applyConfiguration(write, form, { live, configuration, isForced });
   const outcome =
     applied.kind === 'conflict' && owner.manager === KUBECTL
-      ? appliedByKubectl(request, write, { live, conflicts: applied.conflicts })
+      ? await appliedByKubectl(request, write, { live, conflicts: applied.conflicts })
       : applied;
   if (outcome.kind === 'conflict') throw conflictError(outcome.conflicts);
   const object =
@@ -54,7 +57,10 @@ export function serverSideApply(request: ApplyRequest, live: KubernetesObject): 
 }
 
 /** The owners before the apply; an object that nobody ever owned gets one for all it has. */
-function ownersOf(request: ApplyRequest, live: KubernetesObject): readonly ManagedEntry[] {
+async function ownersOf(
+  request: ApplyRequest,
+  live: KubernetesObject,
+): Promise<readonly ManagedEntry[]> {
   const entries = readManagedFields(live.metadata['managedFields']);
   if ('invalid' in entries) {
     const message = `failed to decode managed fields: ${entries.invalid}`;
@@ -63,20 +69,20 @@ function ownersOf(request: ApplyRequest, live: KubernetesObject): readonly Manag
   if (visibleEntries(request.kind, entries).length > 0) return entries;
   const owner: Owner = { ...request.owner, manager: beforeFirstApply, operation: 'Update' };
   const write = { ...request, owner, entries: [] };
-  const initial = trackUpdate(write, { old: { metadata: {} }, now: live });
+  const initial = await trackUpdate(write, { old: { metadata: {} }, now: live });
   return [...entries, ...visibleEntries(request.kind, initial)];
 }
 
 /** Conflicts about what `kubectl apply` itself set on the client's side are none. */
-function appliedByKubectl(
+async function appliedByKubectl(
   { form, owner, configuration }: ApplyRequest,
   write: OwnedWrite,
   {
     live,
     conflicts,
   }: { readonly live: KubernetesObject; readonly conflicts: readonly OwnerConflicts[] },
-): ApplyOutcome {
-  const own = lastAppliedFields(form.type, owner.apiVersion, form.fromStored(live));
+): Promise<ApplyOutcome> {
+  const own = lastAppliedFields(form.type, owner.apiVersion, await form.fromHub(live));
   const others = conflicts
     .map((each) => ({ ...each, fields: difference(each.fields, own) }))
     .filter(({ fields }) => !isNothing(fields));

@@ -14,18 +14,21 @@ import { trackUpdate, type OwnedWrite } from './ownership';
 /** A plain write, without the owners there were. */
 export type PlainWrite = Omit<OwnedWrite, 'entries'>;
 
-/** The new object with its owners; `old` is undefined if it is created. Both in stored form. */
-export function withOwners(
+/** The new object with its owners; `old` is undefined if it is created. Both in hub form. */
+export async function withOwners(
   write: PlainWrite,
   old: KubernetesObject | undefined,
   object: KubernetesObject,
-): KubernetesObject {
+): Promise<KubernetesObject> {
   const entries = ownersBefore(write, old, object);
   // k8s: an object whose owners are not known stays so until somebody applies to it.
   if (old !== undefined && visibleEntries(write.kind, entries).length === 0) {
     return withManagedFields(object, writeManagedFields(entries));
   }
-  const owners = trackUpdate({ ...write, entries }, { old: old ?? { metadata: {} }, now: object });
+  const owners = await trackUpdate(
+    { ...write, entries },
+    { old: old ?? { metadata: {} }, now: object },
+  );
   return withManagedFields(object, writeManagedFields(owners));
 }
 

@@ -46,7 +46,11 @@ export class ChangeEvent {
       case 'added':
         return (this.#added ??= { kind, object: this.#object(this.current) });
       case 'modified':
-        return (this.#modified ??= { kind, object: this.#object(this.current) });
+        return (this.#modified ??= {
+          kind,
+          object: this.#object(this.current),
+          previous: this.#object(this.previous),
+        });
       case 'deleted':
         // The last state that matched, under the revision of the change (K17, K18).
         return (this.#deleted ??= {

@@ -1,14 +1,14 @@
 /** Server-side apply (K55): an update that is computed from owners, and creates what is absent. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
+import { objectAt } from '../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
-import { apiVersionOf } from '../machinery/object';
 import { ApiError, conflict } from '../machinery/status';
-import { assert } from '../../base/assert';
 import type { UpdateTarget } from './before-update';
-import { entryTime, ownedKind, ownerOf } from './ownership';
+import { entryTime, ownedKind, ownerOf, versionForm } from './ownership';
 import { applyScale, scaleOf, withoutZeroReplicas } from './scale';
 import type { StoreParts, WriteContext } from './store-parts';
 import { updateObject, type UpdateResult } from './update-object';
+import { fromHub, toDefaultedHub } from './versions';
 
 /** A configuration on its way. */
 export interface Application {
@@ -17,7 +17,7 @@ export interface Application {
   readonly configuration: JsonObject;
   /** Whether to take fields that others own. */
   readonly isForced: boolean;
-  /** Makes a typed object, in stored form, of one that holds what was sent as it was sent. */
+  /** Decodes the merged object, which is in the served version. */
   readonly decode: (object: JsonObject) => KubernetesObject;
 }
 
@@ -28,9 +28,8 @@ export async function applyObject(
   { target, configuration, isForced, decode }: Application,
   context: WriteContext,
 ): Promise<UpdateResult> {
-  const { definition, versions } = parts;
-  const form = versions(apiVersionOf(definition));
-  assert(form !== undefined, 'a served version has a form', { version: definition.version });
+  const { definition } = parts;
+  const form = versionForm(parts, context, definition);
   const problem = configurationProblem(form.type, configuration);
   if (problem !== undefined) {
     const { group, version, kind } = definition;
@@ -41,20 +40,21 @@ export async function applyObject(
   }
   const kind = ownedKind(parts, context);
   const owner = ownerOf(parts, context, 'Apply');
-  const apply = (old: KubernetesObject | undefined): Promise<KubernetesObject> => {
+  const apply = async (old: KubernetesObject | undefined): Promise<KubernetesObject> => {
     const request = { kind, form, owner, now: entryTime(parts, context), configuration, isForced };
     const live = old ?? { metadata: {} };
-    const object = decode(
+    const merged =
       context.subresource === 'scale'
-        ? applyToScale(parts, request, live)
-        : serverSideApply(request, live),
-    );
+        ? await applyToScale(parts, request, live)
+        : await serverSideApply(request, live);
+    const served = fromHub(definition, { ...merged, metadata: objectAt(merged, 'metadata') });
+    const object = toDefaultedHub(definition, decode(served));
     const { uid = '' } = object.metadata;
     if (old === undefined && uid !== '') {
       const why = `the provided object specified uid ${uid}, and no existing object was found`;
       throw conflict(definition, name, `uid mismatch: ${why}`);
     }
-    return Promise.resolve(object);
+    return object;
   };
   // A part of an object can be applied only where there is one (K46).
   const mayCreate = context.subresource === '';
@@ -67,12 +67,13 @@ export async function applyObject(
 }
 
 /** A Scale omits zero replicas, so replicas that lose their last manager are 0, not the default. */
-function applyToScale(
+async function applyToScale(
   { definition }: StoreParts,
   request: ApplyRequest,
   live: KubernetesObject,
-): KubernetesObject {
+): Promise<KubernetesObject> {
   const paths = definition.custom?.scale;
-  const applied = { metadata: {}, ...serverSideApply(request, withoutZeroReplicas(live, paths)) };
+  const merged = await serverSideApply(request, withoutZeroReplicas(live, paths));
+  const applied = { metadata: {}, ...merged };
   return applyScale(applied, scaleOf(applied, paths), paths);
 }

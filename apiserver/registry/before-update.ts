@@ -22,7 +22,6 @@ export function beforeUpdate(
   const { strategy } = definition;
   const kept = withMetadata(object, {
     // Left out means unchanged; another value is judged by validateMetadataUpdate.
-    name: object.metadata.name ?? old.metadata.name,
     namespace: definition.isNamespaced
       ? (object.metadata.namespace ?? old.metadata.namespace)
       : undefined,

@@ -3,18 +3,13 @@ import { generateName } from '../machinery/generate-name';
 import { ApiError, forbidden, generatedNameTaken, isApiError } from '../machinery/status';
 import type { KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
+import { admitMutating, admitValidating } from './admit';
 import { beforeCreate } from './before-create';
 import { claiming, type Claims } from './claims';
 import { newUid } from './uid';
-import { withMetadata, withUniqueOwners } from './object-meta';
+import { withoutSystemFields, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
-import {
-  admissionAttributes,
-  nowText,
-  objectPath,
-  type StoreParts,
-  type WriteContext,
-} from './store-parts';
+import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { createErrors, rejectInvalid } from './validate-object';
 
 /** Creates an object; a generated name that is taken is drawn anew a few times. */
@@ -41,17 +36,8 @@ async function createNamed(
   context: ClaimingContext,
 ): Promise<StoredObject> {
   const { definition, storage } = parts;
-  if (definition.custom?.isTerminating === true) {
-    const why = 'create not allowed while custom resource definition is terminating';
-    throw forbidden(definition, object.metadata.name ?? '', why);
-  }
-  if (/^0*[1-9]\d*$/.test(object.metadata.resourceVersion ?? '')) {
-    // K42: 500 without a reason, as Kubernetes has it.
-    const message = 'resourceVersion should not be set on objects to be created';
-    throw new ApiError({ code: 500, reason: '', message });
-  }
-  const sent = withoutDeletion(withUniqueOwners(object, context.warn, 'request'));
-  const owned = trackOwners(parts, context, { old: undefined, object: sent });
+  const sent = withoutSystemFields(withUniqueOwners(object, context.warn, 'request'));
+  const owned = await trackOwners(parts, context, { object: sent });
   const admitted = await admitNew(parts, owned, context);
   const base = admitted.metadata.generateName ?? '';
   const isGenerated = (admitted.metadata.name ?? '') === '' && base !== '';
@@ -60,6 +46,9 @@ async function createNamed(
   for (let attempt = 1; attempt <= parts.limits.generateNameAttemptsMax; attempt++) {
     if (isGenerated) name = generateName(base, parts.random);
     const prepared = await prepareNew(parts, { object: admitted, name }, context);
+    // The request keeps the name that it was sent with, even if admission renamed the object.
+    await admitValidating(parts, context, { name: sent.metadata.name ?? name, object: prepared });
+    checkNoResourceVersion(admitted);
     try {
       return await storage.create(objectPath(definition, context.namespace, name), prepared, {
         ...ttlOf(parts),
@@ -73,14 +62,11 @@ async function createNamed(
   throw generatedNameTaken(definition, name);
 }
 
-/** Dropped before fields get their manager, who would otherwise own them. */
-function withoutDeletion(object: KubernetesObject): KubernetesObject {
-  const { deletionTimestamp, deletionGracePeriodSeconds } = object.metadata;
-  if (deletionTimestamp === undefined && deletionGracePeriodSeconds === undefined) return object;
-  return withMetadata(object, {
-    deletionTimestamp: undefined,
-    deletionGracePeriodSeconds: undefined,
-  });
+/** K42: 500 without a reason, as Kubernetes has it. */
+function checkNoResourceVersion({ metadata }: KubernetesObject): void {
+  if (!/^0*[1-9]\d*$/.test(metadata.resourceVersion ?? '')) return;
+  const message = 'resourceVersion should not be set on objects to be created';
+  throw new ApiError({ code: 500, reason: '', message });
 }
 
 /** A write with what it claims. */
@@ -94,16 +80,15 @@ export async function admitNew(
   object: KubernetesObject,
   context: WriteContext,
 ): Promise<KubernetesObject> {
-  const attributes = admissionAttributes(parts, context, {
-    operation: 'create',
-    name: object.metadata.name ?? '',
-    object,
-    oldObject: undefined,
-  });
-  return (await parts.admission.mutate(attributes)) ?? object;
+  const { name = '' } = object.metadata;
+  if (parts.definition.custom?.isTerminating === true) {
+    const why = 'create not allowed while custom resource definition is terminating';
+    throw forbidden(parts.definition, name, why);
+  }
+  return admitMutating(parts, context, { name, object });
 }
 
-/** The object as it is to be stored; throws if it is not valid or validating admission refuses. */
+/** The object as it is to be stored; throws if it is not valid. */
 export async function prepareNew(
   parts: StoreParts,
   { object, name }: { readonly object: KubernetesObject; readonly name: string },
@@ -127,16 +112,7 @@ export async function prepareNew(
     rejectInvalid(definition, name, errors);
   }
   definition.strategy.warnings(valid).forEach(context.warn);
-  const prepared = (await context.claims?.complete(valid, undefined)) ?? valid;
-  await parts.admission.validate(
-    admissionAttributes(parts, context, {
-      operation: 'create',
-      name,
-      object: prepared,
-      oldObject: undefined,
-    }),
-  );
-  return prepared;
+  return (await context.claims?.complete(valid, undefined)) ?? valid;
 }
 
 /** The time to live of new objects of this resource, if they have one (K80). */

@@ -20,7 +20,7 @@ export async function deleteCollection(
 ): Promise<StoredList> {
   const items: StoredObject[] = [];
   const limit = list.limit === 0 ? parts.limits.deleteCollectionPageSize : list.limit;
-  let page = await parts.storage.list({ ...list, limit });
+  let page = await parts.reader.list({ ...list, limit });
   const { resourceVersion } = page;
   for (;;) {
     const gone = new Set<StoredObject>();
@@ -37,6 +37,6 @@ export async function deleteCollection(
     if (page.continueToken === undefined || list.limit !== 0) {
       return { ...page, resourceVersion, items };
     }
-    page = await parts.storage.list({ ...list, limit, continueToken: page.continueToken });
+    page = await parts.reader.list({ ...list, limit, continueToken: page.continueToken });
   }
 }

@@ -5,9 +5,16 @@
 import type { KubernetesObject } from '../machinery/object';
 import { forbidden, isApiError, resourceVersionConflict, uidConflict } from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
-import { isNamespaceResource, mayBeRemoved, type PropagationPolicy } from './finalizers';
+import { admitDeletion } from './admit';
+import {
+  isNamespaceResource,
+  mayBeRemoved,
+  namespaceFinalizers,
+  type PropagationPolicy,
+} from './finalizers';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
-import { admissionAttributes, objectPath, type StoreParts, type WriteContext } from './store-parts';
+import { isMarkedDeleted } from './object-meta';
+import { objectPath, type StoreParts, type WriteContext } from './store-parts';
 
 /** What the client asked for. */
 export interface DeletionRequest {
@@ -58,15 +65,7 @@ async function removeOrMark(
 ): Promise<DeletionResult> {
   const path = objectPath(parts.definition, context.namespace, name);
   const options = { dryRun: context.isDryRun, signal: context.signal };
-  const decide = async (current: StoredObject): Promise<DeletionDecision> => {
-    checkPreconditions(parts, name, request.preconditions, current);
-    await admitDeletion(parts, name, current.object, context);
-    return decideDeletion(parts.definition, current.object, {
-      requestedSeconds: request.gracePeriodSeconds,
-      propagationPolicy: request.propagationPolicy,
-      nowMs: parts.clock.wallMs(),
-    });
-  };
+  const decide = decider(parts, name, request, context);
   for (;;) {
     try {
       const stored = await parts.storage.delete(
@@ -109,15 +108,17 @@ async function removeOrMark(
 
 /** Removes an object that was just marked with a grace of 0, unless another request was faster. */
 async function removeMarked(
-  { storage }: StoreParts,
+  parts: StoreParts,
   marked: StoredObject,
-  { isDryRun }: WriteContext,
+  context: WriteContext,
 ): Promise<StoredObject> {
-  if (isDryRun) return marked;
+  if (context.isDryRun) return marked;
+  // Kubernetes admits the removal as well as the marking.
+  await admitDeletion(parts, withGracePeriod(parts, context, marked.object), marked.object);
   const sameObject = { uid: marked.object.metadata.uid, resourceVersion: undefined };
   try {
     // No signal: a client that disconnects now must not leave the object half deleted.
-    return await storage.delete(marked.path, sameObject, () => Promise.resolve());
+    return await parts.storage.delete(marked.path, sameObject, () => Promise.resolve());
   } catch (error) {
     if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return marked;
     throw error;
@@ -153,18 +154,45 @@ function checkPreconditions(
   }
 }
 
-async function admitDeletion(
+/** Decides what to do with the stored object, and asks admission once for each of its revisions. */
+function decider(
   parts: StoreParts,
   name: string,
-  object: KubernetesObject,
+  request: DeletionRequest,
   context: WriteContext,
-): Promise<void> {
-  const attributes = admissionAttributes(parts, context, {
-    operation: 'delete',
-    name,
-    object: undefined,
-    oldObject: object,
-  });
-  await parts.admission.mutate(attributes);
-  await parts.admission.validate(attributes);
+): (current: StoredObject) => Promise<DeletionDecision> {
+  let admittedVersion: string | undefined;
+  return async (current) => {
+    const { object, resourceVersion } = current;
+    checkPreconditions(parts, name, request.preconditions, current);
+    const decision = decideDeletion(parts.definition, object, {
+      requestedSeconds: request.gracePeriodSeconds,
+      propagationPolicy: request.propagationPolicy,
+      nowMs: parts.clock.wallMs(),
+    });
+    if (decision.kind === 'keep' && isWindingDown(parts, object)) return decision;
+    if (resourceVersion === admittedVersion) return decision;
+    const isFirstMark = decision.kind === 'mark' && !isMarkedDeleted(object);
+    const admitting = isFirstMark ? withGracePeriod(parts, context, decision.object) : context;
+    await admitDeletion(parts, admitting, object);
+    admittedVersion = resourceVersion;
+    return decision;
+  };
+}
+
+/** Kubernetes does not admit a repeated deletion during a grace period or a namespace's cleanup. */
+function isWindingDown({ definition }: StoreParts, object: KubernetesObject): boolean {
+  if (isNamespaceResource(definition)) return namespaceFinalizers(object).length > 0;
+  return (object.metadata.deletionGracePeriodSeconds ?? 0) > 0;
+}
+
+/** For a kind with graceful deletion, admission sees the effective period in the options. */
+function withGracePeriod(
+  { definition }: StoreParts,
+  context: WriteContext,
+  marked: KubernetesObject,
+): WriteContext {
+  if (definition.strategy.gracePeriodSeconds(marked, undefined) === undefined) return context;
+  const gracePeriodSeconds = marked.metadata.deletionGracePeriodSeconds;
+  return { ...context, options: { ...context.options, gracePeriodSeconds } };
 }

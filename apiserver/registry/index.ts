@@ -1,4 +1,6 @@
 /** The verbs of resources (layer 6): definitions, strategies, stores. */
+export { singleVersion } from './admission-versions';
+export { NO_ADMISSION, operationOptions } from './admit';
 export { NAMESPACE_NAME_LABEL } from './before-create';
 export type { UpdateTarget } from './before-update';
 export type { Application } from './apply-object';
@@ -30,7 +32,14 @@ export {
   type PropagationPolicy,
 } from './finalizers';
 export { newUid } from './uid';
-export { withMetadata, withOwnersOf, type MetaChanges } from './object-meta';
+export {
+  checkName,
+  checkNamespace,
+  withMetadata,
+  withoutSystemFields,
+  withOwnersOf,
+  type MetaChanges,
+} from './object-meta';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';
 export { RegistryStore } from './registry-store';
@@ -50,10 +59,10 @@ export {
   ServiceClaims,
   type ClusterIpRanges,
 } from './resources';
-export { applyScale, SCALE_KIND, scaleOf, scaleProblem } from './scale';
+export { applyScale, checkScalable, SCALE_KIND, scaleOf } from './scale';
 export type { StoreParts, WriteContext } from './store-parts';
 export { strategyOf, type Strategy, type StrategyContext } from './strategy';
 export type { ObjectChange, UpdateResult } from './update-object';
-export { versionForms, type VersionForms } from './version-forms';
+export { builtinConversion, builtinVersions, type ResourceVersions } from './versions';
 export { containerNames } from './resources/workloads/pod/container-lists';
 export { scalePrinter } from './resources/printers';

@@ -2,6 +2,7 @@
 import { textAt } from '../machinery/fields';
 import { canonicalJson, isJsonArray } from '../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../machinery/object';
+import { badRequest } from '../machinery/status';
 
 /** What the server may set or, with undefined, take away. */
 export type MetaChanges = {
@@ -40,6 +41,17 @@ export function withMetadata(object: KubernetesObject, changes: MetaChanges): Ku
   return { ...object, metadata };
 }
 
+/** A new object without the fields that only the server sets, before admission sees them. */
+export function withoutSystemFields(object: KubernetesObject): KubernetesObject {
+  return withMetadata(object, {
+    uid: undefined,
+    creationTimestamp: undefined,
+    deletionTimestamp: undefined,
+    deletionGracePeriodSeconds: undefined,
+    selfLink: undefined,
+  });
+}
+
 /** The old object, with what the new one says of owners: for writes of a part of it (K46). */
 export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): KubernetesObject {
   const { managedFields } = object.metadata;
@@ -66,6 +78,34 @@ export function withUniqueOwners(
       `duplicate UID(s) observed: ${uids.join(', ')}`,
   );
   return { ...object, metadata: { ...object.metadata, ownerReferences: [...unique.values()] } };
+}
+
+/** K42, K43: an object that names a namespace must name the URL's. */
+export function checkNamespace(
+  { isNamespaced }: { readonly isNamespaced: boolean },
+  { metadata }: KubernetesObject,
+  namespace: string,
+): void {
+  const named = metadata.namespace ?? '';
+  if (!isNamespaced || named === '' || named === namespace) return;
+  throw badRequest(
+    'the namespace of the provided object does not match the namespace sent on the request',
+  );
+}
+
+/** K43: an object that is written to a URL must have the name in it. */
+export function checkName(object: KubernetesObject, urlName: string): void {
+  const { name = '' } = object.metadata;
+  if (name === '') {
+    throw badRequest(
+      `the name of the object (${urlName} based on URL) was undeterminable: name must be provided`,
+    );
+  }
+  if (name !== urlName) {
+    throw badRequest(
+      `the name of the object (${name}) does not match the name on the URL (${urlName})`,
+    );
+  }
 }
 
 /** Whether a deletion of this object was accepted and waits for finalizers or grace. */

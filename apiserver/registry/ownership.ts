@@ -1,20 +1,63 @@
 /** Who owns which fields of a resource's objects (K54): `apply/` with what the registry knows. */
-import { withOwners, type OwnedKind, type Owner } from '../apply';
-import { apiVersionOf, type KubernetesObject } from '../machinery/object';
-import { replicasFieldSet, withoutZeroReplicas } from './scale';
+import {
+  readManagedFields,
+  visibleEntries,
+  withOwners,
+  writeManagedFields,
+  type OwnedKind,
+  type Owner,
+  type VersionForm,
+} from '../apply';
+import { ConversionError } from '../conversion';
+import { apiVersionOf, type JsonObject, type KubernetesObject } from '../machinery/object';
+import { withMetadata } from './object-meta';
+import type { ResourceDefinition } from './resource';
+import { replicasFieldSet, SCALE_KIND, withoutZeroReplicas } from './scale';
 import { nowText, type StoreParts, type WriteContext } from './store-parts';
+import { findVersion } from './versions';
+
+/** One version of the resource, with its conversion from and to the hub. */
+export function versionForm(
+  { definition, versions, typeOf }: StoreParts,
+  { signal }: WriteContext,
+  version: ResourceDefinition,
+): VersionForm {
+  const { conversion, builtin } = version;
+  const type = typeOf(version);
+  if (builtin !== undefined || version === definition) {
+    return {
+      type,
+      fromHub: (object) => conversion?.fromStored(object as KubernetesObject) ?? object,
+      toHub: (object) => conversion?.toStored(object as KubernetesObject) ?? object,
+      marshal: (object) => builtin?.served.marshal(object) ?? object,
+    };
+  }
+  // The empty object that a create is compared with is the same in every version.
+  const convertTo = (to: ResourceDefinition) => (object: JsonObject) =>
+    'kind' in object ? versions.convert(object as KubernetesObject, to, signal) : object;
+  return {
+    type,
+    fromHub: convertTo(version),
+    toHub: convertTo(definition),
+    marshal: (object) => object,
+  };
+}
 
 /** The resource as a request to one of its subresources can write it (K46). */
-export function ownedKind(
-  { definition, versions }: StoreParts,
-  { subresource }: WriteContext,
-): OwnedKind {
+export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
+  const { definition, versions } = parts;
+  const { subresource } = context;
+  const replicasIn = (apiVersion: string): JsonObject =>
+    replicasFieldSet(findVersion(versions, apiVersion)?.custom?.scale);
   const { hasStatus, unownedFields } = definition.strategy;
   const isStatus = subresource === 'status' || subresource === 'approval';
   return {
-    version: versions,
+    version: (apiVersion) => {
+      const version = findVersion(versions, apiVersion);
+      return version && versionForm(parts, context, version);
+    },
     unowned: unownedFields[subresource],
-    visible: subresource === 'scale' ? replicasFieldSet(definition.custom?.scale) : undefined,
+    visible: subresource === 'scale' ? replicasIn : undefined,
     writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
   };
 }
@@ -34,23 +77,53 @@ export function ownerOf(
   return { manager, operation, apiVersion: apiVersionOf(definition), subresource };
 }
 
-/** The object of a plain write with its owners; `old` is undefined if it is created. */
-export function trackOwners(
+/** A write in the hub version; `old` is undefined if the object is created. */
+interface Change {
+  readonly old?: KubernetesObject | undefined;
+  readonly object: KubernetesObject;
+}
+
+/**
+ * The object of a plain write with its owners. As in Kubernetes, managedFields are dropped if they
+ * need a conversion that fails, so the storage version stays writable without its webhook.
+ */
+export async function trackOwners(
   parts: StoreParts,
   context: WriteContext,
-  {
-    old,
-    object,
-  }: { readonly old: KubernetesObject | undefined; readonly object: KubernetesObject },
-): KubernetesObject {
+  { old, object }: Change,
+): Promise<KubernetesObject> {
   const kind = ownedKind(parts, context);
   const write = { kind, owner: ownerOf(parts, context, 'Update'), now: entryTime(parts, context) };
-  if (context.subresource !== 'scale' || old === undefined) return withOwners(write, old, object);
   const paths = parts.definition.custom?.scale;
-  const scaled = withOwners(
-    write,
-    withoutZeroReplicas(old, paths),
-    withoutZeroReplicas(object, paths),
-  );
-  return { ...object, metadata: scaled.metadata };
+  const tracked = (each: KubernetesObject): KubernetesObject =>
+    context.subresource === 'scale' ? withoutZeroReplicas(each, paths) : each;
+  try {
+    const { metadata } = await withOwners(write, old && tracked(old), tracked(object));
+    return { ...object, metadata };
+  } catch (error) {
+    if (!(error instanceof ConversionError) || context.signal.aborted) throw error;
+    return withMetadata(object, { managedFields: undefined });
+  }
+}
+
+/** The managedFields of the Scale before and after a write: the managers of the replicas. */
+export function scaleManagedFields(
+  parts: StoreParts,
+  context: WriteContext,
+  { old, object }: Change,
+): Record<keyof Change, readonly JsonObject[] | undefined> {
+  const kind = ownedKind(parts, context);
+  const ofScale = (parent?: KubernetesObject, now?: string): readonly JsonObject[] | undefined => {
+    const entries = readManagedFields(parent?.metadata['managedFields']);
+    if ('invalid' in entries) return undefined;
+    return writeManagedFields(
+      visibleEntries(kind, entries).map((entry) => ({
+        ...entry,
+        apiVersion: apiVersionOf(SCALE_KIND),
+        fields: replicasFieldSet(),
+        time: entry.time ?? (entry.manager === context.fieldManager ? now : undefined),
+      })),
+    );
+  };
+  return { old: ofScale(old), object: ofScale(object, nowText(parts)) };
 }

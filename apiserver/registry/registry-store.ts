@@ -1,19 +1,20 @@
 /**
  * The generic verbs of one resource (K42 to K52): the same for all, asking the definition's
- * strategy where kinds differ. Objects here have the stored version's form; handlers translate
- * at the edge.
+ * strategy where kinds differ. Objects come and go in the request's version.
  */
 import type { KubernetesObject } from '../machinery/object';
 import { notFound } from '../machinery/status';
-import type {
-  Freshness,
-  ListRequest,
-  ReadTrace,
-  StorageWatchEvent,
-  StoredList,
-  StoredObject,
-  WatchRequest,
+import {
+  objectAtRevision,
+  type Freshness,
+  type ListRequest,
+  type ReadTrace,
+  type StorageWatchEvent,
+  type StoredList,
+  type StoredObject,
+  type WatchRequest,
 } from '../storage';
+import { NO_ADMISSION } from './admit';
 import { applyObject, type Application } from './apply-object';
 import { createObject } from './create-object';
 import { deleteCollection } from './delete-collection';
@@ -21,6 +22,7 @@ import { deleteObject, type DeletionRequest, type DeletionResult } from './delet
 import type { ResourceDefinition } from './resource';
 import { objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { updateObject, type ObjectChange, type UpdateResult } from './update-object';
+import { builtinConversion, toDefaultedHub } from './versions';
 
 /** One resource in one served version, ready to be used. */
 export class RegistryStore {
@@ -34,11 +36,7 @@ export class RegistryStore {
 
   /** The same resource, for writes that follow from what admission has let pass already. */
   withoutAdmission(): RegistryStore {
-    const admission: StoreParts['admission'] = {
-      mutate: ({ object }) => Promise.resolve(object),
-      validate: () => Promise.resolve(),
-    };
-    return new RegistryStore({ ...this.#parts, admission });
+    return new RegistryStore({ ...this.#parts, admission: NO_ADMISSION });
   }
 
   /** One object; fails as NotFound if there is none. */
@@ -49,33 +47,45 @@ export class RegistryStore {
     trace?: ReadTrace,
   ): Promise<StoredObject> {
     const path = objectPath(this.definition, at.namespace, at.name);
-    const stored = await this.#parts.storage.get(path, freshness, signal, trace);
+    const stored = await this.#parts.reader.get(path, freshness, signal, trace);
     if (stored === undefined) throw notFound(this.definition, at.name);
     return stored;
   }
 
   list(request: ListRequest): Promise<StoredList> {
-    return this.#parts.storage.list(request);
+    return this.#parts.reader.list(request);
   }
 
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
-    return this.#parts.storage.watch(request);
+    return this.#parts.reader.watch(request);
   }
 
-  create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
-    return createObject(this.#parts, object, context);
+  async create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
+    const hub = toDefaultedHub(this.definition, object);
+    return this.#served(await createObject(this.#parts, hub, context));
   }
 
-  update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {
-    return updateObject(this.#parts, name, change, context);
+  async update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {
+    const { stored, isCreated } = await updateObject(this.#parts, name, change, context);
+    return { stored: this.#served(stored), isCreated };
   }
 
-  apply(name: string, application: Application, context: WriteContext): Promise<UpdateResult> {
-    return applyObject(this.#parts, name, application, context);
+  async apply(
+    name: string,
+    application: Application,
+    context: WriteContext,
+  ): Promise<UpdateResult> {
+    const { stored, isCreated } = await applyObject(this.#parts, name, application, context);
+    return { stored: this.#served(stored), isCreated };
   }
 
-  delete(name: string, request: DeletionRequest, context: WriteContext): Promise<DeletionResult> {
-    return deleteObject(this.#parts, name, request, context);
+  async delete(
+    name: string,
+    request: DeletionRequest,
+    context: WriteContext,
+  ): Promise<DeletionResult> {
+    const { stored, kind } = await deleteObject(this.#parts, name, request, context);
+    return { stored: this.#served(stored), kind };
   }
 
   deleteCollection(
@@ -84,5 +94,12 @@ export class RegistryStore {
     context: WriteContext,
   ): Promise<StoredList> {
     return deleteCollection(this.#parts, list, request, context);
+  }
+
+  /** The result of a write, which is in the hub version, in that of the request. */
+  #served(stored: StoredObject): StoredObject {
+    const conversion = builtinConversion(this.definition);
+    if (conversion === undefined) return stored;
+    return objectAtRevision(conversion.fromStorage(stored.object), stored, conversion.format);
   }
 }

@@ -48,6 +48,8 @@ export interface CustomVersion {
   readonly warning: string | undefined;
   /** Whether its definition is being deleted: no new object is taken. */
   readonly isTerminating: boolean;
+  /** Whether reads and writes may have to wait for a conversion webhook. */
+  readonly hasConversionWebhook: boolean;
 }
 
 /** What only built-in resources have: Go types, which decide the form of their objects (K32). */
@@ -77,7 +79,7 @@ export interface ResourceDefinition extends GroupResource {
   /** Key segment under the prefix: `pods`, `services/specs` (K77). */
   readonly keySegment: string;
   readonly strategy: Strategy;
-  /** Set where this version's form differs from the stored one by more than `apiVersion`. */
+  /** Set for a built-in version that is not the storage version. */
   readonly conversion?: VersionConversion;
   /** What all requests for it are told, since it is old; of custom resources, see `custom`. */
   readonly deprecation?: string;

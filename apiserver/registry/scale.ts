@@ -4,9 +4,12 @@
  * places; only the form of the selector differs. A custom resource says where it has them.
  */
 import type { ScalePaths } from '../crd/schema';
+import { invalidField } from '../machinery/field-error';
 import { objectAt, valueAt } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../machinery/object';
+import { internalError, invalid } from '../machinery/status';
+import type { ResourceDefinition } from './resource';
 
 /** The kind that every `/scale` speaks. */
 export const SCALE_KIND: GroupVersionKind = {
@@ -94,11 +97,23 @@ function withValueAt(
   return { ...object, [name]: inner };
 }
 
-/** What a Scale asks for must be a whole number that is not negative. */
-export function scaleProblem(scale: KubernetesObject): string | undefined {
-  const replicas = objectAt(scale, 'spec')['replicas'] ?? 0;
-  if (typeof replicas === 'number' && replicas >= 0) return undefined;
-  return 'must be greater than or equal to 0';
+/** Rejects negative replicas. A custom resource reports them under its own field instead. */
+export function checkScale(
+  { custom }: ResourceDefinition,
+  name: string,
+  scale: KubernetesObject,
+): void {
+  const replicas = valueAt(scale, 'spec', 'replicas') ?? 0;
+  if (custom !== undefined || (typeof replicas === 'number' && replicas >= 0)) return;
+  const cause = invalidField('spec.replicas', replicas, 'must be greater than or equal to 0');
+  throw invalid(SCALE_KIND, name, [{ ...cause }]);
+}
+
+/** k8s: a custom resource shows no Scale before it has a number of replicas. */
+export function checkScalable({ custom }: ResourceDefinition, object: KubernetesObject): void {
+  const path = custom?.scale?.specReplicasPath;
+  if (path === undefined || valueAt(object, ...path.split('.')) !== undefined) return;
+  throw internalError(`the spec replicas field ".${path}" does not exist`);
 }
 
 /** k8s: a selector as text, for HorizontalPodAutoscalers: `a=b,c in (d,e)`. */

@@ -1,20 +1,28 @@
 /** What the verbs of one resource are made of, and what a write knows about its request. */
 import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
-import type { AdmissionAttributes, AdmissionChain } from '../admission';
+import type { AdmissionChain } from '../admission';
+import type { MergeType } from '../apply';
 import type { UserInfo } from '../auth';
+import type { JsonObject } from '../machinery/object';
+import type { BuiltinTypes } from '../schema';
 import type { Storage } from '../storage';
 import type { BeginClaims } from './claims';
 import type { ResourceDefinition } from './resource';
-import type { VersionForms } from './version-forms';
+import type { ResourceVersions } from './versions';
 import { formatTime } from '../machinery/time';
 
 /** The parts of one resource's verbs. */
 export interface StoreParts {
   readonly definition: ResourceDefinition;
+  /** Takes and returns objects in the hub version (see `versions.ts`). */
   readonly storage: Storage;
-  /** All served versions of the resource: fields are owned in the version they were written in. */
-  readonly versions: VersionForms;
+  /** Returns objects in the definition's version. */
+  readonly reader: Pick<Storage, 'get' | 'list' | 'watch'>;
+  readonly versions: ResourceVersions;
+  readonly types: BuiltinTypes;
+  /** The schema by which a version's fields are merged and owned (K54). */
+  readonly typeOf: (definition: ResourceDefinition) => MergeType;
   readonly admission: Pick<AdmissionChain, 'mutate' | 'validate'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -38,6 +46,8 @@ export interface WriteContext {
   /** Who will own what this request writes (K54). */
   readonly fieldManager: string;
   readonly isDryRun: boolean;
+  /** The fields of the request's options, for admission. */
+  readonly options: JsonObject;
   /** Rejects with 403 if the user may not create what the request finds absent. */
   readonly authorizeCreate: () => Promise<void>;
   readonly warn: (text: string) => void;
@@ -58,28 +68,4 @@ export function objectPath(
 /** Now, as metadata writes it. */
 export function nowText(parts: StoreParts): string {
   return formatTime(parts.clock.wallMs());
-}
-
-/** What admission is told about a write. */
-export function admissionAttributes(
-  { definition }: StoreParts,
-  context: WriteContext,
-  write: Pick<AdmissionAttributes, 'operation' | 'name' | 'object' | 'oldObject'>,
-): AdmissionAttributes {
-  const { group, version, resource, kind } = definition;
-  return {
-    operation: write.operation,
-    name: write.name,
-    object: write.object,
-    oldObject: write.oldObject,
-    resource: { group, version, resource },
-    subresource: context.subresource,
-    kind: { group, version, kind },
-    namespace: context.namespace,
-    user: context.user,
-    verb: context.verb,
-    isDryRun: context.isDryRun,
-    warn: context.warn,
-    annotate: context.annotate,
-  };
 }

@@ -16,30 +16,30 @@ import {
   objectModified,
 } from '../machinery/status';
 import type { StoredObject } from '../storage';
+import { admitMutating, admitMutatingScale, admitValidating, requestView } from './admit';
 import { beforeUpdate, type UpdateTarget } from './before-update';
 import { claiming } from './claims';
 import { admitNew, prepareNew, ttlOf, type ClaimingContext } from './create-object';
 import { mayBeRemoved } from './finalizers';
-import { withMetadata, withUniqueOwners } from './object-meta';
+import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import { normalized } from './resource';
-import {
-  admissionAttributes,
-  nowText,
-  objectPath,
-  type StoreParts,
-  type WriteContext,
-} from './store-parts';
+import { applyScale } from './scale';
+import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { rejectInvalid, updateErrors } from './validate-object';
+import { toDefaultedHub } from './versions';
 
 /** How the new object comes about. */
 export interface ObjectChange {
   readonly target: UpdateTarget;
-  /** The new object, computed from the stored one (undefined: there is none and it may be new). */
+  /**
+   * Computes the new object from the stored one, which is undefined if there is none. Both are as
+   * the request sees them: in its version, or a Scale.
+   */
   apply(old: KubernetesObject | undefined): Promise<KubernetesObject>;
   /** Whether an absent object is created (K43). */
   readonly mayCreate: boolean;
-  /** Whether `apply` itself says who owns what (K55); else the writer owns what changed. */
+  /** Whether `apply` works on the whole hub object instead, and sets its managedFields (K55). */
   readonly hasOwners?: boolean;
   /** In a patch, another uid is a change of an immutable field rather than a precondition. */
   readonly isPatch?: boolean;
@@ -128,21 +128,49 @@ async function createInstead(
 ): Promise<{ readonly object: KubernetesObject; readonly ttlSeconds?: number }> {
   if (!change.mayCreate) throw notFound(parts.definition, name);
   await context.authorizeCreate();
-  const applied = await change.apply(undefined);
+  const { object: sent } = await proposal(parts, change, undefined, context);
   // Who names a uid means the object that there was. A resourceVersion alone says nothing.
-  checkUid(parts, name, applied, '');
-  const object = await admitNew(parts, owned(parts, change, { object: applied }, context), context);
-  return { object: await prepareNew(parts, { object, name }, context), ...ttlOf(parts) };
+  checkUid(parts, name, sent, '');
+  const tracked = await owned(parts, change, { object: sent }, context);
+  const admitted = await admitNew(parts, tracked, context);
+  // Kubernetes would store an object that admission renamed under the key of its former name.
+  checkName(admitted, name);
+  const object = await prepareNew(parts, { object: admitted, name }, context);
+  await admitValidating(parts, context, { name, object });
+  return { object, ...ttlOf(parts) };
+}
+
+/** The hub object that the request asks for, and the Scale in which it asked, if it did. */
+async function proposal(
+  parts: StoreParts,
+  change: ObjectChange,
+  old: KubernetesObject | undefined,
+  context: WriteContext,
+): Promise<{ readonly object: KubernetesObject; readonly scale?: KubernetesObject }> {
+  if (change.hasOwners === true) return { object: await change.apply(old) };
+  const { definition } = parts;
+  const sent = await change.apply(old && requestView(parts, context, old));
+  if (context.subresource === 'scale' && old !== undefined) {
+    return { object: applyScale(old, sent, definition.custom?.scale), scale: sent };
+  }
+  return { object: toDefaultedHub(definition, sent) };
 }
 
 /** The new object with its owners. */
-function owned(
+async function owned(
   parts: StoreParts,
-  { hasOwners = false }: ObjectChange,
+  { hasOwners = false, target }: ObjectChange,
   { old, object }: { readonly old?: KubernetesObject; readonly object: KubernetesObject },
   context: WriteContext,
-): KubernetesObject {
-  return hasOwners ? object : trackOwners(parts, context, { old, object });
+): Promise<KubernetesObject> {
+  if (hasOwners) return object;
+  if (typeof target !== 'object' || old === undefined) {
+    return trackOwners(parts, context, { old, object });
+  }
+  // Fields that the subresource ignores get no manager, but admission sees them as they were sent.
+  const written = target.prepare(object, old, { now: nowText(parts), user: context.user });
+  const { metadata } = await trackOwners(parts, context, { old, object: written });
+  return withMetadata(object, { managedFields: metadata['managedFields'] });
 }
 
 /** The object to write; storage leaves it at what is there if the bytes are the same (K44). */
@@ -155,40 +183,34 @@ async function changed(
   // A default that is newer than the stored object is no change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = { now: nowText(parts), user: context.user };
-  let sent = await change.apply(stored);
+  const proposed = await proposal(parts, change, stored, context);
+  let sent = proposed.object;
   const old = definition.builtin?.stored.comparable(stored, sent) ?? stored;
   if (change.isPatch !== true) {
     checkUid(parts, name, sent, old.metadata.uid ?? '');
     sent = withUniqueOwners(sent, context.warn, 'request');
   }
-  checkVersion(parts, name, sent, current);
-  // Nobody owns what a subresource leaves as it is.
-  const isPart = typeof change.target === 'object';
-  const object = isPart ? change.target.prepare(sent, old, writing) : sent;
-  const applied = owned(parts, change, { old: stored, object }, context);
-  const admitted = await parts.admission.mutate(
-    admissionAttributes(parts, context, {
-      operation: 'update',
-      name,
-      object: applied,
-      oldObject: old,
-    }),
-  );
-  const unique = withUniqueOwners(admitted ?? applied, context.warn, 'admission');
+  const object = await owned(parts, change, { old: stored, object: sent }, context);
+  const admitted =
+    context.subresource === 'scale'
+      ? await admitMutatingScale(parts, context, { name, object, old }, proposed.scale)
+      : await admitMutating(parts, context, { name, object, old });
+  checkVersion(parts, name, admitted, current);
+  const unique = withUniqueOwners(admitted, context.warn, 'admission');
   const valid = beforeUpdate(definition, { object: unique, old, target: change.target }, writing);
   rejectInvalid(
     definition,
-    name,
+    valid.metadata.name ?? '',
     updateErrors(definition, { object: valid, old, target: change.target }),
   );
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
   const completed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
-  const result = completed ?? valid;
-  const write = { operation: 'update', name, object: result, oldObject: old } as const;
-  await parts.admission.validate(admissionAttributes(parts, context, write));
+  const result = withoutIdleTimes(completed ?? valid, stored);
+  const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
+  await admitValidating(parts, context, { name, object: { ...result, metadata }, old });
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
-  return withoutIdleTimes(result, stored);
+  return result;
 }
 
 /** A uid that the client sent must be the stored one; empty if there is no object (K43). */

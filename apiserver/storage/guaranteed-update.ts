@@ -4,7 +4,7 @@
  * the change is computed anew, unless the caller named a uid or resourceVersion (409 then).
  *
  * The loop may begin with a guess from the watch cache. A guess may be stale: whatever fails on it
- * (a precondition, the update function) is tried again on a fresh read before it is believed, and
+ * (a precondition, the update function) is tried again if a fresh read finds another revision, and
  * a write that the guess shows to be needless is believed only of a fresh read (K44).
  */
 import { hasCode } from '../../base/error';
@@ -66,14 +66,20 @@ function checkPreconditions(
   throw resourceVersionConflict(subject, objectName, { precondition: resourceVersion, stored });
 }
 
-/** Runs one attempt; a failure on a stale guess becomes undefined: read and try again. */
-async function attempt<T>(known: Known, run: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await run();
-  } catch (error) {
-    if (known.isFresh) throw error;
-    return undefined;
-  }
+/**
+ * The state to retry with after a failed attempt. Rethrows unless the attempt used a stale guess,
+ * so that a webhook is not asked again about a write that it denied.
+ */
+async function afterFailure(
+  resource: KvResource,
+  path: string,
+  known: Known,
+  error: unknown,
+): Promise<Known> {
+  if (known.isFresh) throw error;
+  const fresh = await read(resource, path);
+  if (fresh.current?.revision === known.current?.revision) throw error;
+  return fresh;
 }
 
 /** Writes a value; a lease that expired meanwhile is replaced once. */
@@ -123,12 +129,12 @@ export async function guaranteedUpdate(
   for (;;) {
     checkAlive(options.signal);
     const { current } = known;
-    const result = await attempt(known, async () => {
+    let result: Awaited<ReturnType<UpdateFunction>>;
+    try {
       if (current !== undefined) checkPreconditions(resource, current, preconditions, 'update');
-      return update(current);
-    });
-    if (result === undefined) {
-      known = await read(resource, path);
+      result = await update(current);
+    } catch (error) {
+      known = await afterFailure(resource, path, known, error);
       continue;
     }
     const value = encodeForStore(result.object, resource.format);
@@ -179,18 +185,17 @@ export async function deleteObject(
     checkAlive(options.signal);
     const { current } = known;
     if (current === undefined) throw notFound(resource.resource, nameOfPath(path));
-    const isValid = await attempt(known, async () => {
+    try {
       checkPreconditions(resource, current, preconditions, 'delete');
       await validate(current);
-      return true;
-    });
-    if (isValid === undefined) {
-      known = await read(resource, path);
+    } catch (error) {
+      known = await afterFailure(resource, path, known, error);
       continue;
     }
     if (options.dryRun === true) {
       if (known.isFresh) return current;
       known = await read(resource, path);
+      if (known.current?.revision === current.revision) return current;
       continue;
     }
     const deleted = await translated(resource.kv.optimisticDelete(key, current.revision));

@@ -1,6 +1,7 @@
 /** Persistence of API objects: the `Storage` seam and its implementation on the store. */
 export type * from './storage';
 export {
+  attributesOf,
   everything,
   parseSelection,
   type FieldRequirement,
@@ -15,7 +16,13 @@ export { parseEncryptionConfig, type EncryptionRule } from './encryption-config'
 export { decodePair, type KvResource, type KvStorageOptions } from './kv-resource';
 export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
-export { decodeStored, EncodedObject, withoutKind, type Decoded } from './object-codec';
+export {
+  decodeStored,
+  EncodedObject,
+  objectAtRevision,
+  withoutKind,
+  type Decoded,
+} from './object-codec';
 export {
   comparePaths,
   isInScope,

@@ -128,7 +128,8 @@ function seenThrough(
   const kind = changeKind(didMatch, doesMatch);
   if (kind === undefined) return undefined;
   const object = kind === 'deleted' ? previous?.encoded.withRevision(revision) : current?.encoded;
-  return object === undefined ? undefined : { kind, object };
+  if (object === undefined) return undefined;
+  return kind === 'modified' ? { kind, object, previous: previous?.encoded } : { kind, object };
 }
 
 function isSelected({ scope, predicate }: WatchRequest, { encoded, parsed }: Decoded): boolean {

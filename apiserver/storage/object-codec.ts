@@ -12,7 +12,7 @@ import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
 import { canonicalJson } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
-import { resourceVersionOf } from './resource-version';
+import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import { joinBytes, type SharedParts, type SplitBytes } from './shared-bytes';
 import type { StoredObject } from './storage';
 import { parseObject, UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
@@ -195,6 +195,16 @@ export function writtenObject(
   assert(head > 0, 'a value that is written has kind, apiVersion and metadata', { path });
   const splice = join(value.subarray(0, head), revision, value.subarray(head));
   return new EncodedObject(path, revision, splice, { format, isCanonical: true });
+}
+
+/** Encodes an object under the path and revision of another. A dry run may have no revision. */
+export function objectAtRevision(
+  object: KubernetesObject,
+  { path, resourceVersion }: StoredObject,
+  format: ValueFormat,
+): EncodedObject {
+  const revision = resourceVersion === '' ? NO_REVISION : revisionOf(resourceVersion);
+  return writtenObject(path, encodeForStore(object, format), revision, format);
 }
 
 /** The canonical bytes of an object; its resourceVersion is left out (K2). */

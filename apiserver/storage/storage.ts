@@ -79,6 +79,8 @@ export type StorageWatchEvent =
   | {
       readonly kind: 'added' | 'modified' | 'deleted';
       readonly object: StoredObject;
+      /** The state before a modification, for selectors that are applied after conversion. */
+      readonly previous?: StoredObject | undefined;
     }
   | {
       readonly kind: 'bookmark';

@@ -61,15 +61,15 @@ const same = (object: JsonObject): JsonObject => object;
 
 /** v2 calls `a` what v1 calls `first`. */
 const forms: Readonly<Record<string, VersionForm>> = {
-  v1: { type: storyType, fromStored: same, toStored: same, marshal: same },
+  v1: { type: storyType, fromHub: same, toHub: same, marshal: same },
   v2: {
     type: new MergeTypes(() => undefined).ofObject({
       type: 'object',
       properties: { ...schema.properties, first: number },
     }),
-    fromStored: ({ a, ...rest }) => (a === undefined ? rest : { ...rest, first: a }),
+    fromHub: ({ a, ...rest }) => (a === undefined ? rest : { ...rest, first: a }),
     marshal: same,
-    toStored: ({ first, ...rest }) => (first === undefined ? rest : { ...rest, a: first }),
+    toHub: ({ first, ...rest }) => (first === undefined ? rest : { ...rest, a: first }),
   },
 };
 
@@ -92,7 +92,11 @@ export class Story {
   #seconds = 0;
 
   /** Applies; undefined if that worked, else the message of the conflict. */
-  apply(manager: string, configuration: JsonObject, writer: Writer = {}): string | undefined {
+  async apply(
+    manager: string,
+    configuration: JsonObject,
+    writer: Writer = {},
+  ): Promise<string | undefined> {
     const apiVersion = writer.version ?? 'v1';
     const form = forms[apiVersion];
     if (form === undefined) throw new Error(apiVersion);
@@ -100,7 +104,7 @@ export class Story {
     const owner = { manager, operation: 'Apply', apiVersion, subresource } as const;
     const request = { kind, form, owner, now: this.#now(), isForced };
     try {
-      const object = serverSideApply({ ...request, configuration }, this.object);
+      const object = await serverSideApply({ ...request, configuration }, this.object);
       this.object = object as KubernetesObject;
       return undefined;
     } catch (error) {
@@ -110,14 +114,14 @@ export class Story {
   }
 
   /** Writes fields over what is there; undefined takes one away. */
-  update(manager: string, fields: JsonObject, writer: Writer = {}): void {
+  async update(manager: string, fields: JsonObject, writer: Writer = {}): Promise<void> {
     const { version: apiVersion = 'v1', subresource = '' } = writer;
     const owner = { manager, operation: 'Update', apiVersion, subresource } as const;
     const isNew = Object.keys(this.object).length === 1;
     const metadata = { ...this.object.metadata, ...(fields['metadata'] as JsonObject) };
     const object = without({ ...this.object, ...fields, metadata });
     const old = isNew ? undefined : this.object;
-    this.object = withOwners({ kind, owner, now: this.#now() }, old, object);
+    this.object = await withOwners({ kind, owner, now: this.#now() }, old, object);
   }
 
   /** What a manager owns, all its entries together, as the wire has it. */

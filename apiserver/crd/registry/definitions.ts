@@ -1,17 +1,11 @@
-/**
- * A CustomResourceDefinition as resources like all others: one for each version. Versions differ in
- * their schema alone (conversion `None`), so all of them share one storage.
- */
+/** A CustomResourceDefinition as resources like all others, one for each version. */
 import { createHash } from 'node:crypto';
 import {
-  conform,
   customPrinter,
   deprecationWarningOf,
-  pruned,
   type CustomResourceDefinition,
   type DefinitionVersion,
 } from '../schema';
-import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import type { BuiltinTypes } from '../../schema';
 import {
   SCALE_KIND,
@@ -29,19 +23,20 @@ const verbs: readonly Verb[] = [
 const viewVerbs: readonly Verb[] = ['get', 'patch', 'update'];
 
 /**
- * The resources of a definition, one for each served version. One that serves none has the stored
- * version while it is deleted: its objects go through the API, like all others.
+ * The versions of a CRD, and those that are served. One that serves none has its storage version
+ * served while it is deleted, because its objects are deleted through the API.
  */
 export function customResources(
   definition: CustomResourceDefinition,
   types: BuiltinTypes,
-): readonly ResourceDefinition[] {
+): Record<'all' | 'served', readonly ResourceDefinition[]> {
   const { versions, isTerminating } = definition;
   const stored = versions.find(({ isStored }) => isStored);
-  if (stored === undefined) return [];
-  const served = versions.filter(({ isServed }) => isServed);
-  if (served.length === 0 && isTerminating) served.push(stored);
-  return served.map((version) => resourceOf(definition, version, { stored, types }));
+  if (stored === undefined) return { all: [], served: [] };
+  const all = versions.map((version) => resourceOf(definition, version, { stored, types }));
+  const served = versions.filter(({ isServed }) => isServed).map(({ name }) => name);
+  if (served.length === 0 && isTerminating) served.push(stored.name);
+  return { all, served: all.filter(({ version }) => served.includes(version)) };
 }
 
 function resourceOf(
@@ -70,17 +65,12 @@ function resourceOf(
     keySegment: `${group}/${names.plural}`,
     strategy: customStrategy(version),
     printer: customPrinter(version.columns),
-    ...(version === stored
-      ? {}
-      : {
-          conversion: {
-            // As it is: it is judged as what was sent, and pruned when it is read.
-            toStored: (object) => object,
-            fromStored: (object) => pruned(schema, object) as KubernetesObject,
-          },
-        }),
     custom: {
-      ...{ schema, scale, selectableFields, isTerminating },
+      schema,
+      scale,
+      selectableFields,
+      isTerminating,
+      hasConversionWebhook: definition.webhook !== undefined,
       decode: (value, options) => decodeCustom(types, { kind, schema }, value, options),
       warning: deprecationWarningOf(definition, version),
     },
@@ -94,25 +84,4 @@ function shortHash(text: string): string {
 
 function view(name: string, kind: SubresourceDefinition['kind']): SubresourceDefinition {
   return { name, kind, verbs: viewVerbs };
-}
-
-/**
- * What stored objects are in the present stored version: written under an older schema or in an
- * older version, they are read as if they had been written now (K89).
- */
-export function presentForm(
-  definition: CustomResourceDefinition,
-): (object: KubernetesObject) => KubernetesObject {
-  const { group, versions } = definition;
-  const schemas = new Map(
-    versions.map(({ name, schema }) => [apiVersionOf({ group, version: name }), schema]),
-  );
-  const stored = versions.find(({ isStored }) => isStored);
-  const apiVersion = apiVersionOf({ group, version: stored?.name ?? '' });
-  return (object) => {
-    const schema = schemas.get(object.apiVersion ?? '') ?? stored?.schema ?? {};
-    const conformed = conform(schema, object).object as KubernetesObject;
-    if (object.apiVersion === apiVersion) return conformed;
-    return { ...(pruned(stored?.schema ?? {}, conformed) as KubernetesObject), apiVersion };
-  };
 }

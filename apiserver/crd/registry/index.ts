@@ -1,3 +1,4 @@
 /** Custom resources as resources like all others. */
-export { customResources, presentForm } from './definitions';
-export { PresentForm, PresentStorage } from './present-storage';
+export { ConversionWebhooks } from './conversion-webhooks';
+export { CustomVersions } from './custom-versions';
+export { customResources } from './definitions';

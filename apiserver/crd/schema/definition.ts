@@ -59,6 +59,8 @@ export interface CustomResourceDefinition {
   readonly isNamespaced: boolean;
   readonly names: ResourceNames;
   readonly versions: readonly DefinitionVersion[];
+  /** `spec.conversion.webhook`; undefined if no conversion ever calls one. */
+  readonly webhook: JsonObject | undefined;
   /** Whether its objects are served. */
   readonly isEstablished: boolean;
   /** Whether it is being deleted: no new object is taken. */
@@ -69,12 +71,17 @@ export interface CustomResourceDefinition {
 export function readDefinition(object: KubernetesObject): CustomResourceDefinition {
   const spec = objectAt(object, 'spec');
   const { name = '', uid = '', generation = 0 } = object.metadata;
+  const versions = objectsAt(spec, 'versions').map(readVersion);
+  const hasWebhook = textAt(spec, 'conversion', 'strategy') === 'Webhook' && versions.length > 1;
   return {
-    ...{ name, uid, generation },
+    name,
+    uid,
+    generation,
     group: textAt(spec, 'group'),
     isNamespaced: textAt(spec, 'scope') === 'Namespaced',
     names: readNames(objectAt(object, 'status', 'acceptedNames')),
-    versions: objectsAt(spec, 'versions').map(readVersion),
+    versions,
+    webhook: hasWebhook ? objectAt(spec, 'conversion', 'webhook') : undefined,
     isEstablished: hasCondition(object, 'Established'),
     isTerminating: hasCondition(object, 'Terminating'),
   };

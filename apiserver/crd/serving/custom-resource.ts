@@ -4,14 +4,15 @@
  * leaves the rest alone: a watch of a version that did not change goes on (K89).
  */
 import type { Logger } from '../../../base/ports/logger';
-import { customResources, PresentForm, presentForm, PresentStorage } from '../registry';
+import { customResources, CustomVersions, type ConversionWebhooks } from '../registry';
 import { Cacher } from '../../cacher';
+import { ConvertingStorage, type ConversionCache } from '../../conversion';
 import { defaultsOnTheWay, readDefinition, type CustomResourceDefinition } from '../schema';
 import type { ServedResource } from '../../http';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { type ResourceDefinition } from '../../registry';
+import type { ResourceDefinition, ResourceVersions } from '../../registry';
 import type { BuiltinTypes } from '../../schema';
 import type { Storage } from '../../storage';
 
@@ -19,16 +20,18 @@ import type { Storage } from '../../storage';
 export interface CustomResourceParts {
   readonly types: BuiltinTypes;
   readonly logger: Logger;
+  readonly conversionCache: ConversionCache;
+  readonly conversionWebhooks: ConversionWebhooks;
   /** Opens the storage that all served versions share. */
   readonly open: (
     resource: ResourceDefinition,
     versions: readonly ResourceDefinition[],
     formOf: (object: KubernetesObject) => KubernetesObject,
   ) => Storage;
-  /** What a version is answered with; `versions` are all that are served. */
+  /** Makes what a version is served with. */
   readonly serve: (
     definition: ResourceDefinition,
-    shared: { readonly storage: Storage; readonly versions: readonly ResourceDefinition[] },
+    shared: { readonly storage: Storage; readonly versions: ResourceVersions },
   ) => ServedResource;
 }
 
@@ -42,13 +45,12 @@ interface OpenStorage {
 /** A version with what its open watches depend on. */
 interface OpenVersion {
   readonly shape: JsonObject;
-  readonly storage: PresentStorage;
+  readonly storage: ConvertingStorage;
 }
 
 /** A custom resource. */
 export class CustomResource {
   readonly #parts: CustomResourceParts;
-  readonly #form = new PresentForm();
   #definition: CustomResourceDefinition;
   #open: OpenStorage | undefined;
   #versions: ReadonlyMap<string, OpenVersion> = new Map();
@@ -79,28 +81,37 @@ export class CustomResource {
     const definition = readDefinition(object);
     this.#definition = definition;
     if (!definition.isEstablished) return;
-    const resources = customResources(definition, this.#parts.types);
-    const [first] = resources;
+    const { types, conversionCache, conversionWebhooks, serve } = this.#parts;
+    const { all, served } = customResources(definition, types);
+    const [first] = served;
     if (first === undefined) {
       void this.close();
       return;
     }
-    const { storage } = this.#storageFor(first, resources);
-    this.#form.replace(presentForm(definition));
+    const versions = new CustomVersions(definition, all, conversionWebhooks);
+    const shared = this.#storageFor(first, served, versions).storage;
     const before = this.#versions;
-    const versions = resources.map(({ version }): readonly [string, OpenVersion] => {
-      const shape = shapeOf(object, version);
-      const known = before.get(version);
-      if (known !== undefined && sameJson(known.shape, shape)) return [version, known];
-      return [version, { shape, storage: new PresentStorage(storage, this.#form) }];
+    const opened = served.map((resource) => {
+      const shape = shapeOf(object, resource);
+      const conversion = versions.storageConversion(resource);
+      const known = before.get(resource.version);
+      if (known === undefined || !sameJson(known.shape, shape)) {
+        return {
+          resource,
+          shape,
+          storage: new ConvertingStorage(shared, conversion, conversionCache),
+        };
+      }
+      known.storage.replaceConversion(conversion);
+      return { resource, shape, storage: known.storage };
     });
-    this.#versions = new Map(versions);
-    this.#served = resources.map((resource, i) => {
-      const own = versions[i]?.[1].storage ?? storage;
-      return this.#parts.serve(resource, { storage: own, versions: resources });
-    });
+    this.#versions = new Map(opened.map((each) => [each.resource.version, each]));
+    this.#served = opened.map(({ resource, storage }) => ({
+      ...serve(resource, { storage, versions }),
+      unconverted: serve(resource, { storage: shared, versions }).store,
+    }));
     for (const [version, known] of before) {
-      if (this.#versions.get(version) !== known) known.storage.endWatches();
+      if (this.#versions.get(version)?.storage !== known.storage) known.storage.endWatches();
     }
   }
 
@@ -112,8 +123,12 @@ export class CustomResource {
     await open?.close();
   }
 
-  #storageFor(resource: ResourceDefinition, versions: readonly ResourceDefinition[]): OpenStorage {
-    const fields = versions.flatMap(({ custom }) => custom?.selectableFields ?? []);
+  #storageFor(
+    resource: ResourceDefinition,
+    served: readonly ResourceDefinition[],
+    versions: CustomVersions,
+  ): OpenStorage {
+    const fields = served.flatMap(({ custom }) => custom?.selectableFields ?? []);
     // The cache has these fields as they were when it was filled, with the defaults of that time.
     const defaults = fields.flatMap((field) =>
       this.#definition.versions.map(({ schema }) =>
@@ -125,7 +140,7 @@ export class CustomResource {
     if (this.#open !== undefined && sameJson(this.#open.key, key)) return this.#open;
     void this.#open?.close();
     this.#versions = new Map();
-    const storage = this.#parts.open(resource, versions, presentForm(this.#definition));
+    const storage = this.#parts.open(resource, served, (object) => versions.defaulted(object));
     this.#open = { key, storage, close: this.#run(storage) };
     return this.#open;
   }
@@ -147,9 +162,13 @@ export class CustomResource {
 }
 
 /** All of a definition that the answers of one version depend on. */
-function shapeOf(object: KubernetesObject, version: string): JsonObject {
+function shapeOf(object: KubernetesObject, { version, custom }: ResourceDefinition): JsonObject {
   const own = objectsAt(object, 'spec', 'versions').find(
     (each) => textAt(each, 'name') === version,
   );
-  return { version: own, names: objectAt(object, 'status', 'acceptedNames') };
+  return {
+    version: own,
+    names: objectAt(object, 'status', 'acceptedNames'),
+    hasConversionWebhook: custom?.hasConversionWebhook,
+  };
 }

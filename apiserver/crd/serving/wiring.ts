@@ -15,6 +15,8 @@ import {
   type Storages,
   type StoreOptions,
 } from '../../served-resources';
+import type { WebhookClient } from '../../webhook';
+import { ConversionWebhooks } from '../registry';
 import { CustomResources } from './custom-resources';
 import { customDocuments } from './openapi-documents';
 import { pruneMetrics } from './prune-metrics';
@@ -28,6 +30,7 @@ export interface Surroundings {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  readonly webhooks: WebhookClient;
   readonly readApiFile: (name: string) => string;
   readonly forStores: StoreOptions;
   readonly discovery: DiscoveryEndpoint;
@@ -41,7 +44,11 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
   const builtin = new Set(definitions.map(apiVersionOf));
   const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
   return new CustomResources({
-    ...{ types, clock: parts.clock, logger: parts.logger },
+    types,
+    clock: parts.clock,
+    logger: parts.logger,
+    conversionCache: forStores.conversionCache,
+    conversionWebhooks: new ConversionWebhooks({ ...parts, random: forStores.random }),
     definitions: storages.of({
       group: 'apiextensions.k8s.io',
       resource: 'customresourcedefinitions',

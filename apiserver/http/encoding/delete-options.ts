@@ -17,6 +17,8 @@ export interface DeleteOptions {
   readonly orphanDependents: boolean | undefined;
   readonly preconditions: Preconditions;
   readonly isDryRun: boolean;
+  /** The options that the client set, as admission sees them. */
+  readonly sent: JsonObject;
 }
 
 const KIND = { group: 'meta.k8s.io', version: 'v1', kind: 'DeleteOptions' };
@@ -52,7 +54,21 @@ export function deleteOptionsOf(source: JsonObject): DeleteOptions {
     orphanDependents: typeof orphanDependents === 'boolean' ? orphanDependents : undefined,
     preconditions: preconditionsOf(source['preconditions']),
     isDryRun: dryRun.length > 0,
+    sent: sentOptions({ ...source, dryRun: dryRun.length > 0 ? dryRun : undefined }),
   };
+}
+
+const FIELDS = [
+  'gracePeriodSeconds',
+  'preconditions',
+  'orphanDependents',
+  'propagationPolicy',
+  'dryRun',
+];
+
+function sentOptions(source: JsonObject): JsonObject {
+  const set = FIELDS.filter((name) => source[name] !== undefined && source[name] !== null);
+  return Object.fromEntries(set.map((name) => [name, source[name]]));
 }
 
 /** A body that is something else was not meant as options: deleting would be a wrong answer. */

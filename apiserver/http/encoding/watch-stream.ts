@@ -15,7 +15,7 @@ import type { ResourceDefinition } from '../../registry';
 import { encodeProtobuf, protobufWatchEvent, withLengthPrefix } from '../../schema';
 import type { StorageWatchEvent, StoredObject } from '../../storage';
 import type { Form } from './negotiate';
-import { toServed, toServedForm, type HandlerParts, type ServedResource } from '../served-resource';
+import type { HandlerParts, ServedResource } from '../served-resource';
 
 /** How the frames of one watch look. */
 export interface FrameOptions {
@@ -180,19 +180,17 @@ function objectFrame(
   options: FrameOptions,
   table: { readonly isFirst: boolean; readonly nowMs: number },
 ): Uint8Array {
-  const { definition, printer } = options.resource;
+  const { printer } = options.resource;
   const { form } = options;
   switch (form.kind) {
     case 'object':
-      return rawFrame(type, toServed(definition, stored).json);
-    case 'partial': {
-      const object = toServedForm(definition, stored.object);
-      return line({ type, object: partialObjectMetadata(object, form.version) });
-    }
+      return rawFrame(type, stored.json);
+    case 'partial':
+      return line({ type, object: partialObjectMetadata(stored.object, form.version) });
     case 'table': {
       const object = tableOf({
         printer,
-        objects: [toServedForm(definition, stored.object)],
+        objects: [stored.object],
         metadata: { resourceVersion: stored.resourceVersion },
         includeObject: options.includeObject,
         version: form.version,

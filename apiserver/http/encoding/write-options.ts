@@ -8,6 +8,7 @@ import {
   type FieldError,
 } from '../../machinery/field-error';
 import type { ApiRequest } from '../../machinery/api-handler';
+import type { JsonObject } from '../../machinery/object';
 import { invalid } from '../../machinery/status';
 
 /** What happens to unknown and duplicate fields of a body (K50). */
@@ -17,6 +18,8 @@ export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 export interface WriteOptions {
   readonly isDryRun: boolean;
   readonly fieldValidation: FieldValidation;
+  /** The options that the client set, as admission sees them. */
+  readonly sent: JsonObject;
 }
 
 /** The name under which the faults of a verb's parameters are reported. */
@@ -50,7 +53,13 @@ export function parseWriteOptions(
   if (errors.length > 0 || fieldValidation === undefined) {
     throw invalidOptions(kind === 'ApplyOptions' ? 'PatchOptions' : kind, errors);
   }
-  return { isDryRun: dryRun.length > 0, fieldValidation };
+  const isDryRun = dryRun.length > 0;
+  const sent = {
+    ...(isDryRun ? { dryRun } : {}),
+    ...(fieldManager === '' ? {} : { fieldManager }),
+    ...(asked === '' ? {} : { fieldValidation }),
+  };
+  return { isDryRun, fieldValidation, sent };
 }
 
 /** k8s: any value but `false` and `0` means yes, and so does an empty one. */

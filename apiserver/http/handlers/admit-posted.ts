@@ -1,31 +1,77 @@
-/** Admission of what is posted and never stored as such: evictions, bindings, token requests. */
-import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
+/** Admission of what is posted and never stored as such: evictions, bindings and reviews. */
+import type { AdmissionAttributes } from '../../admission';
+import { MergeTypes, withOwners, type Owner, type VersionForm } from '../../apply';
+import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
+import { formatTime } from '../../machinery/time';
+import { operationOptions, singleVersion, type WriteContext } from '../../registry';
+import { KindCodec } from '../../schema';
+import type { WriteOptions } from '../encoding/write-options';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 import { writeContext } from './write-context';
 
-/** The object to go on with; throws the `ApiError` of a refusal. */
+/** A decoded request body. */
+export interface Posted {
+  readonly kind: GroupVersionKind;
+  readonly object: KubernetesObject;
+  readonly options: WriteOptions;
+}
+
+/** A body after mutating admission. */
+export interface Mutated {
+  readonly object: KubernetesObject;
+  /** Runs validating admission, which follows the handler's own validation. */
+  readonly validate: (object: KubernetesObject) => Promise<void>;
+}
+
+/** Records the field manager and runs mutating admission. */
 export async function admitPosted(
   context: ResourceRequestContext,
-  posted: {
-    readonly kind: GroupVersionKind;
-    readonly object: KubernetesObject;
-    readonly isDryRun: boolean;
-  },
-  { admission }: HandlerParts,
-): Promise<KubernetesObject> {
+  posted: Posted,
+  parts: HandlerParts,
+): Promise<Mutated> {
   const { group, version, resource, name } = context.info;
-  const { kind, object } = posted;
-  const attributes = {
-    ...writeContext(context, posted),
+  const { admission, types } = parts;
+  const write = writeContext(context, posted.options);
+  const object = await withManager(posted, write, parts);
+  const attributes: AdmissionAttributes = {
+    ...write,
     operation: 'create',
     resource: { group, version, resource },
-    kind,
+    kind: posted.kind,
     // Where the URL names nothing, the object does.
     name: name || (object.metadata.name ?? ''),
+    object,
     oldObject: undefined,
-  } as const;
-  const admitted = (await admission.mutate({ ...attributes, object })) ?? object;
-  await admission.validate({ ...attributes, object: admitted });
-  return admitted;
+    options: operationOptions('create', write),
+    versions: singleVersion(types),
+  };
+  return {
+    object: (await admission.mutate(attributes)) ?? object,
+    validate: (valid) => admission.validate({ ...attributes, object: valid }),
+  };
+}
+
+/** Kubernetes records the field manager of every created object, even if it is not stored. */
+function withManager(
+  { kind, object }: Posted,
+  { fieldManager: manager, subresource }: WriteContext,
+  { types, clock }: HandlerParts,
+): Promise<KubernetesObject> {
+  const codec = new KindCodec(types, kind);
+  const mergeTypes = new MergeTypes((name) => types.definition(name));
+  const form: VersionForm = {
+    type: mergeTypes.ofObject({ $ref: types.schemaName(kind) ?? '' }),
+    fromHub: (same) => same,
+    toHub: (same) => same,
+    marshal: (each) => codec.marshal(each),
+  };
+  const owned = { version: () => form, writes: () => true };
+  const owner: Owner = {
+    manager,
+    operation: 'Update',
+    apiVersion: apiVersionOf(kind),
+    subresource,
+  };
+  return withOwners({ kind: owned, owner, now: formatTime(clock.wallMs()) }, undefined, object);
 }

@@ -12,15 +12,8 @@ import type { ScalePaths } from '../../crd/schema';
 import { applyScale, SCALE_KIND } from '../../registry';
 import { decodeObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
-import {
-  bodyTypeOf,
-  toServedForm,
-  toStoredForm,
-  type HandlerParts,
-  type ServedResource,
-} from '../served-resource';
+import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { isForced, parseWriteOptions, type FieldValidation } from '../encoding/write-options';
-import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { writeContext } from './write-context';
@@ -42,12 +35,11 @@ export async function handleApply(
   const isScale = info.subresource === 'scale';
   checkConfiguration(sent, isScale ? SCALE_KIND : kind);
   if (isScale) {
-    const scale = decodeObject(
+    decodeObject(
       context,
       { value: sent, duplicateFields: [] },
       { kind: SCALE_KIND, types: parts.types, fieldValidation: 'Strict', source: 'body' },
     );
-    checkScale(definition, info.name, scale);
   }
   const result = await store.apply(
     info.name,
@@ -55,15 +47,14 @@ export async function handleApply(
       target: updateTarget(definition, info.subresource),
       configuration: isScale ? ofScale(sent, kind, custom?.scale) : sent,
       isForced: isForced(request.query),
-      decode: (object) => {
-        const value = toServedForm(definition, { ...object, metadata: metadataOf(object) });
+      decode: (value) => {
         const decoded = decodeObject(
           context,
           { value, duplicateFields: [] },
           { ...type, types: parts.types, fieldValidation: 'Ignore', source: 'apply' },
         );
         checkUrlMatch(context, resource, decoded);
-        return definition.strategy.applyDefaults(toStoredForm(definition, decoded));
+        return decoded;
       },
     },
     writeContext(context, options),

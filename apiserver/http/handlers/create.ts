@@ -3,17 +3,12 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import { readObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
-import {
-  bodyTypeOf,
-  toServed,
-  toStoredForm,
-  type HandlerParts,
-  type ServedResource,
-} from '../served-resource';
+import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
+import { checkNamespace } from '../../registry';
 import { nameOfPath } from '../../storage';
 import { parseWriteOptions } from '../encoding/write-options';
 import { SERVABLE_OBJECT, showObject } from './show';
-import { checkNamespace, withNamespace, writeContext } from './write-context';
+import { withNamespace, writeContext } from './write-context';
 
 /** Creates the object of the body. */
 export async function handleCreate(
@@ -32,9 +27,7 @@ export async function handleCreate(
   const { namespace } = context.info;
   checkNamespace(definition, body, namespace);
   const object = withNamespace(definition, body, namespace);
-  const prepared = definition.strategy.applyDefaults(toStoredForm(definition, object));
-  const stored = await store.create(prepared, writeContext(context, options));
-  context.record.objectName = nameOfPath(stored.path);
-  const served = toServed(definition, stored);
+  const served = await store.create(object, writeContext(context, options));
+  context.record.objectName = nameOfPath(served.path);
   return showObject(context, representation, { status: 201, served, resource, parts });
 }

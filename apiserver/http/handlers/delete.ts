@@ -4,7 +4,7 @@ import type { Status } from '../../machinery/status';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
 import type { ResourceRequestContext } from '../request-context';
 import { documentResponse, representationFor } from '../encoding/respond';
-import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
+import type { HandlerParts, ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 import { writeContext } from './write-context';
 
@@ -24,8 +24,7 @@ export async function handleDelete(
   if (kind === 'marked' || definition.strategy.returnsDeletedObject) {
     const isAsked = options.orphanDependents === false;
     const status = kind === 'marked' && isAsked ? 202 : 200;
-    const served = toServed(definition, stored);
-    return showObject(context, representation, { status, served, resource, parts });
+    return showObject(context, representation, { status, served: stored, resource, parts });
   }
   const { group, resource: plural } = definition;
   const { uid } = stored.object.metadata;

@@ -2,11 +2,10 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { getFreshness } from '../../machinery/list-options';
-import { scaleOf, scalePrinter } from '../../registry';
+import { checkScalable, scaleOf, scalePrinter } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
-import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
-import { checkScalable } from './scale-check';
+import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 
 /** Answers with the object; `/status` shows the whole object too. */
@@ -18,13 +17,12 @@ export async function handleGet(
   const isScale = context.info.subresource === 'scale';
   const representation = representationFor(context, SERVABLE_OBJECT);
   const freshness = getFreshness(context.request.query.get('resourceVersion') ?? '');
-  const stored = await resource.store.get(
+  const served = await readerOf(context.request, resource, parts).get(
     context.info,
     context.freshness ?? freshness,
     context.signal,
     context.record,
   );
-  const served = toServed(resource.definition, stored);
   if (isScale) {
     checkScalable(resource.definition, served.object);
     const object = scaleOf(served.object, resource.definition.custom?.scale);

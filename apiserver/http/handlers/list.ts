@@ -11,13 +11,7 @@ import { withoutKind, type StoredList } from '../../storage';
 import { isPretty, type Representation, type Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { bytesResponse, representationFor } from '../encoding/respond';
-import {
-  isServedAsStored,
-  toServed,
-  toServedForm,
-  type HandlerParts,
-  type ServedResource,
-} from '../served-resource';
+import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { selectionOf } from './selection';
 import { includeObjectOf, listMetadata } from './show';
 
@@ -37,7 +31,7 @@ export async function handleList(
   const representation = representationFor(context, SERVABLE_LIST);
   const options = parseListOptions(context.request.query);
   const selected = selectList(options);
-  const list = await resource.store.list({
+  const list = await readerOf(context.request, resource, parts).list({
     ...selectionOf(context, resource, options),
     ...selected,
     freshness: context.freshness ?? selected.freshness,
@@ -67,8 +61,7 @@ export function showList(
     }
     return bytesResponse(context, representation, { status: 200, json: Buffer.concat([...body]) });
   }
-  const { definition } = resource;
-  const objects = list.items.map((item) => toServedForm(definition, item.object));
+  const objects = list.items.map((item) => item.object);
   const document: JsonObject =
     form.kind === 'table'
       ? tableOf({
@@ -112,9 +105,7 @@ function* listChunks(
     ),
   ];
   let pendingBytes = 0;
-  const isStoredForm = isServedAsStored(definition);
-  for (const [i, item] of list.items.entries()) {
-    const json = isStoredForm ? item.json : toServed(definition, item).json;
+  for (const [i, { json }] of list.items.entries()) {
     if (i > 0) pending.push(COMMA);
     if (isCustom) pending.push(json);
     else pending.push(OPEN, withoutKind(json));

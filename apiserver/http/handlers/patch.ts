@@ -6,22 +6,14 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
-import { applyScale, scaleOf } from '../../registry';
 import { KindCodec } from '../../schema';
 import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
 import { decodeError } from '../encoding/decode-errors';
 import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../encoding/patch-document';
 import type { ResourceRequestContext } from '../request-context';
-import {
-  bodyTypeOf,
-  toServedForm,
-  toStoredForm,
-  type HandlerParts,
-  type ServedResource,
-} from '../served-resource';
+import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { parseWriteOptions, type FieldValidation } from '../encoding/write-options';
 import { handleApply } from './apply';
-import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { writeContext } from './write-context';
@@ -35,7 +27,6 @@ export async function handlePatch(
   if (bodyMediaType(context) === APPLY_TYPE) return handleApply(context, resource, parts);
   const { definition, store } = resource;
   const { info } = context;
-  const changed = info.subresource === 'scale' ? patchedScale : patched;
   const representation = writtenRepresentation(context);
   const options = parseWriteOptions(context.request.query, 'PatchOptions');
   const type = bodyTypeOf(definition, info.subresource);
@@ -47,11 +38,8 @@ export async function handlePatch(
       target: updateTarget(definition, info.subresource),
       mayCreate: false,
       isPatch: true,
-      apply: (old) => {
-        const served = toServedForm(definition, old ?? { metadata: {} });
-        const object = changed(context, parts, { ...change, served });
-        return Promise.resolve(definition.strategy.applyDefaults(toStoredForm(definition, object)));
-      },
+      apply: (served = { metadata: {} }) =>
+        Promise.resolve(patched(context, parts, { ...change, served })),
     },
     writeContext(context, options),
   );
@@ -93,17 +81,6 @@ function checkPatchedKind(value: JsonObject, type: BodyType): void {
     if (!isApiError(error, 'BadRequest')) throw error;
     throw decodeError({ source: 'patch', kind: type.kind, value }, error.message);
   }
-}
-
-function patchedScale(
-  context: ResourceRequestContext,
-  parts: HandlerParts,
-  change: PatchChange,
-): KubernetesObject {
-  const paths = change.resource.definition.custom?.scale;
-  const scale = patched(context, parts, { ...change, served: scaleOf(change.served, paths) });
-  checkScale(change.resource.definition, context.info.name, scale);
-  return applyScale(change.served, scale, paths);
 }
 
 /** A patch may have removed even the metadata. */

@@ -6,10 +6,10 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import { invalidField } from '../../machinery/field-error';
 import { isTrueAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
-import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
+import type { GroupVersionKind } from '../../machinery/object';
 import { badRequest, invalid } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
-import { bound, checkBinding, evictPod, type RegistryStore } from '../../registry';
+import { bound, checkBinding, checkNamespace, evictPod, type RegistryStore } from '../../registry';
 import { readObject } from '../encoding/body';
 import { deleteOptionsOf } from '../encoding/delete-options';
 import { PLAIN } from '../encoding/negotiate';
@@ -17,8 +17,8 @@ import type { ResourceRequestContext } from '../request-context';
 import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import { parseWriteOptions, type WriteOptions } from '../encoding/write-options';
-import { admitPosted } from './admit-posted';
-import { checkNamespace, withNamespace, writeContext } from './write-context';
+import { admitPosted, type Mutated } from './admit-posted';
+import { withNamespace, writeContext } from './write-context';
 
 /** Where pods are, and what guards them. */
 export interface PodStores {
@@ -50,17 +50,22 @@ async function handleEviction(
   stores: PodStores,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const { body, options } = await readAction(context, { kind: EVICTION, ...stores }, parts);
+  const {
+    object: body,
+    validate,
+    options,
+  } = await readAction(context, { kind: EVICTION, ...stores }, parts);
   if (isTrueAt(body, 'deleteOptions', UNSAFE_DELETION)) {
     const detail = 'can not be set for pod eviction, try after removing the option';
     const cause = invalidField(`deleteOptions.${UNSAFE_DELETION}`, true, detail);
     throw invalid(EVICTION, context.info.name, [{ ...cause }]);
   }
   const wanted = deleteOptionsOf(isJsonObject(body['deleteOptions']) ? body['deleteOptions'] : {});
+  await validate(body);
   const isDryRun = options.isDryRun || wanted.isDryRun;
   const now = formatTime(parts.clock.wallMs());
   const { name } = context.info;
-  await evictPod({ ...stores, now }, name, wanted, writeContext(context, { isDryRun }));
+  await evictPod({ ...stores, now }, name, wanted, writeContext(context, { ...options, isDryRun }));
   return succeeded(context);
 }
 
@@ -69,8 +74,13 @@ async function handleBinding(
   { pods }: PodStores,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const { body, options } = await readAction(context, { kind: BINDING, pods }, parts);
+  const {
+    object: body,
+    validate,
+    options,
+  } = await readAction(context, { kind: BINDING, pods }, parts);
   checkBinding(body);
+  await validate(body);
   const { name = '', uid, resourceVersion } = body.metadata;
   await pods.update(
     name,
@@ -95,23 +105,24 @@ async function handleBinding(
   return succeeded(context);
 }
 
-/** What was posted, after admission. */
+/** What was posted, after mutating admission. */
 async function readAction(
   context: ResourceRequestContext,
   { kind, pods }: { readonly kind: GroupVersionKind; readonly pods: RegistryStore },
   parts: HandlerParts,
-): Promise<{ readonly body: KubernetesObject; readonly options: WriteOptions }> {
+): Promise<Mutated & { readonly options: WriteOptions }> {
   const options = parseWriteOptions(context.request.query, 'CreateOptions');
-  const { fieldValidation, isDryRun } = options;
+  const { fieldValidation } = options;
   const decoding = { types: parts.types, kind, fieldValidation };
   const body = await readObject(context, parts.limits.requestBodyBytesMax, decoding);
   const { name, namespace, isNamed } = context.info;
-  if (isNamed && body.metadata.name !== name) {
-    throw badRequest(`name in URL does not match name in ${kind.kind} object`);
-  }
   checkNamespace(pods.definition, body, namespace);
   const object = withNamespace(pods.definition, body, namespace);
-  return { body: await admitPosted(context, { kind, object, isDryRun }, parts), options };
+  const mutated = await admitPosted(context, { kind, object, options }, parts);
+  if (isNamed && mutated.object.metadata.name !== name) {
+    throw badRequest(`name in URL does not match name in ${kind.kind} object`);
+  }
+  return { ...mutated, options };
 }
 
 function succeeded(context: ResourceRequestContext): ApiResponse {

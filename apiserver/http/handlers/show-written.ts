@@ -5,7 +5,7 @@ import { scaleOf, type UpdateResult } from '../../registry';
 import { PLAIN, type Representation } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { bytesResponse, representationFor } from '../encoding/respond';
-import { toServed, type HandlerParts, type ServedResource } from '../served-resource';
+import type { HandlerParts, ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 
 /** The form of the answer; 406 before anything is written if the client accepts none. */
@@ -26,7 +26,7 @@ export function showWritten(
 ): ApiResponse {
   const { result, resource, parts } = answer;
   const { definition } = resource;
-  const served = toServed(definition, result.stored);
+  const served = result.stored;
   if (context.info.subresource === 'scale') {
     const json = encodeJson(scaleOf(served.object, definition.custom?.scale));
     return bytesResponse(context, representation, { status: 200, json });

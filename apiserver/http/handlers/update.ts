@@ -1,21 +1,18 @@
 /** PUT on an object, its status, its scale, or a namespace's finalize (K43, K46). */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { KubernetesObject } from '../../machinery/object';
-import { badRequest } from '../../machinery/status';
-import { applyScale, type ResourceDefinition, type UpdateTarget } from '../../registry';
+import {
+  checkName,
+  checkNamespace,
+  type ResourceDefinition,
+  type UpdateTarget,
+} from '../../registry';
 import { readObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
-import {
-  bodyTypeOf,
-  toServedForm,
-  toStoredForm,
-  type HandlerParts,
-  type ServedResource,
-} from '../served-resource';
+import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { parseWriteOptions } from '../encoding/write-options';
-import { checkScale } from './scale-check';
 import { showWritten, writtenRepresentation } from './show-written';
-import { checkNamespace, withNamespace, writeContext } from './write-context';
+import { withNamespace, writeContext } from './write-context';
 
 /** Replaces the object, or the part of it that the subresource is about. */
 export async function handleUpdate(
@@ -25,7 +22,6 @@ export async function handleUpdate(
 ): Promise<ApiResponse> {
   const { definition, store } = resource;
   const { info } = context;
-  const isScale = info.subresource === 'scale';
   const representation = writtenRepresentation(context);
   const options = parseWriteOptions(context.request.query, 'UpdateOptions');
   const body = await readObject(context, parts.limits.requestBodyBytesMax, {
@@ -34,14 +30,13 @@ export async function handleUpdate(
     fieldValidation: options.fieldValidation,
   });
   checkUrlMatch(context, resource, body);
-  if (isScale) checkScale(definition, info.name, body);
   const named = withUrlIdentity(context, resource, body);
   const result = await store.update(
     info.name,
     {
       target: updateTarget(definition, info.subresource),
       mayCreate: info.subresource === '' && definition.strategy.allowCreateOnUpdate,
-      apply: (old) => Promise.resolve(changedObject(resource, { old, body: named, isScale })),
+      apply: () => Promise.resolve(named),
     },
     writeContext(context, options),
   );
@@ -54,22 +49,6 @@ export function updateTarget({ strategy }: ResourceDefinition, subresource: stri
   return strategy.parts[subresource] ?? 'object';
 }
 
-function changedObject(
-  { definition }: ServedResource,
-  change: {
-    readonly old: KubernetesObject | undefined;
-    readonly body: KubernetesObject;
-    readonly isScale: boolean;
-  },
-): KubernetesObject {
-  const { old, body, isScale } = change;
-  const object =
-    isScale && old !== undefined
-      ? applyScale(toServedForm(definition, old), body, definition.custom?.scale)
-      : body;
-  return definition.strategy.applyDefaults(toStoredForm(definition, object));
-}
-
 /** K43: what is written must have the URL's name, and no other namespace. */
 export function checkUrlMatch(
   { info }: ResourceRequestContext,
@@ -77,17 +56,7 @@ export function checkUrlMatch(
   object: KubernetesObject,
 ): void {
   checkNamespace(definition, object, info.namespace);
-  const { name = '' } = object.metadata;
-  if (name === '') {
-    throw badRequest(
-      `the name of the object (${info.name} based on URL) was undeterminable: name must be provided`,
-    );
-  }
-  if (name !== info.name) {
-    throw badRequest(
-      `the name of the object (${name}) does not match the name on the URL (${info.name})`,
-    );
-  }
+  checkName(object, info.name);
 }
 
 function withUrlIdentity(

@@ -7,7 +7,7 @@ import { targetLabels } from '../filters/measure';
 import type { Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
-import type { HandlerParts, ServedResource } from '../served-resource';
+import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { watchFrames, type FrameOptions } from '../encoding/watch-stream';
 import { selectionOf } from './selection';
 import { includeObjectOf } from './show';
@@ -46,7 +46,7 @@ export async function handleWatch(
   end.signal.addEventListener('abort', release, { once: true });
   if (context.signal.aborted) abort();
   try {
-    const source = await resource.store.watch({
+    const source = await readerOf(context.request, resource, parts).watch({
       ...selection,
       ...selected,
       timeoutMs,

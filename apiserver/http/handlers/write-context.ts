@@ -1,15 +1,14 @@
 /** What the registry is told about the request that a write belongs to. */
 import type { KubernetesObject } from '../../machinery/object';
-import { badRequest } from '../../machinery/status';
 import { withMetadata, type ResourceDefinition, type WriteContext } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
-import { fieldManagerOf } from '../encoding/write-options';
+import { fieldManagerOf, type WriteOptions } from '../encoding/write-options';
 import { inertWarning } from './inert-kinds';
 
 /** User, namespace and dry run of a request; whoever writes what has no effect is told so. */
 export function writeContext(
   context: ResourceRequestContext,
-  { isDryRun }: { readonly isDryRun: boolean },
+  { isDryRun, sent }: Pick<WriteOptions, 'isDryRun' | 'sent'>,
 ): WriteContext {
   const { info, user, signal, warnings, record } = context;
   const warning = info.verb.startsWith('delete') ? undefined : inertWarning(info);
@@ -23,24 +22,12 @@ export function writeContext(
     verb: info.verb,
     fieldManager: fieldManagerOf(context.request),
     isDryRun,
+    options: sent,
     authorizeCreate: () => context.authorize('create'),
     warn: (text) => warnings.add(text),
     annotate: (name, text) => void (record.annotations[name] = text),
     signal,
   };
-}
-
-/** K42, K43: an object that names a namespace must name the URL's. */
-export function checkNamespace(
-  { isNamespaced }: Pick<ResourceDefinition, 'isNamespaced'>,
-  { metadata }: KubernetesObject,
-  namespace: string,
-): void {
-  const named = metadata.namespace ?? '';
-  if (!isNamespaced || named === '' || named === namespace) return;
-  throw badRequest(
-    'the namespace of the provided object does not match the namespace sent on the request',
-  );
 }
 
 /** The object in the URL's namespace, or without one if its resource has cluster scope. */

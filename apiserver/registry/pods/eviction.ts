@@ -169,6 +169,6 @@ async function spend(
       mayCreate: false,
       apply: (budget = { metadata }) => Promise.resolve(withDisruption(budget, pod, now)),
     },
-    { ...context, subresource: 'status', fieldManager: 'kube-apiserver' },
+    { ...context, subresource: 'status', fieldManager: 'kube-apiserver', options: {} },
   );
 }

@@ -156,7 +156,6 @@ function partErrors(versions: readonly JsonObject[], old: readonly JsonObject[])
   ];
 }
 
-/** Objects of several versions can only be renamed: no webhook is called to convert them. */
 function conversionErrors(spec: JsonObject): Errors {
   const strategy = textAt(spec, 'conversion', 'strategy');
   const webhook = valueAt(spec, 'conversion', 'webhook');
@@ -176,12 +175,7 @@ function conversionErrors(spec: JsonObject): Errors {
     const text = 'required when strategy is set to Webhook';
     return [requiredField(`${at}.webhookClientConfig`, text)];
   }
-  const used = objectsAt(spec, 'versions').filter(
-    (version) => isTrueAt(version, 'served') || isTrueAt(version, 'storage'),
-  );
-  if (used.length < 2) return [];
-  const text = 'keelson does not call conversion webhooks yet: several versions need None';
-  return [invalidField(`${at}.strategy`, strategy, text)];
+  return [];
 }
 
 function preserveErrors(spec: JsonObject): Errors {

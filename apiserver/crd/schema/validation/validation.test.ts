@@ -216,11 +216,9 @@ const definitions: readonly (readonly [string, KubernetesObject, ...string[]])[]
     'spec.selectableFields[1].jsonPath: Invalid value: ".x": is an invalid path: does not refer to a valid field',
   ],
   [
-    'conversion by a webhook',
-    widgetDefinition([{}, {}], {
-      conversion: { strategy: 'Webhook', webhook: { clientConfig: { url: 'https://a.b' } } },
-    }),
-    'spec.conversion.strategy: Invalid value: "Webhook": keelson does not call conversion webhooks yet: several versions need None',
+    'a conversion webhook without an address',
+    widgetDefinition([{}, {}], { conversion: { strategy: 'Webhook' } }),
+    'spec.conversion.webhookClientConfig: Required value: required when strategy is set to Webhook',
   ],
 ];
 

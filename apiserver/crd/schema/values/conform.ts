@@ -71,7 +71,7 @@ interface Place {
 
 interface WalkOptions {
   readonly decodeResourceField?: DecodeResourceField | undefined;
-  /** Leave nulls and defaults as they are. */
+  /** Fill in no defaults, and keep the nulls that one would replace. */
   readonly isPruningOnly?: boolean;
   /** Keep a null that no default replaces, for validation to reject: server-side apply does. */
   readonly keepsNulls?: boolean;
@@ -146,8 +146,9 @@ class Walk {
     return isJsonArray(value) ? this.#list(schema, value, isKept) : value;
   }
 
-  #mayBeNull({ nullable }: StructuralSchema): boolean {
-    return nullable === true || this.#options.isPruningOnly === true;
+  #mayBeNull(schema: StructuralSchema): boolean {
+    if (schema.nullable === true) return true;
+    return this.#options.isPruningOnly === true && schema.default !== undefined;
   }
 
   #list(

@@ -1,0 +1,127 @@
+/** Watches in a served version. Events and bookmarks keep their order. */
+import { assert } from '../../base/assert';
+import {
+  changeKind,
+  everything,
+  objectAtRevision,
+  type SelectionPredicate,
+  type Storage,
+  type StorageWatchEvent,
+  type StoredObject,
+  type WatchRequest,
+} from '../storage';
+import { selectsAfterConversion } from './converted-list';
+import { ReadAhead } from './read-ahead';
+import { sourceOf, type Source, type VersionReader } from './version-reader';
+
+type Events = AsyncIterable<StorageWatchEvent>;
+type ObjectEvent = Exclude<StorageWatchEvent, { kind: 'bookmark' }>;
+
+/** A watch whose reader is replaced when the schema changes. */
+export interface ConvertedWatch {
+  readonly request: WatchRequest;
+  readonly reader: () => VersionReader;
+  /** Aborts the request's signal. */
+  readonly end: () => void;
+}
+
+/** Watches, converts and selects. A failed conversion ends the watch with that error. */
+export async function convertedWatch(storage: Storage, watch: ConvertedWatch): Promise<Events> {
+  const { request, reader } = watch;
+  if (reader().conversion.webhook === undefined) {
+    return convertedLocally(await storage.watch(request), reader);
+  }
+  if (!selectsAfterConversion(reader(), request.predicate)) {
+    return convertedInBatches(await storage.watch(request), watch, everything);
+  }
+  const all = await storage.watch({ ...request, predicate: everything });
+  return convertedInBatches(all, watch, request.predicate);
+}
+
+/** Not a generator, which would cost each event of each watcher several more turns. */
+function convertedLocally(events: Events, reader: () => VersionReader): Events {
+  return {
+    [Symbol.asyncIterator]: () => {
+      const iterator = events[Symbol.asyncIterator]();
+      return {
+        next: async () => {
+          const result = await iterator.next();
+          if (result.done === true || result.value.kind === 'bookmark') return result;
+          const object = reader().readLocally(eventSource(result.value));
+          return { value: withObject(result.value, object), done: false };
+        },
+        return: async () => {
+          await iterator.return?.();
+          return { value: undefined, done: true };
+        },
+      };
+    },
+  };
+}
+
+async function* convertedInBatches(
+  events: Events,
+  { request: { signal }, reader, end }: ConvertedWatch,
+  predicate: SelectionPredicate,
+): Events {
+  const source = events[Symbol.asyncIterator]();
+  const ahead = new ReadAhead(source);
+  try {
+    for (let batch = await ahead.take(); batch.length > 0; batch = await ahead.take()) {
+      yield* await convertBatch(batch, reader(), predicate, signal);
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    // The source cannot return while a read is pending.
+    end();
+    await source.return?.();
+  }
+}
+
+async function convertBatch(
+  events: readonly StorageWatchEvent[],
+  reader: VersionReader,
+  predicate: SelectionPredicate,
+  signal: AbortSignal,
+): Promise<readonly StorageWatchEvent[]> {
+  const sources = events.flatMap((event) => {
+    if (event.kind === 'bookmark') return [];
+    if (predicate.isEverything || event.previous === undefined) return [eventSource(event)];
+    return [eventSource(event), sourceOf(event.previous)];
+  });
+  const objects = await reader.readAll(sources, signal);
+  const converted = new Map(sources.map(({ stored }, index) => [stored, objects[index]]));
+  return events.flatMap((event) => {
+    if (event.kind === 'bookmark') return event;
+    const object = converted.get(event.object);
+    assert(object !== undefined, 'each event was converted', { path: event.object.path });
+    if (predicate.isEverything) return withObject(event, object);
+    const doesMatch = reader.matches(object, predicate);
+    const previous = event.previous && converted.get(event.previous);
+    if (previous === undefined) return doesMatch ? withObject(event, object) : [];
+    const kind = changeKind(reader.matches(previous, predicate), doesMatch);
+    if (kind === undefined) return [];
+    if (kind !== 'deleted') return sharedEvent(kind, object);
+    return { kind, object: objectAtRevision(previous.object, object, reader.conversion.format) };
+  });
+}
+
+function eventSource({ kind, object }: ObjectEvent): Source {
+  return sourceOf(object, kind === 'deleted' ? 'deleted' : 'current');
+}
+
+function withObject(event: ObjectEvent, object: StoredObject): ObjectEvent {
+  return object === event.object ? event : sharedEvent(event.kind, object);
+}
+
+const lastEvents = new WeakMap<StoredObject, ObjectEvent>();
+
+/** Watchers that get the same event value share its encoded frame (K20). */
+function sharedEvent(kind: ObjectEvent['kind'], object: StoredObject): ObjectEvent {
+  const known = lastEvents.get(object);
+  if (known?.kind === kind) return known;
+  const event = { kind, object };
+  lastEvents.set(object, event);
+  return event;
+}

@@ -1,0 +1,135 @@
+/**
+ * A resource's storage as one served version sees it (K78, K89). All versions share one watch
+ * cache, which holds objects as they are stored, so filling it never depends on a webhook.
+ */
+import { childSignal } from '../../base/async/child-signal';
+import type { GroupResource, KubernetesObject } from '../machinery/object';
+import {
+  objectAtRevision,
+  type Freshness,
+  type ListRequest,
+  type Preconditions,
+  type ReadTrace,
+  type Storage,
+  type StorageWatchEvent,
+  type StoredList,
+  type StoredObject,
+  type UpdateFunction,
+  type WatchRequest,
+  type WriteOptions,
+} from '../storage';
+import type { StorageConversion } from './conversion';
+import type { ConversionCache } from './conversion-cache';
+import { convertedList } from './converted-list';
+import { convertedWatch } from './converted-watch';
+import { sourceOf, VersionReader } from './version-reader';
+
+/** Takes and returns objects of one version. */
+export class ConvertingStorage implements Storage {
+  readonly resource: GroupResource;
+  readonly #storage: Storage;
+  readonly #cache: ConversionCache;
+  readonly #watches = new Set<() => void>();
+  #reader: VersionReader;
+
+  constructor(storage: Storage, conversion: StorageConversion, cache: ConversionCache) {
+    this.resource = storage.resource;
+    this.#storage = storage;
+    this.#cache = cache;
+    this.#reader = new VersionReader(conversion, cache.newPartition());
+  }
+
+  /** Forgets what was converted. Watches continue, so this must not add or remove the webhook. */
+  replaceConversion(conversion: StorageConversion): void {
+    this.#reader = new VersionReader(conversion, this.#cache.newPartition());
+  }
+
+  /** Ends all watches without an error, so that their clients resume them. */
+  endWatches(): void {
+    for (const end of [...this.#watches]) end();
+  }
+
+  isReady(): boolean {
+    return this.#storage.isReady();
+  }
+
+  whenReady(signal?: AbortSignal): Promise<void> {
+    return this.#storage.whenReady(signal);
+  }
+
+  problem(): string | undefined {
+    return this.#storage.problem();
+  }
+
+  async create(
+    path: string,
+    object: KubernetesObject,
+    options: WriteOptions = {},
+  ): Promise<StoredObject> {
+    const converted = await this.#toStorage(object, options);
+    return this.#written(await this.#storage.create(path, converted, options), options);
+  }
+
+  async get(
+    path: string,
+    freshness: Freshness,
+    signal?: AbortSignal,
+    trace?: ReadTrace,
+  ): Promise<StoredObject | undefined> {
+    const stored = await this.#storage.get(path, freshness, signal, trace);
+    return stored && this.#reader.read(sourceOf(stored), signal);
+  }
+
+  list(request: ListRequest): Promise<StoredList> {
+    return convertedList(this.#storage, this.#reader, request);
+  }
+
+  async guaranteedUpdate(
+    path: string,
+    preconditions: Preconditions,
+    update: UpdateFunction,
+    options: WriteOptions = {},
+  ): Promise<StoredObject> {
+    const updateStored: UpdateFunction = async (stored) => {
+      const current = stored && (await this.#reader.read(sourceOf(stored), options.signal));
+      const result = await update(current);
+      return { ...result, object: await this.#toStorage(result.object, options) };
+    };
+    const stored = await this.#storage.guaranteedUpdate(path, preconditions, updateStored, options);
+    return this.#written(stored, options);
+  }
+
+  async delete(
+    path: string,
+    preconditions: Preconditions,
+    validate: (current: StoredObject) => Promise<void>,
+    options: WriteOptions = {},
+  ): Promise<StoredObject> {
+    let converted: StoredObject | undefined;
+    const validateStored = async (stored: StoredObject): Promise<void> => {
+      const current = await this.#reader.read(sourceOf(stored), options.signal);
+      converted = current === stored ? undefined : current;
+      await validate(current);
+    };
+    const deleted = await this.#storage.delete(path, preconditions, validateStored, options);
+    if (converted === undefined) return deleted;
+    return objectAtRevision(converted.object, deleted, this.#reader.conversion.format);
+  }
+
+  watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
+    const { signal, end } = childSignal(request.signal);
+    if (!signal.aborted) this.#watches.add(end);
+    signal.addEventListener('abort', () => this.#watches.delete(end), { once: true });
+    const reader = (): VersionReader => this.#reader;
+    return convertedWatch(this.#storage, { request: { ...request, signal }, reader, end });
+  }
+
+  #toStorage(object: KubernetesObject, { signal }: WriteOptions): Promise<KubernetesObject> {
+    return this.#reader.conversion.toStorage?.(object, signal) ?? Promise.resolve(object);
+  }
+
+  #written(stored: StoredObject, { dryRun, signal }: WriteOptions): Promise<StoredObject> {
+    const source = dryRun === true ? { stored, key: undefined } : sourceOf(stored);
+    return this.#reader.read(source, signal);
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Conversion between the versions of one CRD (K89). A stored object gets the defaults of the
+ * version that it was stored in, is converted, and is pruned by the schema of the target version.
+ * Without a webhook, converting changes only `apiVersion`.
+ */
+import { assert } from '../../../base/assert';
+import type { StorageConversion } from '../../conversion';
+import { selectableFieldsOf } from '../../machinery/field-selector';
+import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
+import { withMetadata, type ResourceDefinition, type ResourceVersions } from '../../registry';
+import type { StructuralSchema } from '../../schema';
+import { untypedFormat } from '../../storage';
+import { conform, pruned, type CustomResourceDefinition } from '../schema';
+import type { ConversionWebhooks } from './conversion-webhooks';
+
+/** The versions of a CRD in one of its states. */
+export class CustomVersions implements ResourceVersions {
+  readonly all: readonly ResourceDefinition[];
+  readonly #crd: CustomResourceDefinition;
+  readonly #webhooks: ConversionWebhooks;
+  readonly #schemas: ReadonlyMap<string | undefined, StructuralSchema>;
+  readonly #storageApiVersion: string;
+
+  constructor(
+    crd: CustomResourceDefinition,
+    all: readonly ResourceDefinition[],
+    webhooks: ConversionWebhooks,
+  ) {
+    this.all = all;
+    this.#crd = crd;
+    this.#webhooks = webhooks;
+    const { group, versions } = crd;
+    this.#schemas = new Map(versions.map(({ name, schema }) => [`${group}/${name}`, schema]));
+    this.#storageApiVersion = `${group}/${versions.find(({ isStored }) => isStored)?.name ?? ''}`;
+  }
+
+  convert(
+    object: KubernetesObject,
+    to: ResourceDefinition,
+    signal?: AbortSignal,
+  ): Promise<KubernetesObject> {
+    return this.#convert(object, apiVersionOf(to), signal);
+  }
+
+  /**
+   * A stored object under the current schema of its own version. If that version was removed from
+   * the CRD, the object stays readable as one of the storage version.
+   */
+  defaulted(stored: KubernetesObject): KubernetesObject {
+    const isKnown = this.#schemas.has(stored.apiVersion);
+    const object = isKnown ? stored : { ...stored, apiVersion: this.#storageApiVersion };
+    return conform(this.#schemaOf(object), object).object as KubernetesObject;
+  }
+
+  /** How a served version reads and writes storage. */
+  storageConversion(version: ResourceDefinition): StorageConversion {
+    const apiVersion = apiVersionOf(version);
+    const { webhook, isNamespaced } = this.#crd;
+    const declared = version.custom?.selectableFields;
+    return {
+      apiVersion,
+      format: untypedFormat,
+      fromStorage: (stored) => {
+        const object = this.defaulted(stored);
+        if (object.apiVersion === apiVersion || webhook !== undefined) return object;
+        return this.#pruned({ ...object, apiVersion });
+      },
+      toStorage: async (object, signal) => {
+        if (apiVersion === this.#storageApiVersion) return object;
+        return this.#pruned(await this.#convert(asStored(object), this.#storageApiVersion, signal));
+      },
+      webhook: webhook && {
+        selectable: selectableFieldsOf(version, { isNamespaced, declared }),
+        convert: async (objects, signal) => {
+          const request = { crd: this.#crd, objects: objects.map(asStored), apiVersion, signal };
+          return (await this.#webhooks.convert(request)).map((each) => this.#pruned(each));
+        },
+      },
+    };
+  }
+
+  async #convert(
+    object: KubernetesObject,
+    apiVersion: string,
+    signal: AbortSignal | undefined,
+  ): Promise<KubernetesObject> {
+    const crd = this.#crd;
+    if (object.apiVersion === apiVersion) return object;
+    if (crd.webhook === undefined) return { ...object, apiVersion };
+    const [result] = await this.#webhooks.convert({ crd, objects: [object], apiVersion, signal });
+    assert(result !== undefined, 'a conversion returns every object', { apiVersion });
+    return result;
+  }
+
+  #pruned(object: KubernetesObject): KubernetesObject {
+    return pruned(this.#schemaOf(object), object) as KubernetesObject;
+  }
+
+  #schemaOf({ apiVersion }: KubernetesObject): StructuralSchema {
+    const schema = this.#schemas.get(apiVersion);
+    assert(schema !== undefined, 'each version of a CRD has a schema', { apiVersion });
+    return schema;
+  }
+}
+
+/** Kubernetes converts the stored value, which has no resourceVersion. */
+function asStored(object: KubernetesObject): KubernetesObject {
+  return withMetadata(object, { resourceVersion: undefined });
+}

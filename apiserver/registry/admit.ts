@@ -1,0 +1,157 @@
+/**
+ * The registry's calls of admission. Objects come and go in the hub version, and plugins see them
+ * as the request does: in its version, or as a Scale.
+ */
+import type { AdmissionAttributes } from '../admission';
+import { readManagedFields } from '../apply';
+import type { JsonObject, KubernetesObject } from '../machinery/object';
+import { admissionVersions } from './admission-versions';
+import { checkNamespace, withMetadata } from './object-meta';
+import { scaleManagedFields } from './ownership';
+import { applyScale, checkScale, SCALE_KIND, scaleOf } from './scale';
+import type { StoreParts, WriteContext } from './store-parts';
+import { fromHub, toHub } from './versions';
+
+/** A create, which has no `old`, or an update. */
+export interface AdmittedWrite {
+  readonly name: string;
+  readonly object: KubernetesObject;
+  readonly old?: KubernetesObject | undefined;
+}
+
+/** Admits everything unchanged. */
+export const NO_ADMISSION: StoreParts['admission'] = {
+  mutate: ({ object }) => Promise.resolve(object),
+  validate: () => Promise.resolve(),
+};
+
+const OPTIONS_KINDS = { create: 'CreateOptions', update: 'UpdateOptions', delete: 'DeleteOptions' };
+
+type Operation = keyof typeof OPTIONS_KINDS;
+
+/** The options of an operation. A patch has those of the create or update that it turns into. */
+export function operationOptions(operation: Operation, { options }: WriteContext): JsonObject {
+  return { kind: OPTIONS_KINDS[operation], apiVersion: 'meta.k8s.io/v1', ...options };
+}
+
+/** A hub object as the request sees it. */
+export function requestView(
+  { definition }: StoreParts,
+  { subresource }: WriteContext,
+  object: KubernetesObject,
+): KubernetesObject {
+  if (subresource === 'scale') return scaleOf(object, definition.custom?.scale);
+  return fromHub(definition, object);
+}
+
+/** Returns the object after mutating admission. */
+export async function admitMutating(
+  parts: StoreParts,
+  context: WriteContext,
+  write: AdmittedWrite,
+): Promise<KubernetesObject> {
+  const attributes = writeAttributes(parts, context, write);
+  const mutated = await parts.admission.mutate(attributes);
+  if (mutated === undefined || mutated === attributes.object) return write.object;
+  checkNamespace(parts.definition, mutated, context.namespace);
+  return withValidManagedFields(toHub(parts.definition, mutated), write.object, context);
+}
+
+/** The same for `/scale`. Plugins see the Scale as sent, with the managers of its replicas. */
+export async function admitMutatingScale(
+  parts: StoreParts,
+  context: WriteContext,
+  write: AdmittedWrite & { readonly old: KubernetesObject },
+  sent: KubernetesObject = requestView(parts, context, write.object),
+): Promise<KubernetesObject> {
+  const { name, object, old } = write;
+  const managedFields = scaleManagedFields(parts, context, write);
+  const scale = withMetadata(sent, { managedFields: managedFields.object });
+  const mutated = await parts.admission.mutate({
+    ...attributesOf(parts, context, 'update', name),
+    object: scale,
+    oldObject: withMetadata(requestView(parts, context, old), { managedFields: managedFields.old }),
+  });
+  checkScale(parts.definition, name, mutated ?? scale);
+  return applyScale(object, mutated ?? scale, parts.definition.custom?.scale);
+}
+
+/** Rejects if validating admission denies the write. */
+export function admitValidating(
+  parts: StoreParts,
+  context: WriteContext,
+  write: AdmittedWrite,
+): Promise<void> {
+  return parts.admission.validate(writeAttributes(parts, context, write));
+}
+
+/** Runs both phases for a deletion. Items of a collection are admitted without a name. */
+export async function admitDeletion(
+  parts: StoreParts,
+  context: WriteContext,
+  old: KubernetesObject,
+): Promise<void> {
+  const name = context.verb === 'deletecollection' ? '' : (old.metadata.name ?? '');
+  const attributes = {
+    ...attributesOf(parts, context, 'delete', name),
+    oldObject: requestView(parts, context, old),
+  };
+  await parts.admission.mutate(attributes);
+  await parts.admission.validate(attributes);
+}
+
+function writeAttributes(
+  parts: StoreParts,
+  context: WriteContext,
+  { name, object, old }: AdmittedWrite,
+): AdmissionAttributes {
+  return {
+    ...attributesOf(parts, context, old === undefined ? 'create' : 'update', name),
+    object: requestView(parts, context, object),
+    oldObject: old && requestView(parts, context, old),
+  };
+}
+
+function attributesOf(
+  parts: StoreParts,
+  context: WriteContext,
+  operation: Operation,
+  name: string,
+): AdmissionAttributes {
+  const { group, version, resource, kind } = parts.definition;
+  return {
+    operation,
+    name,
+    object: undefined,
+    oldObject: undefined,
+    resource: { group, version, resource },
+    subresource: context.subresource,
+    kind: context.subresource === 'scale' ? SCALE_KIND : { group, version, kind },
+    namespace: context.namespace,
+    user: context.user,
+    verb: context.verb,
+    isDryRun: context.isDryRun,
+    options: operationOptions(operation, context),
+    signal: context.signal,
+    versions: admissionVersions(parts, context),
+    warn: context.warn,
+    annotate: context.annotate,
+  };
+}
+
+/** Admission may edit managedFields, but an edit that corrupts them is undone with a warning. */
+function withValidManagedFields(
+  mutated: KubernetesObject,
+  original: KubernetesObject,
+  { warn }: WriteContext,
+): KubernetesObject {
+  const { managedFields } = original.metadata;
+  if (mutated.metadata['managedFields'] === managedFields) return mutated;
+  const entries = readManagedFields(mutated.metadata['managedFields']);
+  if (!('invalid' in entries)) return mutated;
+  warn(
+    '.metadata.managedFields was in an invalid state after admission; this could be caused by ' +
+      `an outdated mutating admission controller; please fix your requests: ${entries.invalid}`,
+  );
+  return withMetadata(mutated, { managedFields });
+}
