@@ -5,14 +5,17 @@
 import { Command } from 'commander';
 import { packageVersion } from '../base/node/package-info';
 import { registerApiServer } from './commands/apiserver/command';
+import { registerCerts } from './commands/certs/command';
 import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
+import { registerInit } from './commands/init/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerMember } from './commands/member/command';
 import { registerMigrate } from './commands/migrate/command';
 import { registerReplica } from './commands/replica/command';
+import { registerServe } from './commands/serve/command';
 import { registerSnapshot } from './commands/snapshot/command';
 import { registerStatus } from './commands/status/command';
 import { registerTransfer } from './commands/transfer-leadership/command';
@@ -45,6 +48,9 @@ export function buildProgram(): Command {
   registerUp(program);
   registerDown(program);
   registerDemo(program);
+  registerInit(program);
+  registerServe(program);
+  registerCerts(program);
   registerStatus(program);
   registerTransfer(program);
   registerMember(program);

@@ -15,8 +15,8 @@ import { renderKubeconfig, type KubeconfigOptions } from './kubeconfig-text';
 const MARK = '# Written by keelson up, which keeps it current. Change it with `kubectl config`.';
 const USER = 'keelson-admin';
 
-/** Entries of ours, also of an earlier start that had more API servers. */
-const OWN_NAME = /^keelson(-admin|-apiserver-\d+)?$/;
+/** Entries of ours, also of an earlier start that had other API servers or machines. */
+const OWN_NAME = /^keelson(-admin|-apiserver-\d+|@[a-z0-9-]+)?$/;
 
 /** The parts of a kubeconfig that a change of kubectl may be in; it writes null for none. */
 interface Kubeconfig {

@@ -100,7 +100,11 @@ t.test('a configuration error ends the start although restarts are on', async (t
   const member = dataPaths(options.dataDir).member('replica-1');
   mkdirSync(member, { recursive: true });
   writeFileSync(join(member, 'member.json'), '{');
-  await t.rejects(startCluster({ ...options, apiservers: 0 }), /member.json is corrupt/);
+  const lines: string[] = [];
+  const log = (line: string) => lines.push(line);
+  await t.rejects(startCluster({ ...options, apiservers: 0 }, { log }), /member.json is corrupt/);
+  t.match(lines.join(), /failed to start/);
+  t.notMatch(lines.join(), /retrying/);
 });
 
 t.test('an etcd that is down is retried, one that rejects the client is not', async (t) => {

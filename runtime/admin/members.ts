@@ -1,6 +1,7 @@
 /**
  * Membership changes (Raft §4). For a supervised cluster they also update `cluster.json` and the
- * certificates; the supervisor follows that file to start and stop processes.
+ * certificates; the supervisor follows that file to start and stop processes. For a cluster on
+ * several machines they update the admin directory and its bundles.
  */
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
@@ -19,6 +20,9 @@ import {
   updateClusterFile,
   type ClusterMember,
 } from '../data-dir/data-directory';
+import { checkAuthorities } from '../machines/admin-directory';
+import { recordChange, type MembershipChange } from '../machines/membership';
+import { checkMember } from '../machines/plan';
 import type { StoreOptions } from '../options';
 import { ensureMemberCertificate } from '../pki/pki';
 import { openStoreAccess } from '../store-access';
@@ -32,21 +36,30 @@ export function listMembers(options: StoreOptions): Promise<MemberList> {
   return withClient(options, askLeader);
 }
 
+/** What is needed to start a member that was added. */
+export interface AddedMember {
+  readonly list: MemberList;
+  readonly clusterId: string;
+  readonly hasBundle: boolean;
+}
+
 /** Adds a learner: it gets a snapshot, and no vote until it is promoted. */
 export async function addMember(
   name: string,
   options: StoreOptions & { readonly address?: string },
-): Promise<MemberList> {
-  const isByDirectory = options.endpoints === undefined;
-  if (isByDirectory) checkMemberName(name);
+): Promise<AddedMember> {
+  const layout = layoutOf(options);
+  // What can fail on this machine fails before the cluster knows the member.
+  if (layout === 'local') checkMemberName(name);
+  if (layout === 'machines') await checkMachine(name, options);
   return withClient(options, async (client) => {
-    const before = await client.memberList();
-    const wanted = await newMember(name, options, before);
-    // What can fail on this machine fails before the cluster knows the member.
-    if (isByDirectory) await makeCertificate(options.dataDir, wanted);
-    const after = await untilFree(() => client.memberAdd(wanted));
-    if (isByDirectory) noteAdded(options.dataDir, wanted);
-    return after;
+    const { clusterId } = await client.status();
+    const wanted = await newMember(name, options, await client.memberList());
+    if (layout === 'local') await makeCertificate(options.dataDir, wanted);
+    const list = await untilFree(() => client.memberAdd(wanted));
+    if (layout === 'local') noteAdded(options.dataDir, wanted);
+    if (layout === 'machines') await noteMachine(options, { kind: 'add', name, list });
+    return { list, clusterId, hasBundle: layout === 'machines' };
   });
 }
 
@@ -70,13 +83,14 @@ export async function promoteMember(
 
 /** Removes a member for good: its id is never used again. */
 export async function removeMember(name: string, options: StoreOptions): Promise<MemberList> {
-  const isByDirectory = options.endpoints === undefined;
+  const layout = layoutOf(options);
   const list = await withClient(options, async (client) => {
     const before = await client.memberList();
     const memberId = removedId(before, name, options);
     return untilFree(() => client.memberRemove(memberId));
   });
-  if (isByDirectory) noteRemoved(options.dataDir, name);
+  if (layout === 'local') noteRemoved(options.dataDir, name);
+  if (layout === 'machines') await noteMachine(options, { kind: 'remove', name, list });
   return list;
 }
 
@@ -85,10 +99,37 @@ export async function moveMember(
   name: string,
   options: StoreOptions & { readonly address: string },
 ): Promise<MemberList> {
-  return withClient(options, async (client) => {
+  const layout = layoutOf(options);
+  if (layout === 'machines') await checkMachine(name, options);
+  const list = await withClient(options, async (client) => {
     const { memberId } = memberOf(await client.memberList(), name);
     return untilFree(() => client.memberMove(memberId, options.address));
   });
+  if (layout === 'machines') await noteMachine(options, { kind: 'move', name, list });
+  return list;
+}
+
+/** Which files a change has to update; none if the cluster is named by its endpoints. */
+function layoutOf({ endpoints, dataDir }: StoreOptions): 'endpoints' | 'local' | 'machines' {
+  if (endpoints !== undefined) return 'endpoints';
+  return requireClusterFile(dataPaths(dataDir)).machines === undefined ? 'local' : 'machines';
+}
+
+async function checkMachine(
+  name: string,
+  { dataDir, address }: StoreOptions & { readonly address?: string },
+): Promise<void> {
+  if (address === undefined) {
+    throw new CommandError(`Adding ${name} to a cluster on several machines requires --address.`);
+  }
+  const paths = dataPaths(dataDir);
+  const cluster = requireClusterFile(paths);
+  checkMember(cluster, { name, address });
+  await checkAuthorities(paths, cluster, new RealClock().wallMs());
+}
+
+function noteMachine({ dataDir }: StoreOptions, change: MembershipChange): Promise<void> {
+  return recordChange(dataPaths(dataDir), change, new RealClock().wallMs());
 }
 
 /** The list of the leader if it answers soon: how far each member is, it alone knows. */

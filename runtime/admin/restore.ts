@@ -1,26 +1,27 @@
-/**
- * Creates a cluster's data directory from a snapshot. It is built under a temporary name and
- * renamed at the end, so an interrupted restore leaves nothing that looks like a cluster.
- */
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { dirname } from 'node:path';
+/** Creates a cluster from a snapshot: a local data directory, or bundles for several machines. */
+import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealDisk, systemRandom } from '../../base/node';
+import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { planRestore, restoreMember } from '../../store/backup/restore';
 import { LOOPBACK } from '../cluster/options';
+import { buildDirectory } from '../data-dir/build-directory';
 import {
   dataPaths,
   makePrivateDirectory,
   newCluster,
   writeClusterFile,
+  type ClusterFile,
 } from '../data-dir/data-directory';
 import { writeMemberFile } from '../data-dir/member-file';
+import { bundleDirectory, createAdminDirectory } from '../machines/admin-directory';
+import { planCluster, type MachinesOptions } from '../machines/plan';
 import { withMemberStorage } from './offline-member';
 
 /** Options of {@link restoreCluster}. */
-export interface RestoreOptions {
+export interface RestoreOptions extends Partial<MachinesOptions> {
   readonly dataDir: string;
+  /** Of a local cluster; unused with `members`. */
   readonly replicas: number;
   readonly bumpRevision: number;
 }
@@ -28,7 +29,7 @@ export interface RestoreOptions {
 /** The new cluster. */
 export interface RestoredCluster {
   readonly root: string;
-  readonly clusterId: string;
+  readonly cluster: ClusterFile;
   readonly keys: number;
   readonly revision: number;
 }
@@ -41,14 +42,15 @@ export async function restoreCluster(
 ): Promise<RestoredCluster> {
   installNativeCrc32();
   const { root } = dataPaths(options.dataDir);
-  const building = dataPaths(`${root}.restoring`);
-  checkTarget(root, building.root);
-  const plan = await planRestore(path, options.bumpRevision, onProgress);
-  const cluster = await newCluster(options.replicas, LOOPBACK, systemRandom().random);
-  makePrivateDirectory(building.root);
-  try {
+  const cluster = await restoredCluster(options);
+  const isLocal = cluster.machines === undefined;
+  return buildDirectory(root, 'restore', async (building) => {
+    const plan = await planRestore(path, options.bumpRevision, onProgress);
+    if (isLocal) writeClusterFile(building, cluster);
+    else await createAdminDirectory(building, cluster, new RealClock().wallMs());
     for (const { memberId, name } of cluster.members) {
-      const directory = building.member(name);
+      const parent = isLocal ? building : dataPaths(bundleDirectory(building.root, name));
+      const directory = parent.member(name);
       const identity = { clusterId: cluster.clusterId, memberId, name };
       makePrivateDirectory(directory);
       await withMemberStorage(directory, identity, (member) =>
@@ -57,29 +59,22 @@ export async function restoreCluster(
         ),
       );
       writeMemberFile(directory, identity);
+      await new RealDisk(parent.root).syncDirectory('');
     }
-    // They have their logs: an empty directory from now on is lost data (R66).
-    const members = cluster.members.map((member) => ({ ...member, hasStarted: true }));
-    writeClusterFile(building, { ...cluster, members });
-    await new RealDisk(building.root).syncDirectory('');
-    renameSync(building.root, root);
-    await new RealDisk(dirname(root)).syncDirectory('');
-  } catch (error) {
-    rmSync(building.root, { recursive: true, force: true });
-    throw error;
-  }
-  return { root, clusterId: cluster.clusterId, keys: plan.keys, revision: plan.revision };
+    return { root, cluster, keys: plan.keys, revision: plan.revision };
+  });
 }
 
-function checkTarget(root: string, building: string): void {
-  if (existsSync(building)) {
-    throw new CommandError(
-      `Cannot restore into ${root}: ${building} exists, so another restore is running or was ` +
-        'interrupted. If none is running, delete that directory.',
-    );
+async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {
+  const { members, apiPort, tlsSan, loadBalancer } = options;
+  if (members === undefined && (apiPort ?? tlsSan ?? loadBalancer) !== undefined) {
+    throw new CommandError('--api-port, --load-balancer and --tls-san require --members.');
   }
-  if (!existsSync(root) || readdirSync(root).length === 0) return;
-  throw new CommandError(
-    `Data directory ${root} is not empty; nothing was changed. Restore into a new --data-dir.`,
-  );
+  const { random } = systemRandom();
+  const cluster =
+    members === undefined
+      ? await newCluster(options.replicas, LOOPBACK, random)
+      : planCluster(randomHexId(random), { ...options, members });
+  // They have their logs: an empty directory from now on is lost data (R66).
+  return { ...cluster, members: cluster.members.map((each) => ({ ...each, hasStarted: true })) };
 }

@@ -1,7 +1,29 @@
 /** Under which address an API server tells the cluster of itself. */
+import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
-import type { networkInterfaces } from 'node:os';
-import { parseAddress, type HostPort } from '../../base/node';
+import { networkInterfaces } from 'node:os';
+import { formatAddress, parseAddress, type HostPort } from '../../base/node';
+
+/**
+ * Endpoints hold IP addresses, so a host name is resolved. If `advertise` resolves to nothing that
+ * others can reach, as a machine's own name often does, the listen address is used.
+ */
+export async function resolveAdvertised(
+  listen: string,
+  advertise = listen,
+): Promise<HostPort | undefined> {
+  for (const candidate of new Set([advertise, listen])) {
+    const { host, port } = parseAddress(candidate) as HostPort;
+    const resolved = await lookup(host).catch(() => undefined);
+    if (resolved === undefined) continue;
+    const found = advertisedAddress(
+      formatAddress({ host: resolved.address, port }),
+      networkInterfaces(),
+    );
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
 
 /**
  * The address of a listener as others see it; one that listens everywhere has that of the first

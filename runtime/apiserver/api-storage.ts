@@ -4,7 +4,7 @@ import { createKvClient } from '../../store/wire';
 import { checkEtcdAccess } from '../etcd/check-access';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type { StoreOptions } from '../options';
-import { CertificateReloader } from '../pki/certificate-reloader';
+import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../store-access';
 
@@ -13,8 +13,6 @@ export interface ApiStorage {
   readonly kv: Kv;
   /** Rejects if the storage does not accept this server's credentials. */
   checkAccess?(): Promise<void>;
-  /** Reads the certificate files again, after they were renewed. */
-  renew(): void;
   close(): void;
 }
 
@@ -22,9 +20,12 @@ export interface ApiStorage {
 export function openApiStorage(
   options: StorageOptions & StoreOptions,
   context: ServiceContext,
+  certificates: CertificateLoader,
 ): ApiStorage {
   const servers = etcdServersOf(options);
-  return servers === undefined ? replicas(options, context) : etcd(servers, context);
+  return servers === undefined
+    ? replicas(options, context, certificates)
+    : etcd(servers, context, certificates);
 }
 
 /**
@@ -33,8 +34,11 @@ export function openApiStorage(
  */
 const REQUEST_TIMEOUT_MS = 4_500;
 
-function replicas(options: StoreOptions, { clock, random, logger }: ServiceContext): ApiStorage {
-  const certificates = new CertificateReloader({ clock, logger });
+function replicas(
+  options: StoreOptions,
+  { clock, random, logger }: ServiceContext,
+  certificates: CertificateLoader,
+): ApiStorage {
   const { network, endpoints } = openStoreAccess(options, certificates);
   const kv = createKvClient({
     network,
@@ -45,28 +49,22 @@ function replicas(options: StoreOptions, { clock, random, logger }: ServiceConte
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
   });
-  return {
-    kv,
-    renew: () => certificates.check(),
-    close: () => {
-      certificates.close();
-      kv.close();
-    },
-  };
+  return { kv, close: () => kv.close() };
 }
 
-function etcd(servers: EtcdServers, context: ServiceContext): ApiStorage {
+function etcd(
+  servers: EtcdServers,
+  context: ServiceContext,
+  certificates: CertificateLoader,
+): ApiStorage {
   const { openEtcd, EtcdCompactor } = require('../etcd/client') as typeof import('../etcd/client');
   const { clock, random, logger } = context;
-  const certificates = new CertificateReloader(context);
   const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger }, certificates);
   const compactor = new EtcdCompactor({ kv, clock, logger });
   return {
     kv,
     checkAccess: () => checkEtcdAccess(kv, clock),
-    renew: () => certificates.check(),
     close: () => {
-      certificates.close();
       compactor.stop();
       kv.close();
     },

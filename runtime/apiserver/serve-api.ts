@@ -2,7 +2,6 @@
  * Puts the Kubernetes API on a TLS port, over any store. A durable API server and the in-memory
  * server differ only in where their store and credentials come from; all features are wired here.
  */
-import { networkInterfaces } from 'node:os';
 import { standardPlugins, type AdmissionPlugin } from '../../apiserver/admission';
 import {
   createApiServer,
@@ -38,7 +37,7 @@ import {
 import type { Kv } from '../../store';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
 import type { Defer, ServiceContext } from '../service';
-import { advertisedAddress } from './advertised';
+import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
@@ -47,6 +46,8 @@ import { openEncryption } from './encryption-file';
 export interface ServeApiOptions extends AccessOptions, ApiFeatureOptions, ApiFileOptions {
   readonly name: string;
   readonly listen: string;
+  /** `host:port` for the endpoints of the `kubernetes` Service. Default: from `listen`. */
+  readonly advertise?: string;
   readonly tokenFile?: string;
   readonly cache: boolean;
 }
@@ -107,7 +108,7 @@ export async function serveApi(
   const address = await listen(http, options.listen);
   defer(() => http.close());
   defer(() => api.close());
-  const advertised = advertisedAddress(address, networkInterfaces());
+  const advertised = await resolveAdvertised(address, options.advertise);
   await Promise.all([backend.checkAccess?.(), api.start(advertised)]);
   return { api, http, address };
 }

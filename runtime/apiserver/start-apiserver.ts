@@ -3,18 +3,16 @@ import { ServiceAccountTokens } from '../../apiserver/auth';
 import { CommandError } from '../../base/failure';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
-import type { StoreOptions } from '../options';
+import { CertificateReloader } from '../pki/certificate-reloader';
 import { pkiPaths, readPem } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { openApiStorage } from './api-storage';
 import { checkApiFeatures, checkApiFiles } from './check-options';
-import { serveApi, type ServeApiOptions, type ServingCertificates } from './serve-api';
+import { serveApi, type ServeApiOptions } from './serve-api';
+import { loadServing, type ServingOptions } from './serving-certificates';
 
 /** Options of {@link startApiServer}. */
-export interface StartApiServerOptions extends ServeApiOptions, StoreOptions, StorageOptions {
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly clientCa?: string;
+export interface StartApiServerOptions extends ServeApiOptions, ServingOptions, StorageOptions {
   readonly serviceAccountIssuer: string;
   readonly serviceAccountSigningKeyFile?: string;
   readonly serviceAccountKeyFile?: readonly string[];
@@ -37,38 +35,24 @@ async function assemble(
   checkApiFeatures(options);
   checkApiFiles(options);
   const tokens = openServiceAccountTokens(options);
-  const storage = openApiStorage(options, context);
+  const certificates = new CertificateReloader(context);
+  defer(() => certificates.close());
+  const storage = openApiStorage(options, context, certificates);
   defer(() => storage.close());
+  const serving = loadServing(options, certificates);
   const backend = {
     kv: storage.kv,
-    serving: readServing(options),
+    serving: serving.initial,
     tokens,
     checkAccess: () => storage.checkAccess?.(),
   };
   const { api, http, address } = await serveApi(options, backend, context, defer);
+  serving.attach(http);
   return {
     addresses: [address],
     ended: api.run(),
-    renewCertificates: () => {
-      storage.renew();
-      http.renew(readServing(options));
-    },
+    renewCertificates: () => certificates.check(),
   };
-}
-
-function readServing(options: StartApiServerOptions): ServingCertificates {
-  const { tlsCert, tlsKey, clientCa } = options;
-  if (options.endpoints !== undefined && (tlsCert === undefined || tlsKey === undefined)) {
-    throw new CommandError('--endpoints requires --tls-cert, --tls-key and --client-ca.');
-  }
-  const pki = pkiPaths(dataPaths(options.dataDir).pki);
-  const serving = {
-    certificate: readPem(tlsCert ?? pki.apiServer.certificate),
-    key: readPem(tlsKey ?? pki.apiServer.key),
-    clientCa: readPem(clientCa ?? pki.apiAuthority.certificate),
-  };
-  // The CA of a certificate that the user supplied is unknown.
-  return tlsCert === undefined ? { ...serving, servingCa: serving.clientCa } : serving;
 }
 
 function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccountTokens {

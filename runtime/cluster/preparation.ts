@@ -27,11 +27,11 @@ const FORMER_END_MS = 16_000;
 const FORMER_LOOK_MS = 50;
 
 /** Takes the data directory for this process. */
-export async function takeDirectory(paths: DataPaths): Promise<DirectoryLock> {
+export async function takeDirectory(paths: DataPaths, command = 'up'): Promise<DirectoryLock> {
   const lock = await new RealDisk(paths.root).lock('');
   if ('release' in lock) return lock;
   throw new CommandError(
-    `Data directory ${paths.root} is locked by another keelson up ` +
+    `Data directory ${paths.root} is locked by another keelson ${command} ` +
       `(${lock.heldBy ?? 'unknown process'}). Stop it, or use a different --data-dir.`,
   );
 }
@@ -88,6 +88,12 @@ export async function ensureClusterFile(
     };
     writeClusterFile(paths, cluster);
     return cluster;
+  }
+  if (existing.machines !== undefined) {
+    throw new CommandError(
+      `${paths.root} belongs to a cluster on several machines. Run each of its bundles with ` +
+        'keelson serve, or use a different --data-dir.',
+    );
   }
   if (existing.storage === 'etcd' && options.storage === undefined) {
     throw new CommandError(

@@ -69,7 +69,8 @@ export const REPLICA_ENV: ChildSpec['env'] = {
   MALLOC_TRIM_THRESHOLD_: '131072',
 };
 
-function processSpec(
+/** A process of either role; `args` are added to the common ones. */
+export function processSpec(
   { options, paths, nodeArgs }: ClusterContext,
   name: string,
   role: ChildSpec['role'],

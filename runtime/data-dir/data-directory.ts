@@ -39,6 +39,16 @@ export interface ClusterMember {
   readonly joins?: boolean;
   /** Its addresses in the directories that this one was copied from. */
   readonly formerAddresses?: readonly string[];
+  /** On several machines: the port of the API server on its host. */
+  readonly apiPort?: number;
+}
+
+/** How the API servers of a cluster on several machines are reached. */
+export interface MachineSettings {
+  readonly apiPort: number;
+  readonly tlsSan: readonly string[];
+  /** `host:port`. */
+  readonly loadBalancer?: string;
 }
 
 /** `cluster.json`. */
@@ -51,6 +61,10 @@ export interface ClusterFile {
   readonly copyId?: string;
   /** Its objects are in an etcd now: what its replicas have, if it has any, is old. */
   readonly storage?: 'etcd' | undefined;
+  /** Set for a cluster on several machines, in its admin directory and its bundles. */
+  readonly machines?: MachineSettings;
+  /** In a bundle: the name of the member that it runs. */
+  readonly bundleOf?: string;
 }
 
 /** Where things are in a data directory. */
@@ -219,6 +233,7 @@ function parseClusterFile(text: string): ClusterFile | undefined {
       isHexId(value.clusterId) &&
       typeof (value.directory ?? '') === 'string' &&
       (value.copyId === undefined || isHexId(value.copyId)) &&
+      (value.machines === undefined || Array.isArray(value.machines.tlsSan)) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&
       [undefined, 'etcd'].includes(value.storage) &&
@@ -228,6 +243,7 @@ function parseClusterFile(text: string): ClusterFile | undefined {
           isHexId(member.memberId) &&
           typeof member.address === 'string' &&
           typeof member.hasStarted === 'boolean' &&
+          Number.isInteger(member.apiPort ?? 0) &&
           Array.isArray(member.formerAddresses ?? []) &&
           (member.joins === undefined || typeof member.joins === 'boolean')
         );

@@ -4,14 +4,20 @@ import { join, resolve } from 'node:path';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { RealDisk, WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
-import { delay, type Clock } from '../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
 import { LevelHome } from '../../store/engine/level-home';
 import { Replica, type ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
-import { dataPaths, memberIdOf, requireClusterFile } from '../data-dir/data-directory';
+import {
+  dataPaths,
+  memberIdOf,
+  requireClusterFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
+import { followMembership } from '../machines/membership';
 import type { NamedMember, RetentionOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
@@ -48,6 +54,8 @@ export const PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST }
 interface Membership {
   readonly config: ReplicaConfig;
   readonly directory: string;
+  /** Set if it runs from a machine's bundle. */
+  readonly bundle?: DataPaths;
   readonly redirects?: ReadonlyMap<string, string>;
   readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
 }
@@ -103,11 +111,7 @@ async function assemble(
   });
   defer(() => replica.close());
   defer(() => etcd.close());
-  const log = new ClusterLog(logger, config.peers);
-  // A copy's addresses differ until `up` has published them.
-  if ((membership.redirects?.size ?? 0) === 0)
-    log.checkAddresses(await replica.kv.membership.memberList());
-  defer(observeCluster(replica, clock, (view) => log.observe(view)));
+  defer(await followCluster(replica, membership, context));
   const scrape = metrics.attach({
     replica,
     etcdAnswers: () => etcd.answers,
@@ -129,6 +133,21 @@ async function assemble(
     ended: replica.run(),
     renewCertificates: () => certificates.check(),
   };
+}
+
+async function followCluster(
+  replica: Replica,
+  { config, redirects, bundle }: Membership,
+  { clock, logger }: ServiceContext,
+): Promise<Cancel> {
+  const log = new ClusterLog(logger, config.peers);
+  // A copy's addresses differ until `up` has published them.
+  if ((redirects?.size ?? 0) === 0) log.checkAddresses(await replica.kv.membership.memberList());
+  const updateBundle = bundle && followMembership(bundle, logger);
+  return observeCluster(replica, clock, (view) => {
+    log.observe(view);
+    updateBundle?.(view.list);
+  });
 }
 
 function openNetwork(
@@ -210,6 +229,7 @@ function membershipOf(options: StartReplicaOptions): Membership {
       isJoining: own.joins === true,
     },
     directory: paths.member(own.name),
+    ...(cluster.bundleOf !== undefined && { bundle: paths }),
     redirects: redirectsOf(cluster),
     tls: { pair: pki.member(own.name), authority: pki.storeAuthority.certificate },
   };

@@ -28,7 +28,8 @@ export interface ChildSpec {
   readonly args: () => readonly string[];
   /** Beside the supervisor's own, which it may also take away: undefined. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly logFile: string;
+  /** Undefined: the child shares the supervisor's output. */
+  readonly logFile: string | undefined;
 }
 
 /** How a run ended. */
@@ -64,24 +65,22 @@ const LAST_WORDS_CHARS = 500;
 
 /** Starts a child. A failure to start reaches `onEnd` like any other end. */
 export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
-  rotateLog(spec.logFile);
-  const log = openSync(spec.logFile, 'a', 0o600);
-  const logStart = fstatSync(log).size;
+  const log = openLog(spec.logFile);
   let child: ChildProcess;
   try {
     child = spawn(process.execPath, [...spec.args()], {
-      stdio: ['ignore', log, log, 'ipc'],
+      stdio: ['ignore', log?.fd ?? 'inherit', log?.fd ?? 'inherit', 'ipc'],
       env: { ...process.env, ...spec.env, [SUPERVISED_VARIABLE]: '1' },
     });
   } finally {
-    closeSync(log);
+    if (log !== undefined) closeSync(log.fd);
   }
   let told: string | undefined;
   let isEnded = false;
   const end = (how: string, isFinal = false): void => {
     if (isEnded) return;
     isEnded = true;
-    events.onEnd({ how, lastMessage: told ?? lastLine(spec.logFile, logStart), isFinal });
+    events.onEnd({ how, lastMessage: told ?? (log && lastLine(log.path, log.start)), isFinal });
   };
   child.on('message', (message: ChildMessage) => {
     if (message.kind === 'failed') {
@@ -109,6 +108,15 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
       if (child.connected) child.disconnect();
     },
   };
+}
+
+function openLog(
+  path: string | undefined,
+): { readonly path: string; readonly fd: number; readonly start: number } | undefined {
+  if (path === undefined) return undefined;
+  rotateLog(path);
+  const fd = openSync(path, 'a', 0o600);
+  return { path, fd, start: fstatSync(fd).size };
 }
 
 /** Keeps one older file; what a process says during one run is bounded by its being rare. */

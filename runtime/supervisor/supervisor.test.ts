@@ -104,17 +104,14 @@ t.test('a child that cannot start is reported with its own last message', async 
   const cases = [
     [
       `channel.tell({ kind: 'failed', message: 'the port is taken' }); process.on('disconnect', () => undefined); setTimeout(() => process.exit(1), 50);`,
-      /exit code 1: the port is taken; retrying in/,
+      /exit code 1: the port is taken$/,
     ],
     [
       `console.error('first'); console.error('no such thing'); process.exit(3);`,
-      /exit code 3: no such thing; retrying/,
+      /exit code 3: no such thing$/,
     ],
-    [
-      `console.error('2026-01-01T00:00:00Z INFO  fine so far'); process.exit(3);`,
-      /exit code 3; retrying/,
-    ],
-    [`throw new Error('a bug');`, /exit code 1: .*; retrying/],
+    [`console.error('2026-01-01T00:00:00Z INFO  fine so far'); process.exit(3);`, /exit code 3$/],
+    [`throw new Error('a bug');`, /exit code 1: [^;]+$/],
   ] as const;
   for (const [body, expected] of cases) {
     const watched = new Watched({ restart: true });

@@ -34,6 +34,8 @@ export interface SupervisorOptions {
   readonly say: (line: string) => void;
   /** Called after each change of what runs. */
   readonly onChange: () => void;
+  /** Called when a child has exited for good: its member was removed. */
+  readonly onFinalExit?: () => void;
   readonly backoff?: Partial<Backoff>;
   /** How a child is started; tests may give another way. */
   readonly start?: (spec: ChildSpec, events: ChildEvents) => RunningChild;
@@ -217,6 +219,7 @@ export class Supervisor {
       child.state = { kind: 'ended' };
       const words = end.lastMessage === undefined ? end.how : end.lastMessage.replace(/\.$/, '');
       this.#options.say(`${child.spec.name} exited and will not be restarted: ${words}`);
+      this.#options.onFinalExit?.();
     } else {
       const wasStable =
         state.kind === 'running' &&
@@ -251,10 +254,12 @@ export class Supervisor {
     const isReminder = child.failures >= 8 && (child.failures & (child.failures - 1)) === 0;
     if (what === child.lastSaid && !isReminder && !wasRunning) return;
     child.lastSaid = what;
-    const plan = this.#planText(child);
+    // After a failed first start, the owner may give up instead of letting it retry.
+    const isFirstStart = !child.wasReady && child.failures === 1;
+    const plan = isFirstStart && this.#options.restart ? '' : `; ${this.#planText(child)}`;
     const verb = wasRunning ? 'exited' : 'failed to start';
     const tries = child.failures > 1 && !wasRunning ? `, attempt ${child.failures}` : '';
-    this.#options.say(`${name} (process ${pid}${tries}) ${verb}, ${what}; ${plan}`);
+    this.#options.say(`${name} (process ${pid}${tries}) ${verb}, ${what}${plan}`);
   }
 
   #planText(child: Child): string {

@@ -21,8 +21,14 @@ export function registerApiServer(program: Command): void {
     )
     .option('--name <name>', 'server name in logs', memberName, 'apiserver')
     .option('--listen <host:port>', 'listen address', address, `127.0.0.1:${DEFAULT_API_PORT}`)
+    .option(
+      '--advertise <host:port>',
+      'address to publish for the kubernetes Service (default: from --listen)',
+      address,
+    )
     .option('--tls-cert <file>', 'serving certificate (PEM)')
     .option('--tls-key <file>', 'private key for --tls-cert (PEM)')
+    .option('--root-ca-file <file>', 'CA of --tls-cert, to publish as kube-root-ca.crt (PEM)')
     .option('--client-ca <file>', 'CA that verifies client certificates (PEM)')
     .option(
       '--token-file <file>',

@@ -15,7 +15,8 @@ export function registerMember(program: Command): void {
         '  keelson member remove replica-2\n' +
         '  keelson member add replica-4\n' +
         '  keelson member promote replica-4 --wait\n' +
-        'A running `keelson up` starts and stops the processes automatically.',
+        'A running `keelson up` starts and stops the processes automatically. For a cluster\n' +
+        'from `keelson init`, pass --address to `add`, and run the bundle that it writes.',
     );
   const commands = (): typeof import('./member') =>
     require('./member') as typeof import('./member');
@@ -30,7 +31,11 @@ export function registerMember(program: Command): void {
     async (flags: MemberFlags) => commands().runMemberList(flags),
   );
   add('add <name>', 'Add a member as a non-voting learner.')
-    .option('--address <host:port>', 'listen address (default: a free local port)', address)
+    .option(
+      '--address <host:port>',
+      'address that peers dial (default: a free local port)',
+      address,
+    )
     .action(async (name: string, flags: MemberFlags & { address?: string }) =>
       commands().runMemberAdd(name, flags),
     );

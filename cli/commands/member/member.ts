@@ -11,6 +11,7 @@ import {
 import type { StoreOptions } from '../../../runtime/options';
 import type { MemberInfo, MemberList } from '../../../store';
 import { print, printJson, printTable } from '../../output/print';
+import { joinInstructions } from './join-instructions';
 
 /** Flags of every `keelson member` command. */
 export interface MemberFlags extends StoreOptions {
@@ -31,12 +32,12 @@ export async function runMemberAdd(
   name: string,
   flags: MemberFlags & { readonly address?: string },
 ): Promise<void> {
-  const list = await addMember(name, flags);
+  const added = await addMember(name, flags);
+  const { list } = added;
   const { memberId, address } = memberOf(list, name);
   printResult(flags, list, `Added ${name} as a learner: id ${memberId}, address ${address}`);
-  if (flags.endpoints === undefined || flags.output === 'json') return;
-  const members = list.members.map((each) => `${each.name}/${each.memberId}=${each.address}`);
-  print(`Start it with: keelson replica --name ${name} --join --members ${members.join(',')}`);
+  if (flags.output === 'json') return;
+  for (const line of joinInstructions(name, added, flags)) print(line);
 }
 
 /** Promotes a learner to a voter. */

@@ -1,9 +1,10 @@
 /** Flags and help of `keelson replica`. */
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import type { LogOptions } from '../../../runtime/options';
 import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
 import { dataDirOption, logOptions, retentionOptions } from '../../flags/flags';
-import { address, hexId, memberList, memberName } from '../../flags/parsers';
+import { replicaNetworkOptions } from '../../flags/machine-flags';
+import { hexId, memberList, memberName } from '../../flags/parsers';
 
 /** Adds `keelson replica`. */
 export function registerReplica(program: Command): void {
@@ -22,7 +23,6 @@ export function registerReplica(program: Command): void {
       'all cluster members; use name/id=host:port for members added later',
       memberList,
     )
-    .option('--listen <host:port>', "listen address (default: the member's address)", address)
     .option('--join', 'join a running cluster after `keelson member add`')
     .option('--cluster-id <id>', 'cluster ID: 16 hex digits, the same on all members', hexId)
     .option('--member-dir <dir>', "this member's data directory")
@@ -30,22 +30,10 @@ export function registerReplica(program: Command): void {
     .option('--cert <file>', 'certificate with the DNS names NAME and peer.<cluster id> (PEM)')
     .option('--key <file>', 'private key for --cert (PEM)')
     .option('--insecure-plaintext', 'disable TLS: anyone who can reach the port has full access')
-    .addOption(
-      new Option(
-        '--profile <profile>',
-        'Raft timing: up (one host), default (any network), fast (one rack)',
-      )
-        .choices(['up', 'default', 'fast'])
-        .default('default'),
-    )
-    .option(
-      '--metrics-listen <host:port>',
-      'serve /livez, /readyz, /healthz, /metrics and /version over plain HTTP',
-      address,
-    )
     .action(async (flags: StartReplicaOptions & LogOptions) => {
       const { runReplica } = require('./replica') as typeof import('./replica');
       await runReplica(flags);
     });
-  for (const option of [...retentionOptions(), ...logOptions()]) command.addOption(option);
+  const shared = [...replicaNetworkOptions(), ...retentionOptions(), ...logOptions()];
+  for (const option of shared) command.addOption(option);
 }

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { RestoreOptions } from '../../../runtime/admin/restore';
 import { outputOption, storeOptions } from '../../flags/flags';
+import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
 import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
@@ -34,15 +35,17 @@ export function registerSnapshot(program: Command): void {
     .action(async (file: string, flags: SnapshotOutputFlags) =>
       online().runSnapshotInspect(file, flags),
     );
-  snapshot
+  const restore = snapshot
     .command('restore <file>')
     .description(
       'Create a new cluster from a snapshot.\n\n' +
-        'Start it with `keelson up`. It gets new IDs and certificates and a higher revision, so ' +
+        'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
+        'The cluster gets new IDs and certificates and a higher revision, so ' +
         'clients of the old cluster relist instead of trusting stale caches.',
     )
     .requiredOption('--data-dir <dir>', 'new data directory; must be empty or not exist')
     .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
+    .addOption(membersOption().conflicts('replicas'))
     .option(
       '--bump-revision <n>',
       'amount to add to the revision; must exceed the number of writes since the snapshot',
@@ -53,4 +56,5 @@ export function registerSnapshot(program: Command): void {
       const { runSnapshotRestore } = require('./restore') as typeof import('./restore');
       await runSnapshotRestore(file, flags);
     });
+  for (const option of machineApiOptions()) restore.addOption(option);
 }

@@ -1,15 +1,19 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
 import { restoreCluster, type RestoreOptions } from '../../../runtime/admin/restore';
+import { printBundles } from '../../output/bundles';
+import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
+import { quoteForShell } from '../../output/shell';
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
-  const { root, clusterId, keys, revision } = await withProgress((show) =>
+  const { root, cluster, keys, revision } = await withProgress((show) =>
     restoreCluster(path, flags, show),
   );
-  process.stdout.write(
-    `Restored cluster ${clusterId} to ${root} (replicas: ${flags.replicas}) with ${keys} keys ` +
-      `at revision ${revision}.\n` +
-      `Start it: keelson up --data-dir ${flags.dataDir}\n`,
+  print(
+    `Restored cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length}) ` +
+      `with ${keys} keys at revision ${revision}.`,
   );
+  if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster);
+  else print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
 }

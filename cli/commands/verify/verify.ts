@@ -11,7 +11,9 @@ import { withProgress } from '../../output/progress-line';
 export async function runVerify(directory: string): Promise<void> {
   const paths = dataPaths(directory);
   const cluster = readClusterFile(paths);
-  const roots = cluster?.members.map(({ name }) => paths.member(name)) ?? [paths.root];
+  const names =
+    cluster?.bundleOf === undefined ? cluster?.members.map(({ name }) => name) : [cluster.bundleOf];
+  const roots = names?.map((name) => paths.member(name)) ?? [paths.root];
   for (const root of roots) {
     const name = basename(root);
     try {

@@ -1,0 +1,11 @@
+/** `keelson init`. */
+import { initCluster, type InitOptions } from '../../../runtime/machines/init';
+import { printBundles } from '../../output/bundles';
+import { print } from '../../output/print';
+
+/** Creates the cluster's files and prints how to start it. */
+export async function runInit(flags: InitOptions): Promise<void> {
+  const cluster = await initCluster(flags);
+  print(`Created cluster ${cluster.clusterId} in ${flags.dataDir}.`);
+  printBundles(flags.dataDir, cluster);
+}

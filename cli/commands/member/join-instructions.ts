@@ -1,0 +1,38 @@
+/** What `keelson member add` prints about starting the new member. */
+import { memberOf, type AddedMember } from '../../../runtime/admin/members';
+import { bundleDirectory } from '../../../runtime/machines/admin-directory';
+import { hostOf } from '../../../runtime/machines/plan';
+import type { StoreOptions } from '../../../runtime/options';
+import { peerNameOf } from '../../../runtime/pki/pki';
+import { serveCommand } from '../../output/bundles';
+import { quoteForShell } from '../../output/shell';
+
+/** No lines for a local cluster, where `keelson up` starts the member. */
+export function* joinInstructions(
+  name: string,
+  { list, clusterId, hasBundle }: AddedMember,
+  flags: StoreOptions,
+): Generator<string> {
+  const host = hostOf(memberOf(list, name).address);
+  if (hasBundle) {
+    const bundle = bundleDirectory(flags.dataDir, name);
+    yield `Copy ${bundle} to ${host}: to the same path, or to /var/lib/keelson for systemd.`;
+    yield `Start it with: ${serveCommand(flags.dataDir, name)}`;
+    yield `Then run: keelson member promote ${name} --wait --data-dir ${quoteForShell(flags.dataDir)}`;
+    return;
+  }
+  if (flags.endpoints === undefined) return;
+  const members = list.members.map((each) => `${each.name}/${each.memberId}=${each.address}`);
+  const args = ['--name', name, '--join', '--members', members.join(',')];
+  args.push('--cluster-id', clusterId, '--member-dir', name);
+  if (flags.insecurePlaintext === true || flags.ca === undefined) {
+    args.push('--insecure-plaintext');
+  } else {
+    yield (
+      `On ${host} it needs ${flags.ca}, and from that CA ${name}.crt and ${name}.key, for ` +
+      `server and client use with the DNS names ${name} and ${peerNameOf(clusterId)}.`
+    );
+    args.push('--ca', flags.ca, '--cert', `${name}.crt`, '--key', `${name}.key`);
+  }
+  yield `Start it with: keelson replica ${args.map(quoteForShell).join(' ')}`;
+}

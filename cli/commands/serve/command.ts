@@ -1,0 +1,44 @@
+/** Flags and help of `keelson serve`. */
+import type { Command } from 'commander';
+import type { MachineOptions } from '../../../runtime/machines/machine-processes';
+import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
+import { accessOptions, logOptions, retentionOptions } from '../../flags/flags';
+import { replicaNetworkOptions } from '../../flags/machine-flags';
+import { address } from '../../flags/parsers';
+
+/** Adds `keelson serve`. */
+export function registerServe(program: Command): void {
+  const command = program
+    .command('serve')
+    .description(
+      'Run one machine of a cluster from its bundle.\n\n' +
+        'Starts a replica and an API server, restarts them if they exit, and logs to stderr. ' +
+        'Exits with 10 if the member is removed.',
+    )
+    .requiredOption(
+      '--data-dir <dir>',
+      "this machine's bundle from keelson init; also holds its data",
+    )
+    .option(
+      '--api-listen <host:port>',
+      "API server's listen address, if not the advertised one",
+      address,
+    )
+    .option(
+      '--token-file <file>',
+      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
+    )
+    .action(async (flags: MachineOptions) => {
+      const { runServe } = require('./serve') as typeof import('./serve');
+      await runServe(flags);
+    });
+  const shared = [
+    ...replicaNetworkOptions(),
+    ...accessOptions(),
+    ...apiFeatureOptions(),
+    ...apiFileOptions(),
+    ...retentionOptions(),
+    ...logOptions(),
+  ];
+  for (const option of shared) command.addOption(option);
+}

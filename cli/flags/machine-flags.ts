@@ -1,0 +1,48 @@
+/** Flags for clusters on several machines. */
+import { Option } from 'commander';
+import { address, memberList, nameList, wholeNumber } from './parsers';
+
+/** The members of a new cluster. */
+export function membersOption(): Option {
+  return new Option(
+    '--members <name=host:port,...>',
+    'one member per machine, with the address at which the others reach its replica',
+  ).argParser(memberList);
+}
+
+/** How the API servers of a new cluster are reached. */
+export function machineApiOptions(): readonly Option[] {
+  return [
+    new Option('--api-port <port>', "port of each machine's API server (default: 6443)").argParser(
+      wholeNumber(1, 65_535),
+    ),
+    new Option(
+      '--load-balancer <host:port>',
+      'your TCP load balancer for the API servers; goes into the certificates and the kubeconfig',
+    ).argParser(address),
+    new Option(
+      '--tls-san <name>',
+      "additional host name or IP for the API servers' certificates; repeatable",
+    ).argParser(nameList),
+  ];
+}
+
+/** A replica's listeners and timing. */
+export function replicaNetworkOptions(): readonly Option[] {
+  return [
+    new Option(
+      '--listen <host:port>',
+      "replica's listen address, if not the member's advertised one",
+    ).argParser(address),
+    new Option(
+      '--profile <profile>',
+      'Raft timing: up (one host), default (any network), fast (one rack)',
+    )
+      .choices(['up', 'default', 'fast'])
+      .default('default'),
+    new Option(
+      '--metrics-listen <host:port>',
+      "serve the replica's /livez, /readyz, /healthz, /metrics and /version over plain HTTP",
+    ).argParser(address),
+  ];
+}

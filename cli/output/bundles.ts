@@ -1,0 +1,31 @@
+/** Prints what to do with the bundles of a new cluster. */
+import { dataPaths, type ClusterFile } from '../../runtime/data-dir/data-directory';
+import { bundleDirectory } from '../../runtime/machines/admin-directory';
+import { apiAddressOf } from '../../runtime/machines/plan';
+import { print, printTable } from './print';
+import { quoteForShell } from './shell';
+
+/** The command that runs a member's bundle. */
+export function serveCommand(dataDir: string, name: string): string {
+  return `keelson serve --data-dir ${quoteForShell(bundleDirectory(dataDir, name))}`;
+}
+
+/** Prints each machine's addresses and command, and where the kubeconfig is. */
+export function printBundles(dataDir: string, { members }: ClusterFile): void {
+  const { pki, kubeconfig } = dataPaths(dataDir);
+  print('Copy each bundle to its machine and run it there, or install its keelson.service:\n');
+  printTable(
+    ['name', 'replica', 'api', 'command'],
+    members.map((member) => ({
+      name: member.name,
+      replica: member.address,
+      api: apiAddressOf(member),
+      command: serveCommand(dataDir, member.name),
+    })),
+  );
+  print(
+    `\nThe cluster serves while ${Math.floor(members.length / 2) + 1} of ${members.length} members run.`,
+  );
+  print(`Back up ${pki} and keep it private: it has the CA keys. For kubectl:`);
+  print(`export KUBECONFIG=${quoteForShell(kubeconfig)}`);
+}

@@ -1,0 +1,69 @@
+/** The serving certificate and client CA of an API server, from flags or its data directory. */
+import { CommandError } from '../../base/failure';
+import { parseAddress, type TlsIdentity } from '../../base/node';
+import { dataPaths } from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
+import { pkiPaths } from '../pki/pki';
+import type { ServedApi, ServingCertificates } from './serve-api';
+
+/** The flags that name the files. */
+export interface ServingOptions extends StoreOptions {
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly clientCa?: string;
+  readonly rootCaFile?: string;
+  readonly advertise?: string;
+}
+
+/** Certificates to start with, and a way to keep a listener up to date. */
+export interface LoadedServing {
+  readonly initial: ServingCertificates;
+  attach(listener: ServedApi['http']): void;
+}
+
+/** Loads and validates the files. */
+export function loadServing(options: ServingOptions, loader: CertificateLoader): LoadedServing {
+  const { tlsCert, tlsKey, clientCa, advertise = '' } = options;
+  if (options.endpoints !== undefined && (tlsCert === undefined || tlsKey === undefined)) {
+    throw new CommandError('--endpoints requires --tls-cert, --tls-key and --client-ca.');
+  }
+  const pki = pkiPaths(dataPaths(options.dataDir).pki);
+  const host = parseAddress(advertise)?.host;
+  let listener: ServedApi['http'] | undefined;
+  let renewed: ServingCertificates | undefined;
+  const pem = loader.load(
+    {
+      files: {
+        certificate: tlsCert ?? pki.apiServer.certificate,
+        key: tlsKey ?? pki.apiServer.key,
+        authority: clientCa ?? pki.apiAuthority.certificate,
+      },
+      names: host === undefined ? [] : [host],
+      usages: ['server'],
+      hasSharedCa: tlsCert === undefined && clientCa === undefined,
+    },
+    (next) => {
+      renewed = servingOf(next);
+      listener?.renew(renewed);
+    },
+  );
+  // The CA of a certificate that the user supplied is known only from --root-ca-file.
+  const servingCa = readRootCa(options) ?? (tlsCert === undefined ? pem.authority : undefined);
+  return {
+    initial: { ...servingOf(pem), ...(servingCa !== undefined && { servingCa }) },
+    attach: (started) => {
+      listener = started;
+      if (renewed !== undefined) listener.renew(renewed);
+    },
+  };
+}
+
+function servingOf({ certificate, key, authority }: TlsIdentity): ServingCertificates {
+  return { certificate, key, clientCa: authority };
+}
+
+function readRootCa({ rootCaFile }: ServingOptions): string | undefined {
+  if (rootCaFile === undefined) return undefined;
+  return loadOnce.load({ files: { authority: rootCaFile }, usages: [] }, () => undefined).authority;
+}
