@@ -65,7 +65,13 @@ module.exports = tseslint.config(
   },
   {
     // What a command does is loaded when it runs, and `require` is what the bundler follows.
-    files: ['bin/**', 'cli/**', 'runtime/**', 'base/node/{file-lock,real-credentials}.ts'],
+    files: [
+      'bin/**',
+      'cli/**',
+      'runtime/**',
+      'testing/**',
+      'base/node/{file-lock,real-credentials}.ts',
+    ],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {

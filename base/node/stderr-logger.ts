@@ -3,7 +3,6 @@
  * never decides (R69): see `line-writer.ts`. Values of secrets are never passed to a logger.
  */
 import type { LogFields, Logger } from '../ports/logger';
-import type { LineWriter } from './line-writer';
 
 /** How much is said. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
@@ -16,7 +15,7 @@ export type LogFormat = 'human' | 'json';
 
 /** Options of a logger. */
 export interface StderrLoggerOptions {
-  readonly writer: LineWriter;
+  readonly writer: { write(line: string): unknown };
   readonly level: LogLevel;
   readonly format: LogFormat;
   readonly wallMs: () => number;

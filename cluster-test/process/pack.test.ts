@@ -9,7 +9,7 @@ import { npm } from '../fixtures/cache';
 /** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
 const SHIPPED = 'check|demo|faults|harness|history|report|run|workloads';
 const NOT_SHIPPED = new RegExp(
-  `^dist/.*(testing|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
+  `^dist/.+(testing|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
 );
 /** `ws` works without these. */
 const OPTIONAL_PACKAGES = ['bufferutil', 'utf-8-validate'];
@@ -20,7 +20,13 @@ const [{ files }] = JSON.parse(listing) as [{ files: { path: string }[] }];
 const paths = files.map(({ path }) => path);
 
 t.test('the package has the command, the API tables and the licence, and no tests', (t) => {
-  for (const path of ['dist/bin/main.js', 'dist/api/resources.json', 'LICENSE']) {
+  for (const path of [
+    'dist/bin/main.js',
+    'dist/bin/worker.js',
+    'dist/testing/index.js',
+    'dist/api/resources.json',
+    'LICENSE',
+  ]) {
     t.ok(paths.includes(path), path);
   }
   t.strictSame(

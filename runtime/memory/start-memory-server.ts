@@ -4,22 +4,37 @@
  */
 import type { ApiServer } from '../../apiserver/api-server';
 import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../apiserver/auth';
+import type { ControlParts, ControlRoute } from '../../apiserver/control';
 import type { ApiServerLimits } from '../../apiserver/limits';
+import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, parseAddress, type HostPort } from '../../base/node';
-import { MemoryEngine } from '../../store/engine';
-import { openLocalStore } from '../../store/replica/local/local-store';
-import { serveApi, type ServeApiOptions, type ServingCertificates } from '../apiserver/serve-api';
+import {
+  serveApi,
+  type ApiBackend,
+  type ServeApiOptions,
+  type ServingCertificates,
+} from '../apiserver/serve-api';
+import { installManifests } from '../manifests/install-manifests';
+import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { createMemoryPki, type MemoryPki } from './credentials';
+import { MemoryStore } from './memory-store';
+import { resetRoutes } from './reset/routes';
+import { Snapshots } from './reset/snapshots';
+import { WriteFence } from './reset/write-fence';
+import { SoleLeader } from './sole-leader';
 
 /** Options of {@link startMemoryServer}. By default it listens on a free loopback port. */
 export interface MemoryServerOptions extends Partial<ServeApiOptions> {
-  /** Without these, the server generates its own: see {@link MemoryServer.pki}. */
+  /** The caller's certificates. Without these or `pki`, the server generates its own. */
   readonly serving?: ServingCertificates;
+  readonly pki?: MemoryPki;
   /** The issuer and keys of service account tokens. A missing signing key is generated. */
   readonly serviceAccounts?: Partial<ServiceAccountTokensOptions>;
   readonly limits?: Partial<ApiServerLimits>;
+  /** Installed before the start resolves, so a reset keeps them. */
+  readonly manifests?: readonly Manifest[];
 }
 
 /** A running in-memory server. */
@@ -28,7 +43,21 @@ export interface MemoryServer extends RunningService {
   readonly api: ApiServer;
   /** The generated certificates; undefined if the options had `serving`. */
   readonly pki: MemoryPki | undefined;
+  readonly snapshots: Snapshots;
   readonly ended: Promise<void>;
+  /** Starts an independent copy on a free port, with the same credentials. */
+  fork(context: ServiceContext): Promise<MemoryServer>;
+}
+
+interface Credentials extends Pick<ApiBackend, 'serving' | 'tokens'> {
+  readonly pki?: MemoryPki;
+}
+
+/** What one server, or a fork of it, is started from. */
+interface Recipe {
+  readonly options: MemoryServerOptions & ServeApiOptions;
+  readonly credentials: Credentials;
+  readonly parent?: { readonly store: MemoryStore; readonly snapshots: Snapshots };
 }
 
 const DEFAULTS: ServeApiOptions = {
@@ -43,61 +72,82 @@ const DEFAULTS: ServeApiOptions = {
 
 const DEFAULT_ISSUER = 'https://kubernetes.default.svc.cluster.local';
 
-/** kube-apiserver's compaction interval. */
-const HISTORY_KEPT_MS = 5 * 60_000;
+/** In production, each cache grows to hold 75 s of events. A fast test suite would fill that. */
+const CACHE_LIMITS = { historyEventsMax: 1_600, historyBytesMax: 16 * 1024 * 1024 };
 
 /** The data ends with the server, so there is nothing to hand over and little to wait for. */
 const LIMITS = { shutdownWatchSpreadMs: 0, shutdownGraceMs: 100 };
 
 /** Resolves once the server is ready. A failed start leaves no port or timer behind. */
-export function startMemoryServer(
-  options: MemoryServerOptions,
+export async function startMemoryServer(
+  given: MemoryServerOptions,
   context: ServiceContext,
 ): Promise<MemoryServer> {
+  const options = { ...DEFAULTS, ...given };
+  const credentials = await credentialsOf(options, context.clock.wallMs());
   return startService(context.logger, (defer) =>
-    assemble({ ...DEFAULTS, ...options }, context, defer),
+    assemble({ options, credentials }, context, defer),
   );
 }
 
 async function assemble(
-  options: MemoryServerOptions & ServeApiOptions,
+  { options, credentials, parent }: Recipe,
   context: ServiceContext,
   defer: Defer,
 ): Promise<Omit<MemoryServer, 'close'>> {
-  const tokens = serviceAccountTokens(options.serviceAccounts);
-  const { serving, pki } = await certificatesOf(options, context.clock.wallMs());
-  let fail: (error: unknown) => void = () => undefined;
-  const storeFailed = new Promise<never>((_, reject) => (fail = reject));
-  const store = await openLocalStore({
-    engine: new MemoryEngine(),
-    clock: context.clock,
-    random: context.random.fork('store'),
-    logger: context.logger,
-    historyKeptMs: HISTORY_KEPT_MS,
-    fail,
-  });
+  const store = await MemoryStore.open(context, parent?.store);
   defer(() => store.close());
-  const overrides = { limits: { ...LIMITS, ...options.limits }, control: { faults: true } };
-  const backend = { kv: store.kv, serving, tokens, overrides };
+  const leader = new SoleLeader();
+  const fence = new WriteFence();
+  const random = context.random.fork('snapshots');
+  let control: { readonly parts: ControlParts; readonly snapshots: Snapshots } | undefined;
+  const routes = (parts: ControlParts): readonly ControlRoute[] => {
+    const snapshots = new Snapshots({ ...parts, store, leader, fence, random }, parent?.snapshots);
+    control = { parts, snapshots };
+    return resetRoutes(snapshots);
+  };
+  const backend: ApiBackend = {
+    ...credentials,
+    kv: store.kv,
+    wrapAdmission: (plugins) => fence.around(plugins),
+    overrides: {
+      limits: { ...LIMITS, ...options.limits },
+      cacheLimits: CACHE_LIMITS,
+      leadership: leader,
+      control: { faults: true, routes },
+    },
+  };
   const { api, address } = await serveApi(options, backend, context, defer);
+  assert(control !== undefined, 'an API server builds its routes when it is created');
+  const { parts, snapshots } = control;
+  await snapshots.saveInitial(() => installManifests(parts, options.manifests ?? []));
+  const forked: Recipe = {
+    options: { ...options, listen: address.replace(/\d+$/, '0'), manifests: [] },
+    credentials,
+    parent: { store, snapshots },
+  };
   return {
     addresses: [address],
     url: `https://${address}`,
     api,
-    pki,
-    ended: Promise.race([api.run(), storeFailed]),
+    pki: credentials.pki,
+    snapshots,
+    fork: (own) =>
+      snapshots.whenSettled(() =>
+        startService(own.logger, (later) => assemble(forked, own, later)),
+      ),
+    ended: Promise.race([api.run(), store.failed]),
     renewCertificates: () => undefined,
   };
 }
 
-async function certificatesOf(
-  { serving, listen }: MemoryServerOptions & ServeApiOptions,
-  nowMs: number,
-): Promise<{ readonly serving: ServingCertificates; readonly pki?: MemoryPki }> {
-  if (serving !== undefined) return { serving };
-  const pki = await createMemoryPki([(parseAddress(listen) as HostPort).host], nowMs);
+async function credentialsOf(options: Recipe['options'], nowMs: number): Promise<Credentials> {
+  const tokens = serviceAccountTokens(options.serviceAccounts);
+  if (options.serving !== undefined) return { tokens, serving: options.serving };
+  const { host } = parseAddress(options.listen) as HostPort;
+  const pki = options.pki ?? (await createMemoryPki([host], nowMs));
   const ca = pki.ca.certificate;
-  return { serving: { ...pki.serving, clientCa: ca, servingCa: ca }, pki };
+  return { tokens, serving: { ...pki.serving, clientCa: ca, servingCa: ca }, pki };
 }
 
 function serviceAccountTokens({

@@ -1,13 +1,14 @@
 /**
- * Bundles the `keelson` command into one file. A cluster starts four processes, and each would
- * spend most of its start opening some 500 modules. The modules stay in `dist/` for programs that
- * import the package.
+ * Bundles the `keelson` command and the test kit's worker thread, each into one file. They would
+ * spend most of their start opening hundreds of modules. The modules stay in `dist/` for programs
+ * that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 
-const BUNDLE = 'dist/bin/main.js';
+/** By the name of their bundle in `dist/bin`. */
+const ENTRY_POINTS = { main: 'dist/cli/main.js', worker: 'dist/testing/worker/main.js' };
 
 /** Packages with native code, which cannot be bundled. */
 const EXTERNAL_PACKAGES = [
@@ -17,11 +18,11 @@ const EXTERNAL_PACKAGES = [
   '@node-rs/crc32',
 ];
 
-/** Writes the bundle, and beside it the licences of the packages in it. */
+/** Writes the bundles, and beside them the licences of the packages in them. */
 export function bundleCommand(): void {
   const { metafile } = buildSync({
-    entryPoints: ['dist/cli/main.js'],
-    outfile: BUNDLE,
+    entryPoints: ENTRY_POINTS,
+    outdir: 'dist/bin',
     bundle: true,
     platform: 'node',
     target: 'node20',
@@ -31,7 +32,9 @@ export function bundleCommand(): void {
     logLevel: 'warning',
     metafile: true,
   });
-  writeFileSync(BUNDLE, toAscii(readFileSync(BUNDLE, 'utf8')));
+  for (const bundle of Object.keys(metafile.outputs)) {
+    writeFileSync(bundle, toAscii(readFileSync(bundle, 'utf8')));
+  }
   writeFileSync('dist/bin/licenses.txt', licenseText(Object.keys(metafile.inputs)));
   chmodSync('dist/bin/keelson.js', 0o755);
 }
@@ -52,7 +55,9 @@ function licenseText(inputs: readonly string[]): string {
     (path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
   );
   const licenses = [...new Set(packages)].sort().map(licenseOf);
-  return ['main.js contains code of these packages:\n', ...licenses].join(`\n${'-'.repeat(72)}\n`);
+  return ['The bundles contain code of these packages:\n', ...licenses].join(
+    `\n${'-'.repeat(72)}\n`,
+  );
 }
 
 function licenseOf(directory: string): string {

@@ -1,0 +1,127 @@
+/** The MVCC store of an in-memory server, with bulk access that bypasses the API. */
+import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { hasCode } from '../../base/error';
+import { MemoryEngine } from '../../store/engine';
+import type { Operation, Revision, TxnKv } from '../../store/kv';
+import { openLocalStore, type LocalStore } from '../../store/replica/local/local-store';
+import type { ServiceContext } from '../service';
+import type { Entry, State } from './reset/changes';
+
+/** kube-apiserver's compaction interval. */
+const HISTORY_KEPT_MS = 5 * 60_000;
+
+/** What {@link MemoryStore.trimHistory} keeps, for watches that resume and lists that continue. */
+const REVISIONS_KEPT = 1_000;
+
+/** An open store. */
+export class MemoryStore {
+  readonly kv: TxnKv;
+  /** Rejects on a fatal error, and never resolves. */
+  readonly failed: Promise<never>;
+  readonly #engine: MemoryEngine;
+  readonly #local: LocalStore;
+
+  /** Opens an empty store, or a copy of `original` with the same revisions. */
+  static async open(context: ServiceContext, original?: MemoryStore): Promise<MemoryStore> {
+    const engine = original === undefined ? new MemoryEngine() : await original.#forkEngine();
+    let fail: (error: unknown) => void = () => undefined;
+    const failed = new Promise<never>((_, reject) => (fail = reject));
+    const local = await openLocalStore({
+      engine,
+      clock: context.clock,
+      random: context.random.fork('store'),
+      logger: context.logger,
+      historyKeptMs: HISTORY_KEPT_MS,
+      fail,
+    });
+    return new MemoryStore(engine, local, failed);
+  }
+
+  private constructor(engine: MemoryEngine, local: LocalStore, failed: Promise<never>) {
+    this.kv = local.kv;
+    this.failed = failed;
+    this.#engine = engine;
+    this.#local = local;
+  }
+
+  get revision(): Revision {
+    return this.#local.state.revision();
+  }
+
+  /** Reads every key at one revision. Values share their bytes with the engine. */
+  async read(): Promise<{ readonly revision: Revision; readonly state: State }> {
+    const { revision } = this;
+    const state = new Map<string, Entry>();
+    let start = utf8('/');
+    for (;;) {
+      const page = await this.kv.list({ start, end: undefined }, { revision });
+      for (const { key, value, leaseId } of page.keyValues) {
+        const ttlSeconds = this.#local.state.lease(leaseId)?.ttlSeconds;
+        state.set(fromUtf8(key), { value, ttlSeconds });
+      }
+      const last = page.keyValues.at(-1);
+      if (!page.more || last === undefined) return { revision, state };
+      start = keyAfter(last.key);
+    }
+  }
+
+  /**
+   * Deletes, then puts, and resolves with the last revision. Each write has its own revision, so a
+   * watch can resume after any event, yet readers see all or none: the store applies what one turn
+   * proposes as one batch.
+   */
+  async write(deletes: readonly string[], puts: State): Promise<Revision> {
+    const leases = new Map<number | undefined, string>();
+    for (const { ttlSeconds } of puts.values()) {
+      if (ttlSeconds === undefined || leases.has(ttlSeconds)) continue;
+      leases.set(ttlSeconds, await this.#leaseFor(ttlSeconds));
+    }
+    const operations: Operation[] = [];
+    for (const key of deletes) {
+      operations.push({ kind: 'deleteRange', range: { key: utf8(key) }, withPrevious: false });
+    }
+    for (const [key, { value, ttlSeconds }] of puts) {
+      const leaseId = leases.get(ttlSeconds) ?? NO_ID;
+      operations.push({ kind: 'put', key: utf8(key), value, leaseId, withPrevious: false });
+    }
+    const results = await Promise.all(
+      operations.map((operation) =>
+        this.kv.txn({ compare: [], success: [operation], failure: [] }),
+      ),
+    );
+    return results.at(-1)?.revision ?? this.revision;
+  }
+
+  /** Compacts by count. Five minutes of a fast test suite are hundreds of megabytes. */
+  async trimHistory(): Promise<void> {
+    const target = (this.revision - REVISIONS_KEPT) as Revision;
+    if (target <= this.#local.state.compactRevision()) return;
+    try {
+      await this.kv.compact(target);
+    } catch (error) {
+      if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#local.close();
+  }
+
+  /** Renews an existing lease if there is one: a new one for each reset would pile up. */
+  async #leaseFor(ttlSeconds: number): Promise<string> {
+    const lease = [...this.#local.state.leases()].findLast(
+      (each) => each.ttlSeconds === ttlSeconds,
+    );
+    if (lease !== undefined && (await this.kv.keepAliveLease(lease.leaseId)).ttlSeconds > 0) {
+      return lease.leaseId;
+    }
+    return (await this.kv.grantLease(ttlSeconds)).leaseId;
+  }
+
+  async #forkEngine(): Promise<MemoryEngine> {
+    // Opening a store verifies all that was written since the last flush.
+    await this.#local.state.flush();
+    return this.#engine.fork();
+  }
+}

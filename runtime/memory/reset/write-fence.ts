@@ -1,0 +1,42 @@
+/**
+ * Rejects writes that were waiting for a webhook during a reset. They were checked against the old
+ * state, and would leak into the next test, perhaps in a namespace that no longer exists.
+ */
+import type { AdmissionAttributes, AdmissionPlugin } from '../../../apiserver/admission';
+import { ApiError } from '../../../apiserver/machinery/status';
+
+const NAME = 'ResetFence';
+
+/** Brackets the admission chain. */
+export class WriteFence {
+  /** The epoch in which a request, identified by its signal, entered admission. */
+  readonly #entered = new WeakMap<AbortSignal, number>();
+  #epoch = 0;
+
+  /** Dooms every write that is in admission now. */
+  advance(): void {
+    this.#epoch += 1;
+  }
+
+  /** The plugins, with the fence before the first mutation and after the last validation. */
+  around(plugins: readonly AdmissionPlugin[]): readonly AdmissionPlugin[] {
+    const enter: AdmissionPlugin = {
+      name: NAME,
+      mutate: ({ signal, object }) => {
+        // A patch that loses a race is admitted again, but still belongs to its first epoch.
+        if (signal !== undefined && !this.#entered.has(signal)) {
+          this.#entered.set(signal, this.#epoch);
+        }
+        return Promise.resolve(object);
+      },
+    };
+    return [enter, ...plugins, { name: NAME, validate: (attributes) => this.#check(attributes) }];
+  }
+
+  #check({ signal }: AdmissionAttributes): Promise<void> {
+    const epoch = signal === undefined ? undefined : this.#entered.get(signal);
+    if (epoch === undefined || epoch === this.#epoch) return Promise.resolve();
+    const message = 'the cluster was reset while this request was in flight';
+    return Promise.reject(new ApiError({ code: 409, reason: 'Conflict', message }));
+  }
+}

@@ -1,0 +1,76 @@
+/** A test's access to any Kubernetes API by client certificate: a kubeconfig and a `fetch`. */
+import { Agent } from 'node:https';
+import { renderKubeconfig } from '../../runtime/kubeconfig-text';
+import { fetchThrough, type FetchInit } from './fetch';
+import { TempFolder } from './temp-folder';
+
+/** The server's CA and a client certificate, as PEM, under the names that `node:tls` uses. */
+export interface TlsCredentials {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** An API server, as one user. */
+export interface ApiAccess {
+  /** `https://host:port`. */
+  readonly url: string;
+  /** A kubeconfig, as YAML. */
+  readonly kubeconfig: string;
+  /** A file with the same, which exists until the server is stopped. */
+  readonly kubeconfigPath: string;
+  readonly tls: TlsCredentials;
+  /** Sends a request. The content type defaults to JSON, and for PATCH to a merge patch. */
+  fetch(path: string | URL, init?: FetchInit): Promise<Response>;
+}
+
+/** Owns the connections and files of all users of one server. */
+export class ApiClients {
+  readonly folder = new TempFolder();
+  readonly #url: string;
+  readonly #checkRunning: (method: string) => void;
+  readonly #agents: Agent[] = [];
+
+  /** `checkRunning` throws if the server was stopped. */
+  constructor(url: string, checkRunning: (method: string) => void) {
+    this.#url = url;
+    this.#checkRunning = checkRunning;
+  }
+
+  /** Writes the user's kubeconfig. Connects on first use. */
+  add(user: string, tls: TlsCredentials): ApiAccess {
+    const url = this.#url;
+    const agent = new Agent({ ...tls, keepAlive: true });
+    this.#agents.push(agent);
+    const kubeconfig = renderKubeconfig({
+      authority: tls.ca,
+      certificate: tls.cert,
+      key: tls.key,
+      user,
+      contexts: [{ name: 'keelson', server: url }],
+    });
+    return {
+      url,
+      kubeconfig,
+      kubeconfigPath: this.folder.write(`kubeconfig-${this.#agents.length}`, kubeconfig),
+      tls,
+      fetch: async (path, init = {}) => {
+        this.#checkRunning('fetch');
+        return fetchThrough(agent, this.#resolve(path), init);
+      },
+    };
+  }
+
+  /** Closes all connections, including open watches, and removes the files. */
+  close(): void {
+    for (const agent of this.#agents) agent.destroy();
+    this.folder.remove();
+  }
+
+  #resolve(path: unknown): URL {
+    const isUrl = typeof path === 'string' || path instanceof URL;
+    const url = isUrl ? new URL(path, this.#url) : undefined;
+    if (url?.origin === this.#url) return url;
+    throw new TypeError(`fetch: expected a path on ${this.#url}, but got ${String(path)}`);
+  }
+}

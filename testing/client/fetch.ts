@@ -1,0 +1,83 @@
+/** `fetch` over an HTTPS agent. The global one cannot be given a CA or a client certificate. */
+import type { IncomingMessage } from 'node:http';
+import { request, type Agent } from 'node:https';
+import { Readable } from 'node:stream';
+
+/** As for the global `fetch`, but `body` may also be a value to send as JSON. */
+export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {
+  readonly body?: RequestInit['body'] | object;
+}
+
+const BODILESS_STATUSES = [204, 205, 304];
+
+/** Resolves with any response, and rejects if there is none. It follows no redirect. */
+export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Promise<Response> {
+  const method = (init.method ?? 'GET').toUpperCase();
+  const signal = init.signal ?? undefined;
+  const body = await encodeBody(init.body ?? undefined);
+  if (body !== undefined && (method === 'GET' || method === 'HEAD')) {
+    throw new TypeError(`A ${method} request cannot have a body: set the method`);
+  }
+  const headers = {
+    'user-agent': 'keelson-testing',
+    ...(body !== undefined && {
+      'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+      'content-length': Buffer.byteLength(body),
+    }),
+    ...(init.headers !== undefined && Object.fromEntries(new Headers(init.headers))),
+  };
+  signal?.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    let incoming: IncomingMessage | undefined;
+    const outgoing = request(url, { method, headers, agent }, (message) => {
+      incoming = message;
+      responseOf(message).then(resolve, reject);
+    });
+    const abort = (): void => void (incoming ?? outgoing).destroy(signal?.reason as Error);
+    signal?.addEventListener('abort', abort);
+    outgoing.on('close', () => signal?.removeEventListener('abort', abort));
+    outgoing.on('error', reject);
+    outgoing.end(body);
+  });
+}
+
+async function encodeBody(body: FetchInit['body']): Promise<string | Buffer | undefined> {
+  if (body === undefined || typeof body === 'string') return body;
+  // Not `instanceof`: under jest, the test and Node's classes are of different realms.
+  const isData = /^\[object (Object|Array)\]$/.test(Object.prototype.toString.call(body));
+  if (isData && !(body instanceof Readable)) return JSON.stringify(body);
+  return Buffer.from(await new Response(body as RequestInit['body']).arrayBuffer());
+}
+
+/** A body of known length is read at once, so that an unread response holds no connection. */
+async function responseOf(incoming: IncomingMessage): Promise<Response> {
+  const { statusCode: status = 0, statusMessage: statusText = '', rawHeaders } = incoming;
+  const headers: string[][] = [];
+  for (let i = 0; i < rawHeaders.length; i += 2) headers.push(rawHeaders.slice(i, i + 2));
+  const isBodiless = BODILESS_STATUSES.includes(status);
+  const isStream = !isBodiless && incoming.headers['content-length'] === undefined;
+  const body = isStream ? streamOf(incoming) : await bufferOf(incoming);
+  return new Response(isBodiless ? null : body, { status, statusText, headers });
+}
+
+function bufferOf(incoming: IncomingMessage): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
+    incoming.on('end', () => resolve(Buffer.concat(chunks)));
+    incoming.on('error', reject);
+  });
+}
+
+/** `Readable.toWeb` can throw an uncaught error on Node 20 when its reader cancels. */
+function streamOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+  const chunks = incoming[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
+  return new ReadableStream({
+    pull: async (controller) => {
+      const next = await chunks.next();
+      if (next.done === true) controller.close();
+      else controller.enqueue(next.value);
+    },
+    cancel: () => void incoming.destroy(),
+  });
+}

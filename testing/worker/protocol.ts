@@ -1,0 +1,34 @@
+/** The messages between a test and the thread that runs its servers. */
+import type { TlsCredentials } from '../client/api-access';
+import type { Snapshot, WebhookServing } from '../keelson';
+import type { UserOptions } from '../options';
+
+/** A server that is ready. */
+export interface ServerInfo {
+  readonly url: string;
+  readonly admin: TlsCredentials;
+  readonly webhooks: Omit<WebhookServing, 'certDir'> | undefined;
+}
+
+/** What the thread does on request. The caller chooses the ids of servers. */
+export interface ServerCalls {
+  start(id: number, optionsJson: string): Promise<ServerInfo>;
+  fork(id: number, parentId: number): Promise<ServerInfo>;
+  addUser(id: number, user: UserOptions): Promise<TlsCredentials>;
+  snapshot(id: number): Promise<Snapshot>;
+  reset(id: number, snapshotId: string | undefined): Promise<unknown>;
+  stop(id: number): Promise<void>;
+}
+
+/** From the test. */
+export interface Call {
+  readonly callId: number;
+  readonly method: keyof ServerCalls;
+  readonly args: readonly unknown[];
+}
+
+/** From the thread. */
+export type Reply =
+  | { readonly kind: 'result'; readonly callId: number; readonly value: unknown }
+  | { readonly kind: 'error'; readonly callId: number; readonly error: Error }
+  | { readonly kind: 'log'; readonly serverId: number; readonly line: string };
