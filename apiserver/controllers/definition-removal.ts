@@ -16,7 +16,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { DEFINITION_FINALIZER, isDefinitionResource, type ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { collectionPath, type ResourceTable } from './resource-table';
+import { collectionPath, laneOf, UNCONVERTED, type ResourceTable } from './resource-table';
 import { WorkQueue } from './work-queue';
 
 /** What the controller is made of. */
@@ -86,6 +86,7 @@ export class DefinitionRemoval implements Controller {
       this.#held.add(name);
       return;
     }
+    await this.#queue.moveToLane(name, resource && laneOf([resource]));
     // Without a resource it was never established: there cannot be objects.
     if (resource !== undefined && !(await this.#deleteObjects(resource, signal))) {
       this.#held.add(name);
@@ -123,7 +124,7 @@ export class DefinitionRemoval implements Controller {
     signal: AbortSignal,
   ): Promise<readonly KubernetesObject[]> {
     const path = collectionPath(resource);
-    const list = await this.#client.send({ method: 'GET', path, signal });
+    const list = await this.#client.send({ method: 'GET', path, query: UNCONVERTED, signal });
     return isJsonObject(list) ? (list['items'] as readonly KubernetesObject[]) : [];
   }
 }

@@ -2,6 +2,7 @@
  * What is in the cluster, for the controllers of one API server: one list and one watch for each
  * resource that any of them wants to hear of, through the API like any client (k8s: shared
  * informers). Objects are handed on and not kept: a controller remembers what it needs of them.
+ * Custom resources are not converted, so listeners may rely on their metadata only.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -11,7 +12,7 @@ import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import type { ResourceDefinition } from '../registry';
-import { collectionPath, type ResourceTable } from './resource-table';
+import { collectionPath, UNCONVERTED, type ResourceTable } from './resource-table';
 
 /** Hears of changes. Nothing here may wait: work goes into a queue. */
 export interface ObjectListener {
@@ -137,7 +138,7 @@ class Informer {
   }
 
   #watch(resourceVersion: string, signal: AbortSignal): ReturnType<Loopback['watch']> {
-    const query = { resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
+    const query = { ...UNCONVERTED, resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
     return this.#options.client.watch({ path: collectionPath(this.#resource), query, signal });
   }
 
@@ -147,7 +148,7 @@ class Informer {
     const path = collectionPath(this.#resource);
     let page: ObjectMeta = {};
     do {
-      const query = { limit: String(PAGE_SIZE), ...continueOf(page) };
+      const query = { ...UNCONVERTED, limit: String(PAGE_SIZE), ...continueOf(page) };
       const list = await this.#options.client.send({ method: 'GET', path, query, signal });
       if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
       for (const object of list['items'] as readonly KubernetesObject[]) {

@@ -16,7 +16,7 @@ import { sameJson } from '../machinery/json';
 import { groupResourceName, isEventResource, type KubernetesObject } from '../machinery/object';
 import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { collectionPath, objectPath, type ResourceTable } from './resource-table';
+import { collectionPath, objectPath, UNCONVERTED, type ResourceTable } from './resource-table';
 import { WorkQueue } from './work-queue';
 
 /** What the controller is made of. */
@@ -119,7 +119,7 @@ export class QuotaUsage implements Controller {
     for (const resource of resources.all()) {
       if (!users.has(groupResourceName(resource)) || !resource.isNamespaced) continue;
       const path = collectionPath(resource, namespace);
-      const list = await client.send({ method: 'GET', path, signal });
+      const list = await client.send({ method: 'GET', path, query: UNCONVERTED, signal });
       const { items } = list as unknown as { readonly items: readonly KubernetesObject[] };
       const usages = items
         .filter((object) => isInScope(quota, resource, object))

@@ -62,6 +62,23 @@ export class ResourceTable {
   }
 }
 
+/**
+ * The query of a read that needs only identity, owners and finalizers, which no conversion can
+ * change. Custom resources come in the version that they are stored in, without a webhook call.
+ */
+export const UNCONVERTED = { unconverted: 'true' } as const;
+
+/** Whether writes of a resource may wait for a conversion webhook. */
+export function hasConversionWebhook({ custom }: ResourceDefinition): boolean {
+  return custom?.hasConversionWebhook === true;
+}
+
+/** The work queue lane for writes of these resources: one for each set of conversion webhooks. */
+export function laneOf(resources: readonly ResourceDefinition[]): string | undefined {
+  const segments = new Set(resources.filter(hasConversionWebhook).map(segmentOf));
+  return segments.size === 0 ? undefined : [...segments].sort().join();
+}
+
 /** The URL path of a collection; of all namespaces, or of cluster scope, without one. */
 export function collectionPath(resource: GroupVersionResource, namespace = ''): string {
   const root = resource.group === '' ? '/api' : '/apis';

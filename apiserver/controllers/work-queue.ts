@@ -6,12 +6,13 @@
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { isApiError } from '../machinery/status';
+import { Lanes } from './lanes';
 
 /** What a queue is made of. */
 export interface WorkQueueOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How many keys are worked on at once. */
+  /** How many keys are worked on at once, and as many again in each lane. */
   readonly workers: number;
   /** Does what the key stands for, whatever that is by now; a failure means: try again. */
   readonly work: (key: string, signal: AbortSignal) => Promise<void>;
@@ -25,12 +26,16 @@ export class WorkQueue {
   readonly #options: WorkQueueOptions;
   readonly #waiting = new Set<string>();
   readonly #working = new Map<string, Promise<void>>();
+  /** Keys that gave up their worker, each with the function that frees its place in a lane. */
+  readonly #inLane = new Map<string, (() => void) | undefined>();
+  readonly #lanes: Lanes;
   readonly #failures = new Map<string, number>();
   readonly #later = new Map<string, { readonly dueMs: number; readonly cancel: Cancel }>();
   #signal: AbortSignal | undefined;
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
+    this.#lanes = new Lanes(options.workers);
   }
 
   /** Adds a key; it waits until the queue runs. */
@@ -52,6 +57,20 @@ export class WorkQueue {
     this.#later.set(key, { dueMs, cancel });
   }
 
+  /**
+   * Called by the work on a key before a step that may hang. Frees its worker for other keys and
+   * waits for a place in the lane, which it keeps to its end. Without a lane it does nothing.
+   */
+  async moveToLane(key: string, lane: string | undefined): Promise<void> {
+    if (lane === undefined || this.#inLane.has(key)) return;
+    // Not before the work has been registered, which happens when it first suspends.
+    await Promise.resolve();
+    this.#inLane.set(key, undefined);
+    this.#takeUp();
+    this.#inLane.set(key, await this.#lanes.enter(lane));
+    this.#signal?.throwIfAborted();
+  }
+
   /** Works until the signal aborts; then waits for what it has begun. */
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
@@ -65,10 +84,12 @@ export class WorkQueue {
     const signal = this.#signal;
     if (signal === undefined || signal.aborted) return;
     for (const key of this.#waiting) {
-      if (this.#working.size >= this.#options.workers) return;
+      if (this.#working.size - this.#inLane.size >= this.#options.workers) return;
       if (this.#working.has(key)) continue;
       this.#waiting.delete(key);
       const work = this.#work(key, signal).finally(() => {
+        this.#inLane.get(key)?.();
+        this.#inLane.delete(key);
         this.#working.delete(key);
         this.#takeUp();
       });

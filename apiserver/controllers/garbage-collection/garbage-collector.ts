@@ -23,7 +23,7 @@ import {
 import { isApiError } from '../../machinery/status';
 import { type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
-import { objectPath, type ResourceTable } from '../resource-table';
+import { laneOf, objectPath, UNCONVERTED, type ResourceTable } from '../resource-table';
 import { WorkQueue } from '../work-queue';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
@@ -111,7 +111,16 @@ export class GarbageCollector implements Controller {
     }
   }
 
+  /** The resources of the objects that processing a node may write. */
+  #writtenBy(uid: string): readonly ResourceDefinition[] {
+    const node = this.#graph.node(uid);
+    if (node === undefined) return [];
+    const orphans = waitsFor(node.metadata, 'orphan') ? this.#graph.dependentsOf(uid) : [];
+    return [node, ...orphans].map(({ resource }) => resource);
+  }
+
   async #judge(uid: string, signal: AbortSignal): Promise<void> {
+    await this.#queue.moveToLane(uid, laneOf(this.#writtenBy(uid)));
     const node = this.#graph.node(uid);
     if (node === undefined) return;
     if (waitsFor(node.metadata, 'orphan')) await this.#orphan(node, signal);
@@ -196,7 +205,7 @@ export class GarbageCollector implements Controller {
   ): Promise<ObjectMeta | undefined> {
     try {
       const path = objectPath(resource, at);
-      const object = await this.#client.send({ method: 'GET', path, signal });
+      const object = await this.#client.send({ method: 'GET', path, query: UNCONVERTED, signal });
       return (object as KubernetesObject).metadata;
     } catch (error) {
       if (isApiError(error, 'NotFound')) return undefined;

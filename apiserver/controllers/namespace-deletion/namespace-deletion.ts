@@ -19,7 +19,13 @@ import { isApiError } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
-import { collectionPath, type ResourceTable } from '../resource-table';
+import {
+  collectionPath,
+  hasConversionWebhook,
+  laneOf,
+  UNCONVERTED,
+  type ResourceTable,
+} from '../resource-table';
 import { WorkQueue } from '../work-queue';
 import { withConditions, type RemainingContent } from './conditions';
 
@@ -134,7 +140,7 @@ export class NamespaceDeletion implements Controller {
     const resources = new Map<string, number>();
     const finalizers = new Map<string, number>();
     const failures: string[] = [];
-    await inParallel(found, RESOURCES_AT_ONCE, async (resource) => {
+    const deleteAll = async (resource: ResourceDefinition): Promise<void> => {
       const name = `${resource.resource}.${resource.group}`;
       try {
         const path = collectionPath(resource, namespace);
@@ -148,7 +154,11 @@ export class NamespaceDeletion implements Controller {
         if (signal.aborted) throw error;
         failures.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
       }
-    });
+    };
+    const plain = found.filter((resource) => !hasConversionWebhook(resource));
+    await inParallel(plain, RESOURCES_AT_ONCE, deleteAll);
+    await this.#queue.moveToLane(namespace, laneOf(found));
+    await inParallel(found.filter(hasConversionWebhook), RESOURCES_AT_ONCE, deleteAll);
     return { resources, finalizers, failures: failures.sort() };
   }
 
@@ -159,7 +169,12 @@ export class NamespaceDeletion implements Controller {
     signal: AbortSignal,
   ): Promise<readonly KubernetesObject[]> {
     const path = collectionPath(resource, namespace);
-    const list = await this.#options.client.send({ method: 'GET', path, query, signal });
+    const list = await this.#options.client.send({
+      method: 'GET',
+      path,
+      query: { ...UNCONVERTED, ...query },
+      signal,
+    });
     return isJsonObject(list) ? (list['items'] as readonly KubernetesObject[]) : [];
   }
 
