@@ -19,16 +19,3 @@ export interface ServerCalls {
   reset(id: number, snapshotId: string | undefined): Promise<unknown>;
   stop(id: number): Promise<void>;
 }
-
-/** From the test. */
-export interface Call {
-  readonly callId: number;
-  readonly method: keyof ServerCalls;
-  readonly args: readonly unknown[];
-}
-
-/** From the thread. */
-export type Reply =
-  | { readonly kind: 'result'; readonly callId: number; readonly value: unknown }
-  | { readonly kind: 'error'; readonly callId: number; readonly error: Error }
-  | { readonly kind: 'log'; readonly serverId: number; readonly line: string };

@@ -1,0 +1,64 @@
+/** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
+import { Worker } from 'node:worker_threads';
+import type { Call, Methods, Reply } from './messages';
+
+type Outcome = { readonly value: unknown } | { readonly error: Error };
+
+/** The test's side of the thread. It uses no timer, since the test may have faked them. */
+export class CallThread<Calls extends Methods<Calls>> {
+  readonly #worker: Worker;
+  readonly #exited: Promise<void>;
+  readonly #pending = new Map<number, (outcome: Outcome) => void>();
+  #lastCallId = 0;
+  #failure: Error | undefined;
+
+  /** `script` calls `serveCalls`. */
+  constructor(script: string, log?: (serverId: number, line: string) => void) {
+    // The test runner's loaders, mocks and coverage are not for the server.
+    const env = { ...process.env, NODE_OPTIONS: '', NODE_V8_COVERAGE: '' };
+    this.#worker = new Worker(script, { execArgv: [], env });
+    this.#worker.on('message', (reply: Reply) => {
+      if (reply.kind === 'log') log?.(reply.serverId, reply.line);
+      else this.#pending.get(reply.callId)?.(reply);
+    });
+    this.#worker.on('error', (cause) => {
+      this.#fail(new Error(`The keelson server crashed: ${cause.message}`, { cause }));
+    });
+    this.#exited = new Promise((resolve) => {
+      this.#worker.on('exit', () => {
+        this.#fail(new Error('The keelson server was stopped'));
+        resolve();
+      });
+    });
+  }
+
+  /** Why the thread has ended; undefined while it runs. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  async call<Method extends keyof Calls & string>(
+    method: Method,
+    ...args: Parameters<Calls[Method]>
+  ): Promise<Awaited<ReturnType<Calls[Method]>>> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const callId = ++this.#lastCallId;
+    this.#worker.postMessage({ callId, method, args } satisfies Call);
+    const outcome = await new Promise<Outcome>((resolve) => this.#pending.set(callId, resolve));
+    this.#pending.delete(callId);
+    // A new error, whose stack leads to the test.
+    if ('error' in outcome) throw new Error(outcome.error.message, { cause: outcome.error });
+    return outcome.value as Awaited<ReturnType<Calls[Method]>>;
+  }
+
+  /** Resolves when the thread has ended. Pending calls reject. */
+  exit(): Promise<void> {
+    this.#worker.postMessage('exit');
+    return this.#exited;
+  }
+
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    for (const settle of this.#pending.values()) settle({ error: this.#failure });
+  }
+}
