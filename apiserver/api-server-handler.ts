@@ -1,5 +1,6 @@
 /** Wires admission, resources, endpoints and filters into the request handler. */
 import { AdmissionChain } from './admission';
+import { Aggregator } from './aggregation';
 import { builtinReviews, type Authorizer } from './auth';
 import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
@@ -122,7 +123,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
       isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
       isKnown: (info) => router.isKnown(info),
     },
-    router.handle,
+    aggregator(options, assembly, { discovery, openapi }).before(router.handle),
   );
   return (request) => shutdown.during(() => run(request));
 }
@@ -141,6 +142,22 @@ function admissionChain(
     resourceOfKind: (apiVersion, kind) => assembly.resources.ofKind(apiVersion, kind),
   });
   return new AdmissionChain(plugins, parts);
+}
+
+function aggregator(
+  { https, frontProxy }: ApiServerOptions,
+  assembly: Assembly,
+  documents: { discovery: DiscoveryEndpoint; openapi: OpenapiEndpoint },
+): Aggregator {
+  const created = new Aggregator({
+    ...assembly,
+    ...assembly.parts,
+    ...documents,
+    https,
+    frontProxy,
+  });
+  assembly.parts.runBeside((signal) => created.run(signal));
+  return created;
 }
 
 function nonResourceEndpoints(

@@ -6,6 +6,7 @@ import type { MetricsRegistry } from '../base/metrics';
 import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionParts, AdmissionPlugin } from './admission';
+import type { FrontProxy } from './aggregation';
 import type { Authenticator, Authorizer, ServiceAccountTokens } from './auth';
 import type { CacherLimits } from './cacher';
 import type { ControlOptions } from './control';
@@ -61,6 +62,10 @@ export interface ApiServerOptions {
   readonly name?: string;
   /** What the cluster is told about certificates; by default nothing. */
   readonly authorities?: Authorities;
+  /** How aggregated API servers recognize this server; by default it presents no certificate. */
+  readonly frontProxy?: FrontProxy;
+  /** Omits the ServiceAccount `default` and `kube-root-ca.crt`, as a lone kube-apiserver does. */
+  readonly emptyNamespaces?: boolean | undefined;
   /** Which controllers this server runs when it is elected for them; all by default (K87). */
   readonly controllers?: readonly ControllerName[];
   /** Replaces the controllers' leader election, for a server that has its store to itself. */

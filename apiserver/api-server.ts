@@ -23,6 +23,8 @@ import {
   keptObjects,
   newUid,
   parseClusterIpRanges,
+  type ClusterIpRanges,
+  type KeptObject,
   type ResourceDefinition,
 } from './registry';
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
@@ -96,7 +98,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   loopback.connect(handle);
   const running = new AbortController();
   const background = new Background();
-  const kept = keptObjects(options.authorities ?? {}, clusterIpRanges[0]);
+  const kept = keptObjectsOf(options, clusterIpRanges);
   const controllers = new Controllers({
     client: loopback,
     clock: options.clock,
@@ -154,6 +156,12 @@ function createParts(
     services,
     webhooks: new WebhookClient({ https, services, clock }),
   };
+}
+
+function keptObjectsOf(options: ApiServerOptions, [range]: ClusterIpRanges): readonly KeptObject[] {
+  const all = keptObjects(options.authorities ?? {}, range, options.frontProxy?.requestHeader);
+  if (options.emptyNamespaces !== true) return all;
+  return all.filter(({ object }) => object.metadata.namespace !== undefined);
 }
 
 function openStorages(

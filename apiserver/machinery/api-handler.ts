@@ -33,6 +33,8 @@ export interface ApiResponse {
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
   /** Whether each chunk of the stream is a message of its own, as the events of a watch are. */
   readonly hasMessages?: true;
+  /** From an aggregated API server: passed on as it arrives, without buffering or compression. */
+  readonly isProxied?: true;
 }
 
 /** The whole API as a function; failures become Status answers, it never rejects. */

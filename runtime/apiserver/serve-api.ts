@@ -36,20 +36,25 @@ import {
 } from '../../base/node';
 import type { Kv } from '../../store';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
+import { CertificateReloader } from '../pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
+import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
 
 /** The options of an API server that do not depend on its store. */
-export interface ServeApiOptions extends AccessOptions, ApiFeatureOptions, ApiFileOptions {
+export interface ServeApiOptions
+  extends AccessOptions, ApiFeatureOptions, ApiFileOptions, FrontProxyOptions {
   readonly name: string;
   readonly listen: string;
   /** `host:port` for the endpoints of the `kubernetes` Service. Default: from `listen`. */
   readonly advertise?: string;
   readonly tokenFile?: string;
   readonly cache: boolean;
+  /** See {@link ApiServerOptions.emptyNamespaces}. */
+  readonly emptyNamespaces?: boolean;
 }
 
 /** The server side of TLS, as PEM. */
@@ -67,6 +72,8 @@ export interface ApiBackend {
   readonly kv: Kv;
   readonly serving: ServingCertificates;
   readonly tokens: ServiceAccountTokens;
+  /** Used unless the options name front-proxy files. */
+  readonly frontProxy?: FrontProxyPki | undefined;
   /** Rejects if the store does not accept this server's credentials. */
   readonly checkAccess?: () => Promise<void> | undefined;
   /** Settings that only this kind of backend has. */
@@ -115,7 +122,7 @@ export async function serveApi(
 
 function apiServerOptions(
   options: ServeApiOptions,
-  { kv, serving, tokens }: ApiBackend,
+  { kv, serving, tokens, frontProxy }: ApiBackend,
   context: ServiceContext,
   defer: Defer,
 ): ApiServerOptions {
@@ -129,6 +136,8 @@ function apiServerOptions(
   defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
   defer(() => https.close());
+  const reloader = new CertificateReloader(context);
+  defer(() => reloader.close());
   return {
     name: options.name,
     authorities: {
@@ -157,6 +166,8 @@ function apiServerOptions(
     serviceClusterIpRange: options.serviceClusterIpRange,
     https,
     serviceAddress: options.serviceAddress,
+    frontProxy: openFrontProxy(options, frontProxy, reloader),
+    emptyNamespaces: options.emptyNamespaces,
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),

@@ -8,6 +8,7 @@ import { pkiPaths, readPem } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { openApiStorage } from './api-storage';
 import { checkApiFeatures, checkApiFiles } from './check-options';
+import { frontProxyDefaults } from './front-proxy';
 import { serveApi, type ServeApiOptions } from './serve-api';
 import { loadServing, type ServingOptions } from './serving-certificates';
 
@@ -46,13 +47,19 @@ async function assemble(
     tokens,
     checkAccess: () => storage.checkAccess?.(),
   };
-  const { api, http, address } = await serveApi(options, backend, context, defer);
+  const { api, http, address } = await serveApi(withFrontProxy(options), backend, context, defer);
   serving.attach(http);
   return {
     addresses: [address],
     ended: api.run(),
     renewCertificates: () => certificates.check(),
   };
+}
+
+function withFrontProxy(options: StartApiServerOptions): StartApiServerOptions {
+  // With --endpoints, the default data directory may belong to another cluster.
+  if (options.endpoints !== undefined) return options;
+  return { ...frontProxyDefaults(options, pkiPaths(dataPaths(options.dataDir).pki)), ...options };
 }
 
 function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccountTokens {

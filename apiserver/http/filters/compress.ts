@@ -17,6 +17,7 @@ export function acceptsGzip({ headers }: ApiRequest): boolean {
 
 /** The answer, compressed if that is worth it. */
 export async function compressed(answer: ApiResponse): Promise<ApiResponse> {
+  if (answer.isProxied === true) return answer;
   if (answer.status !== 200 || answer.hasMessages === true) return answer;
   const body = answer.body instanceof Uint8Array ? answer.body : await wholeIfShort(answer.body);
   if (body instanceof Uint8Array && body.length <= GZIP_BYTES_MIN) return { ...answer, body };

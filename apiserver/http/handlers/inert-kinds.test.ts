@@ -15,13 +15,6 @@ const applyConfiguration = { expression: 'Object{}' };
 
 /** An object of each kind, without its name where any will do. */
 const OBJECTS: Readonly<Record<string, TestBody>> = {
-  'apiregistration.k8s.io/apiservices': {
-    metadata: { name: 'v1.x.io' },
-    spec: {
-      ...{ group: 'x.io', version: 'v1', groupPriorityMinimum: 100, versionPriority: 10 },
-      ...{ service: { name: 's', namespace: 'default' }, insecureSkipTLSVerify: true },
-    },
-  },
   [`${ADMISSION}/mutatingwebhookconfigurations`]: { webhooks: [] },
   [`${ADMISSION}/validatingwebhookconfigurations`]: { webhooks: [] },
   [`${ADMISSION}/mutatingadmissionpolicies`]: {

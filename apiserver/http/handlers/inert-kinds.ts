@@ -10,7 +10,6 @@ const FLOW = 'requests are queued per user only';
 
 /** By `group/resource`, with what does not happen. */
 export const INERT_KINDS: ReadonlyMap<string, string> = new Map([
-  ['apiregistration.k8s.io/apiservices', 'requests are not proxied to aggregated API servers'],
   ['admissionregistration.k8s.io/mutatingwebhookconfigurations', ADMISSION],
   ['admissionregistration.k8s.io/validatingwebhookconfigurations', ADMISSION],
   ['admissionregistration.k8s.io/mutatingadmissionpolicies', ADMISSION],

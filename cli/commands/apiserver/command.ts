@@ -5,6 +5,7 @@ import type { LogOptions } from '../../../runtime/options';
 import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import { accessOptions, DEFAULT_API_PORT, logOptions, storeOptions } from '../../flags/flags';
+import { frontProxyOptions } from '../../flags/front-proxy-flags';
 import { address, fileList, issuerUrl, memberName } from '../../flags/parsers';
 
 /** What Kubernetes' own installer calls a cluster. */
@@ -58,6 +59,7 @@ export function registerApiServer(program: Command): void {
     ...accessOptions(),
     ...apiFeatureOptions(),
     ...apiFileOptions(),
+    ...frontProxyOptions(),
     ...storeOptions(),
     ...storageOptions(),
     ...logOptions(),

@@ -1,0 +1,155 @@
+/**
+ * Follows the APIServices and checks their backends in the background, so that neither discovery
+ * nor readiness ever waits for one. As in Kubernetes, every API server does this and writes the
+ * `Available` condition, whichever controllers are enabled.
+ */
+import { childSignal } from '../../base/async/child-signal';
+import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import { WorkQueue } from '../controllers';
+import type { Loopback } from '../loopback';
+import { sameJson } from '../machinery/json';
+import type { GroupResource, KubernetesObject } from '../machinery/object';
+import { formatTime } from '../machinery/time';
+import { followObjects, type ObjectSink } from '../auth';
+import { availableCondition, backendOf, type Backend } from './api-service';
+import { LOCAL, withAvailability } from './availability';
+import type { BackendClient } from './backend-client';
+import {
+  ENDPOINT_SLICES,
+  probe,
+  serviceNameOf,
+  SERVICES,
+  type ProbeOptions,
+  type ProbeResult,
+} from './probe';
+
+/** Dependencies of {@link ApiServiceMonitor}. */
+export interface MonitorOptions extends ProbeOptions {
+  readonly loopback: Loopback;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** An APIService. The entry is replaced when its spec changes. */
+export interface MonitoredService {
+  object: KubernetesObject;
+  /** Undefined if it is served locally. */
+  readonly backend: Backend | undefined;
+  /** Of this server's last check. */
+  result: ProbeResult | undefined;
+  retryMs: number;
+}
+
+interface Owner {
+  readonly client: BackendClient;
+  /** Names of the APIServices that are always local. */
+  readonly builtin: ReadonlySet<string>;
+  readonly onChange: () => void;
+}
+
+const API_SERVICES = { group: 'apiregistration.k8s.io', resource: 'apiservices' };
+const RECHECK_MS = 30_000;
+const RETRY_MS_MIN = 50;
+const RETRY_MS_MAX = 5_000;
+/** Limits how fast two servers that disagree about a backend overwrite each other. */
+const DISAGREEMENT_MS = 1_000;
+const CHECKS_IN_FLIGHT_MAX = 32;
+
+/** The APIServices as one API server sees them. */
+export class ApiServiceMonitor {
+  /** By name. */
+  readonly services = new Map<string, MonitoredService>();
+  readonly #options: MonitorOptions;
+  readonly #owner: Owner;
+  readonly #queue: WorkQueue;
+
+  constructor(options: MonitorOptions, owner: Owner) {
+    this.#options = options;
+    this.#owner = owner;
+    this.#queue = new WorkQueue({
+      clock: options.clock,
+      logger: options.logger,
+      workers: CHECKS_IN_FLIGHT_MAX,
+      work: (name, signal) => this.#check(name, signal),
+    });
+  }
+
+  /** Runs until the signal aborts. Calls `onListed` once all stored APIServices are known. */
+  async run(parent: AbortSignal, onListed: () => void): Promise<void> {
+    const { signal } = childSignal(parent);
+    const follow = (
+      resource: GroupResource,
+      sink: ObjectSink,
+      filled = (): void => undefined,
+    ): Promise<void> =>
+      followObjects(
+        this.#options,
+        { storage: this.#options.storageOf(resource), sink, filled },
+        signal,
+      );
+    let followingEndpoints: Promise<unknown> | undefined;
+    const onApiService: ObjectSink = (name, object) => {
+      if (signal.aborted) return;
+      this.#update(name, object);
+      if (this.services.get(name)?.backend === undefined) return;
+      // A cluster without backends does not pay for these two watches.
+      followingEndpoints ??= Promise.all([
+        follow(SERVICES, (path) => this.#recheck(...path.split('/'))),
+        follow(ENDPOINT_SLICES, (path, slice) =>
+          this.#recheck(path.split('/')[0], slice && serviceNameOf(slice)),
+        ),
+      ]);
+    };
+    await Promise.all([follow(API_SERVICES, onApiService, onListed), this.#queue.run(signal)]);
+    await followingEndpoints;
+  }
+
+  #update(name: string, object: KubernetesObject | undefined): void {
+    const known = this.services.get(name);
+    if (object === undefined) {
+      this.services.delete(name);
+    } else if (known !== undefined && sameJson(known.object['spec'], object['spec'])) {
+      known.object = object;
+      const isAgreed = availableCondition(object)['status'] === known.result?.availability.status;
+      if (known.backend !== undefined && !isAgreed) this.#queue.addAfter(name, DISAGREEMENT_MS);
+    } else {
+      const backend = this.#owner.builtin.has(name) ? undefined : backendOf(object);
+      this.services.set(name, { object, backend, result: known?.result, retryMs: RETRY_MS_MIN });
+      if (backend !== undefined || availableCondition(object)['reason'] !== LOCAL.reason) {
+        this.#queue.add(name);
+      }
+    }
+    this.#owner.onChange();
+  }
+
+  /** Checks the backends of a Service, or without a name those of the whole namespace. */
+  #recheck(namespace?: string, serviceName?: string): void {
+    for (const [name, { backend }] of this.services) {
+      if (backend === undefined || backend.service.namespace !== namespace) continue;
+      if (serviceName === undefined || serviceName === backend.service.name) this.#queue.add(name);
+    }
+  }
+
+  async #check(name: string, signal: AbortSignal): Promise<void> {
+    const { loopback, clock } = this.#options;
+    const entry = this.services.get(name);
+    if (entry === undefined) return;
+    const result: ProbeResult =
+      entry.backend === undefined
+        ? { availability: LOCAL }
+        : await probe(this.#options, this.#owner.client, entry.backend, signal);
+    if (signal.aborted || this.services.get(name) !== entry) return;
+    // Discovery changes first: a client that waited for the condition reads it next.
+    entry.result = result;
+    this.#owner.onChange();
+    if (entry.backend !== undefined) {
+      const isHealthy = result.resources !== undefined;
+      this.#queue.addAfter(name, isHealthy ? RECHECK_MS : entry.retryMs);
+      entry.retryMs = isHealthy ? RETRY_MS_MIN : Math.min(2 * entry.retryMs, RETRY_MS_MAX);
+    }
+    const body = withAvailability(entry.object, result.availability, formatTime(clock.wallMs()));
+    const path = `/apis/${API_SERVICES.group}/v1/apiservices/${name}/status`;
+    if (body !== undefined) await loopback.send({ method: 'PUT', path, body, signal });
+  }
+}
