@@ -9,7 +9,7 @@ const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () 
 const BUNDLE = join(__dirname, 'main.js');
 
 /** What a cluster consists of; all other commands are short, and alike. */
-const PROCESSES = ['up', 'replica', 'apiserver'];
+const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver'];
 
 if (enableCompileCache === undefined) {
   const command = process.argv[2] ?? '';

@@ -167,7 +167,14 @@ t.test('help lists each command on one line of at most 80 columns', (t) => {
     const lines = group.helpInformation().split('Commands:\n')[1]!.trimEnd().split('\n');
     t.same(
       lines.map((line) => line.split(' ')[2]),
-      [...group.commands.map((command) => command.name()), 'help'],
+      [
+        ...group
+          .createHelp()
+          .visibleCommands(group)
+          .filter((each) => each.name() !== 'help')
+          .map((command) => command.name()),
+        'help',
+      ],
       group.name(),
     );
   }

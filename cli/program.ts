@@ -9,6 +9,7 @@ import { registerCerts } from './commands/certs/command';
 import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
+import { registerEnvtest } from './commands/envtest/command';
 import { registerInit } from './commands/init/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
@@ -48,6 +49,7 @@ export function buildProgram(): Command {
   registerUp(program);
   registerDown(program);
   registerDemo(program);
+  registerEnvtest(program);
   registerInit(program);
   registerServe(program);
   registerCerts(program);

@@ -1,0 +1,157 @@
+/** Translates the honoured flags of kube-apiserver, with upstream's defaults, into options. */
+import { isIP } from 'node:net';
+import { parseDuration } from '../../../apiserver/cel';
+import type { ApiServerLimits } from '../../../apiserver/limits';
+import { CommandError } from '../../../base/failure';
+import { formatAddress } from '../../../base/node';
+import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
+import type { ApiServerStandInOptions } from '../../../runtime/envtest/start-apiserver';
+import type { AccessOptions, ApiFileOptions, LogOptions } from '../../../runtime/options';
+import type { GoFlags } from './flags/go-flags';
+
+type Warn = (message: string) => void;
+
+/** Throws a `CommandError` for a missing or unusable flag. */
+export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOptions {
+  if (flags.bool('allow-privileged') === undefined) {
+    warn('privileged containers are allowed, although --allow-privileged is not set');
+  }
+  return {
+    name: 'kube-apiserver',
+    listen: listenAddress(flags),
+    certDir: flags.text('cert-dir') ?? '/var/run/kubernetes',
+    cache: flags.bool('watch-cache') ?? true,
+    etcdServers: required(flags, 'etcd-servers').map((url) => etcdUrl(url, flags)),
+    etcdPrefix: `/${flags.text('etcd-prefix') ?? 'registry'}`.replace(/\/+(?=\/|$)/g, ''),
+    serviceAccountIssuers: required(flags, 'service-account-issuer'),
+    serviceAccountKeyFiles: required(flags, 'service-account-key-file'),
+    serviceAccountSigningKeyFile: required(flags, 'service-account-signing-key-file').at(-1) ?? '',
+    apiAudiences: flags.all('api-audiences'),
+    serviceClusterIpRange: flags.text('service-cluster-ip-range') ?? '10.0.0.0/24',
+    enableAdmissionPlugins: flags.all('enable-admission-plugins'),
+    disableAdmissionPlugins: flags.all('disable-admission-plugins'),
+    limits: limitsOf(flags),
+    ...accessOf(flags, warn),
+    ...auditOf(flags),
+    ...frontProxyOf(flags),
+    ...defined({
+      advertiseAddress: ipAddress(flags, 'advertise-address'),
+      tlsCertFile: flags.text('tls-cert-file'),
+      tlsPrivateKeyFile: flags.text('tls-private-key-file'),
+      clientCaFile: flags.text('client-ca-file'),
+      tokenFile: flags.text('token-auth-file'),
+      encryptionProviderConfig: flags.text('encryption-provider-config'),
+      etcdCafile: flags.text('etcd-cafile'),
+      etcdCertfile: flags.text('etcd-certfile'),
+      etcdKeyfile: flags.text('etcd-keyfile'),
+    }),
+  };
+}
+
+/** Reads `-v` and `--logging-format`. By klog's convention, debug output starts at level 4. */
+export function logOptionsOf(flags: GoFlags): LogOptions {
+  const logFormat = flags.text('logging-format') ?? 'text';
+  if (logFormat !== 'text' && logFormat !== 'json') {
+    throw new CommandError(`--logging-format must be text or json, got ${logFormat}.`);
+  }
+  return {
+    logFormat: logFormat === 'json' ? 'json' : 'human',
+    logLevel: (flags.count('v') ?? 0) >= 4 ? 'debug' : 'info',
+  };
+}
+
+function listenAddress(flags: GoFlags): string {
+  const port = flags.count('secure-port') ?? 6443;
+  if (port < 1 || port > 65_535) {
+    throw new CommandError(`--secure-port must be from 1 to 65535, got ${port}.`);
+  }
+  return formatAddress({ host: ipAddress(flags, 'bind-address') ?? '0.0.0.0', port });
+}
+
+function etcdUrl(text: string, flags: GoFlags): string {
+  const scheme = flags.text('etcd-cafile') === undefined ? 'http' : 'https';
+  const url = text.includes('://') ? text : `${scheme}://${text}`;
+  if (/^https?:/.test(url) && URL.canParse(url)) return new URL(url).origin;
+  throw new CommandError(`--etcd-servers must be http or https URLs, got ${text}.`);
+}
+
+function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
+  const modes = flags.all('authorization-mode');
+  // The Node authorizer only grants permissions, so leaving it out is safe.
+  const others = modes.filter((mode) => mode !== 'Node');
+  const isSupported = others.every((mode) => mode === 'RBAC' || mode === 'AlwaysAllow');
+  if (!isSupported || (modes.length > 0 && others.length === 0)) {
+    throw new CommandError(
+      `--authorization-mode=${modes.join(',')} is not supported. Use RBAC or AlwaysAllow.`,
+    );
+  }
+  if (modes.includes('Node')) warn('--authorization-mode=Node has no effect');
+  if (modes.length === 0 || modes.includes('AlwaysAllow')) {
+    // As upstream: anonymous requests would have full access.
+    return { authorizationMode: 'AlwaysAllow', anonymousAuth: false };
+  }
+  return { authorizationMode: 'RBAC', anonymousAuth: flags.bool('anonymous-auth') ?? true };
+}
+
+function auditOf(flags: GoFlags): ApiFileOptions {
+  const path = flags.text('audit-log-path');
+  const isStdout = path === '-';
+  return {
+    auditLogMaxsize: isStdout ? Infinity : (nonZero(flags.count('audit-log-maxsize')) ?? 100),
+    auditLogMaxbackup: flags.count('audit-log-maxbackup') ?? 0,
+    ...defined({
+      auditLogPath: isStdout ? '/dev/stdout' : path,
+      auditPolicyFile: flags.text('audit-policy-file'),
+    }),
+  };
+}
+
+function frontProxyOf(flags: GoFlags): FrontProxyOptions {
+  return defined({
+    proxyClientCertFile: flags.text('proxy-client-cert-file'),
+    proxyClientKeyFile: flags.text('proxy-client-key-file'),
+    requestheaderClientCaFile: flags.text('requestheader-client-ca-file'),
+    requestheaderAllowedNames: flags.all('requestheader-allowed-names'),
+    requestheaderUsernameHeaders: flags.all('requestheader-username-headers'),
+    requestheaderUidHeaders: flags.all('requestheader-uid-headers'),
+    requestheaderGroupHeaders: flags.all('requestheader-group-headers'),
+    requestheaderExtraHeadersPrefix: flags.all('requestheader-extra-headers-prefix'),
+  });
+}
+
+function limitsOf(flags: GoFlags): Partial<ApiServerLimits> {
+  const inFlight = (name: string): number | undefined =>
+    flags.count(name) === 0 ? Number.MAX_SAFE_INTEGER : flags.count(name);
+  const timeoutNanos = Number(parseDuration(flags.text('request-timeout') ?? '0')?.nanos);
+  if (!(timeoutNanos >= 0)) throw new CommandError('--request-timeout must not be negative.');
+  return defined({
+    readRequestsInFlightMax: inFlight('max-requests-inflight'),
+    writeRequestsInFlightMax: inFlight('max-mutating-requests-inflight'),
+    requestTimeoutMs: nonZero(Math.ceil(timeoutNanos / 1e6)),
+    watchTimeoutMsMin: nonZero((flags.count('min-request-timeout') ?? 0) * 1000),
+    http2StreamsMax: nonZero(flags.count('http2-max-streams-per-connection')),
+  });
+}
+
+function ipAddress(flags: GoFlags, name: string): string | undefined {
+  const text = flags.text(name);
+  if (text === undefined || isIP(text) !== 0) return text;
+  throw new CommandError(`--${name} must be an IP address, got ${text}.`);
+}
+
+function required(flags: GoFlags, name: string): readonly string[] {
+  if (flags.text(name) === undefined) throw new CommandError(`--${name} is required.`);
+  return flags.all(name);
+}
+
+/** In Go, zero selects the default. */
+function nonZero(value: number | undefined): number | undefined {
+  return value === 0 ? undefined : value;
+}
+
+type Defined<T> = { [Name in keyof T]?: Exclude<T[Name], undefined> };
+
+function defined<T extends object>(fields: T): Defined<T> {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as Defined<T>;
+}

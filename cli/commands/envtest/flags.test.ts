@@ -1,0 +1,91 @@
+import { spawnSync } from 'node:child_process';
+import t from 'tap';
+import { isLongRun } from '../../../base/testing/run-size';
+import { standInOptionsOf } from './apiserver-options';
+import { APISERVER_FLAGS } from './flags/apiserver-flags';
+import { ETCD_FLAGS } from './flags/etcd-flags';
+import { helpText, typeOfFlag } from './flags/flag-table';
+import { GoFlags } from './flags/go-flags';
+import { readFlags } from './stand-in';
+
+const REQUIRED =
+  '--etcd-servers 127.0.0.1:1 --service-account-issuer=a --service-account-key-file=k ' +
+  '--service-account-signing-key-file=k --allow-privileged';
+
+const parse = (line: string) => new GoFlags(APISERVER_FLAGS, line.split(' '));
+const optionsOf = (line: string) => standInOptionsOf(parse(`${REQUIRED} ${line}`), () => undefined);
+
+t.test('flags have the syntax and defaults of upstream', (t) => {
+  const cases = {
+    '': { listen: '0.0.0.0:6443', authorizationMode: 'AlwaysAllow', anonymousAuth: false },
+    '--authorization-mode Node,RBAC': { authorizationMode: 'RBAC', anonymousAuth: true },
+    '--authorization-mode=RBAC --anonymous-auth=F': { anonymousAuth: false },
+    '--secure-port=1 -v2 --secure_port 2 --bind-address ::1': { listen: '[::1]:2' },
+    '--service-account-issuer b,c': { serviceAccountIssuers: ['a', 'b,c'] },
+    '--api-audiences=a,b --api-audiences c': { apiAudiences: ['a', 'b', 'c'] },
+    '--request-timeout=1m1.5s': { limits: { requestTimeoutMs: 61_500 } },
+    '--etcd-prefix=/a/': { etcdPrefix: '/a', etcdServers: ['http://127.0.0.1:1'] },
+  };
+  for (const [line, expected] of Object.entries(cases)) t.has(optionsOf(line), expected, line);
+  t.equal(new GoFlags(ETCD_FLAGS, ['-data-dir', 'd', '-wal-dir', 'w']).text('data-dir'), 'd');
+  t.notMatch(helpText(APISERVER_FLAGS), /--insecure-port/, 'controller-runtime would pass it');
+  t.end();
+});
+
+t.test('invalid flags are errors', (t) => {
+  const cases = {
+    '--constructor': /^unknown flag: --constructor$/,
+    '-cert-dir d': /unknown shorthand flag: 'c'/,
+    '--watch-cache false': /does not take any arguments/,
+    '--cert-dir': /flag needs an argument/,
+    '--event-ttl=5': /invalid argument "5" for "--event-ttl" flag/,
+    '--secure-port=0': /must be from 1 to 65535/,
+    '--max-requests-inflight=-1': /must not be negative/,
+    '--authorization-mode=Node': /not supported/,
+    '--authorization-mode=Webhook,RBAC': /not supported/,
+    '--service-account-signing-key-file=': /is required/,
+  };
+  for (const [line, error] of Object.entries(cases)) t.throws(() => optionsOf(line), error, line);
+  t.throws(() => new GoFlags(ETCD_FLAGS, ['--x']), /flag provided but not defined: -x/);
+  t.end();
+});
+
+t.test('a flag whose loss weakens security is an error, unless its value is met anyway', (t) => {
+  for (const flag of ['--allow-privileged=0', '--tls-min-version=VersionTLS13']) {
+    t.throws(() => readFlags(APISERVER_FLAGS, [flag], String), /weaken security/, flag);
+  }
+  t.throws(() => readFlags(ETCD_FLAGS, ['--client-cert-auth'], String), /--client-cert-auth/);
+  t.same(parse('--tls-min-version=VersionTLS12 --authorization-config=').unmet('rejected'), []);
+  t.same(parse('--profiling=false --event-ttl=1h').unmet('ignored'), ['--event-ttl']);
+  t.end();
+});
+
+t.test('every honoured flag of kube-apiserver changes the options', (t) => {
+  const values = {
+    bool: 'false',
+    int: '7',
+    duration: '7s',
+    string: '127.0.0.7',
+    strings: 'AlwaysAllow',
+  };
+  const base = '--authorization-mode=RBAC';
+  for (const [name, type] of Object.entries(APISERVER_FLAGS.honoured)) {
+    if (['help', 'version', 'v', 'logging-format'].includes(name)) continue;
+    t.notSame(optionsOf(`${base} --${name}=${values[type]}`), optionsOf(base), name);
+  }
+  t.end();
+});
+
+for (const table of [APISERVER_FLAGS, ETCD_FLAGS]) {
+  const help = isLongRun ? spawnSync(table.program, ['--help'], { encoding: 'utf8' }) : undefined;
+  const skip = help?.status !== 0 && 'needs a long run and the real program';
+  t.test(`every flag of the real ${table.program} is classified`, { skip }, (t) => {
+    const names = help?.output.join('').match(/(?<=^ {2,6}--)[\w-]+/gm) ?? [];
+    t.ok(names.length > 50);
+    t.same(
+      names.filter((name) => typeOfFlag(table, name) === undefined),
+      [],
+    );
+    t.end();
+  });
+}

@@ -1,0 +1,101 @@
+/**
+ * Parses a command line as Go programs do. Neither commander nor `util.parseArgs` accepts
+ * `-long-name value`, or a boolean that takes `=false` but never the next argument.
+ */
+import { CommandError } from '../../../../base/failure';
+import { commaList } from '../../../flags/parsers';
+import { typeOfFlag, type FlagTable, type FlagType } from './flag-table';
+
+/** A command line that the upstream program rejects too. */
+export class UsageError extends Error {}
+
+const SYNTAX: Readonly<Partial<Record<FlagType, RegExp>>> = {
+  bool: /^([01tfTF]|true|True|TRUE|false|False|FALSE)$/,
+  int: /^[-+]?\d+$/,
+  duration: /^[-+]?(0|((\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+)$/,
+};
+
+/** The flags that were given. An empty value counts as unset. */
+export class GoFlags {
+  readonly #table: FlagTable;
+  readonly #values = new Map<string, readonly string[]>();
+
+  /** Throws a {@link UsageError} for an unknown flag, a malformed value or a positional. */
+  constructor(table: FlagTable, args: readonly string[]) {
+    this.#table = table;
+    const rest = [...args];
+    for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
+      if (arg === '') continue;
+      const { name, type, inline } = splitFlag(table, arg);
+      const value = inline ?? (type === 'bool' ? 'true' : rest.shift());
+      if (value === undefined) throw new UsageError(`flag needs an argument: ${arg}`);
+      if (SYNTAX[type]?.test(value) === false) {
+        throw new UsageError(`invalid argument "${value}" for "--${name}" flag: expected ${type}`);
+      }
+      this.#add(name, type, value);
+    }
+  }
+
+  /** Every value of a repeatable flag. */
+  all(name: string): readonly string[] {
+    return this.#values.get(name) ?? [];
+  }
+
+  /** The last value. */
+  text(name: string): string | undefined {
+    const value = this.all(name).at(-1);
+    return value === '' ? undefined : value;
+  }
+
+  bool(name: string): boolean | undefined {
+    const text = this.text(name);
+    return text === undefined ? undefined : text === 'true';
+  }
+
+  /** Throws for a negative number, which no honoured flag allows. */
+  count(name: string): number | undefined {
+    const text = this.text(name);
+    if (Number(text) < 0) throw new CommandError(`--${name} must not be negative.`);
+    return text === undefined ? undefined : Number(text);
+  }
+
+  /** The given flags of one class, as `--name`, except those with an equivalent value. */
+  unmet(kind: 'rejected' | 'ignored'): readonly string[] {
+    const names = Object.keys(this.#table[kind]).filter((name) => {
+      const value = this.text(name);
+      return value !== undefined && this.#table.equivalents[name]?.includes(value) !== true;
+    });
+    return names.map((name) => `--${name}`);
+  }
+
+  #add(name: string, type: FlagType, value: string): void {
+    const before = this.all(name);
+    if (type === 'bool') this.#values.set(name, [String(/^[1t]/i.test(value))]);
+    else this.#values.set(name, type === 'strings' ? commaList(value, before) : [...before, value]);
+  }
+}
+
+interface Flag {
+  readonly name: string;
+  readonly type: FlagType;
+  /** The value after `=`. */
+  readonly inline: string | undefined;
+}
+
+function splitFlag(table: FlagTable, arg: string): Flag {
+  const isPflag = table.syntax === 'pflag';
+  const long = arg === '-h' ? '--help' : arg.replace(/^-v(?=\d)/, '-v=');
+  const [, dashes, spelling, inline] = /^(--?)([^=]+)(?:=(.*))?$/s.exec(long) ?? [];
+  if (spelling === undefined) {
+    throw new UsageError(`"${table.program}" does not take any arguments, got ["${arg}"]`);
+  }
+  if (isPflag && dashes === '-' && spelling !== 'v') {
+    throw new UsageError(`unknown shorthand flag: '${spelling.charAt(0)}' in ${arg}`);
+  }
+  const name = isPflag ? spelling.replaceAll('_', '-') : spelling;
+  const type = typeOfFlag(table, name);
+  if (type !== undefined) return { name, type, inline };
+  throw new UsageError(
+    isPflag ? `unknown flag: --${spelling}` : `flag provided but not defined: -${spelling}`,
+  );
+}
