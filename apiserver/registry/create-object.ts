@@ -6,7 +6,7 @@ import type { StoredObject } from '../storage';
 import { admitMutating, admitValidating } from './admit';
 import { beforeCreate } from './before-create';
 import { claiming, type Claims } from './claims';
-import { newUid } from './uid';
+import { newUid } from '../machinery/uid';
 import { withoutSystemFields, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';

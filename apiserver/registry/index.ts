@@ -31,7 +31,7 @@ export {
   namespaceFinalizers,
   type PropagationPolicy,
 } from './finalizers';
-export { newUid } from './uid';
+export { newUid } from '../machinery/uid';
 export {
   checkName,
   checkNamespace,

@@ -5,7 +5,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { beforeUpdate } from './before-update';
 import { newFinalizersText, type PropagationPolicy } from './finalizers';
-import { newUid } from './uid';
+import { newUid } from '../machinery/uid';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import type { ResourceDefinition } from './resource';
 import { applyScale, scaleOf } from './scale';

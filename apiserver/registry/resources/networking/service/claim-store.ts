@@ -4,7 +4,7 @@ import type { Random } from '../../../../../base/ports/random';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { formatTime, parseTime } from '../../../../machinery/time';
 import type { Storage } from '../../../../storage';
-import { newUid } from '../../../uid';
+import { newUid } from '../../../../machinery/uid';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 
