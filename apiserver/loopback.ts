@@ -13,7 +13,7 @@ import { ApiError, type Status } from './machinery/status';
 const USER: UserInfo = {
   name: 'system:apiserver',
   uid: '',
-  groups: [WELL_KNOWN.mastersGroup],
+  groups: [WELL_KNOWN.mastersGroup, WELL_KNOWN.authenticatedGroup],
   extra: {},
 };
 
@@ -47,6 +47,11 @@ export class Loopback implements Authenticator {
   /** Whether a request was sent from here. */
   isOwn(request: ApiRequest): boolean {
     return this.#own.has(request);
+  }
+
+  /** Whether a user is that of these requests. A client of the same name is not. */
+  isOwnUser(user: UserInfo): boolean {
+    return user === USER;
   }
 
   authenticate(request: ApiRequest): Promise<AuthenticationResult> {

@@ -6,6 +6,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
 import { groupResourceName, type KubernetesObject } from '../machinery/object';
 import type { AdmissionAttributes, AdmissionPlugin } from './plugin';
+import { Reinvocation } from './reinvocation';
 
 type Operation = AdmissionAttributes['operation'];
 
@@ -86,17 +87,12 @@ export class AdmissionChain {
 
   /** The object to go on with; undefined for a deletion. Throws the `ApiError` of a refusal. */
   mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    const { operation } = attributes;
-    return this.#admit.time(operation, async () => {
-      let present = attributes;
-      for (const { plugin, admit } of this.#pluginsFor(attributes)) {
-        if (plugin.mutate === undefined) continue;
-        const mutate = plugin.mutate.bind(plugin, present);
-        const object = await admit.time(operation, mutate);
-        // Most plugins leave most objects as they are.
-        if (object !== present.object) present = { ...present, object };
-      }
-      return present.object;
+    return this.#admit.time(attributes.operation, async () => {
+      const reinvocation = new Reinvocation();
+      const object = await this.#mutateOnce(attributes, reinvocation);
+      if (!reinvocation.isRequested) return object;
+      reinvocation.round = 1;
+      return this.#mutateOnce({ ...attributes, object }, reinvocation);
     });
   }
 
@@ -109,6 +105,21 @@ export class AdmissionChain {
         if (run !== undefined) await validate.time(operation, run);
       }
     });
+  }
+
+  async #mutateOnce(
+    attributes: AdmissionAttributes,
+    reinvocation: Reinvocation,
+  ): Promise<KubernetesObject | undefined> {
+    let current = attributes;
+    for (const { plugin, admit } of this.#pluginsFor(attributes)) {
+      if (plugin.mutate === undefined) continue;
+      const mutate = plugin.mutate.bind(plugin, current, reinvocation);
+      const object = await admit.time(attributes.operation, mutate);
+      // Most plugins leave most objects as they are.
+      if (object !== current.object) current = { ...current, object };
+    }
+    return current.object;
   }
 
   #pluginsFor({ resource }: AdmissionAttributes): readonly TimedPlugin[] {

@@ -1,4 +1,5 @@
 /** Admission: what may change or refuse a write between authorization and the store (K66, K74). */
+import type { MergeType } from '../apply';
 import type { UserInfo } from '../auth';
 import type {
   GroupVersionKind,
@@ -6,6 +7,7 @@ import type {
   JsonObject,
   KubernetesObject,
 } from '../machinery/object';
+import type { Reinvocation } from './reinvocation';
 
 /** Another group or version under which the same objects can be written. */
 export interface EquivalentResource {
@@ -22,8 +24,13 @@ export interface AdmissionVersions {
   convert(object: KubernetesObject, kind: GroupVersionKind): Promise<KubernetesObject>;
   /** The object as Go encodes it, which is what webhooks receive and patches apply to. */
   marshal(object: KubernetesObject, kind: GroupVersionKind): JsonObject;
-  /** Decodes, prunes and defaults a mutated object. Throws a 500 if it does not fit its type. */
-  decode(value: JsonObject, kind: GroupVersionKind): KubernetesObject;
+  /**
+   * Decodes, prunes and defaults a mutated object. Throws a 500 if it does not fit its type, or
+   * in strict mode if a built-in kind has unknown fields.
+   */
+  decode(value: JsonObject, kind: GroupVersionKind, mode?: 'strict'): KubernetesObject;
+  /** How an apply configuration merges into an object. */
+  mergeType(kind: GroupVersionKind): MergeType;
 }
 
 /**
@@ -63,7 +70,10 @@ export interface AdmissionPlugin {
   readonly name: string;
   /** What it has a say in, as `pods` or `deployments.apps`; without it, everything. */
   readonly resources?: readonly string[];
-  /** Returns the object to go on with, changed or not. */
-  mutate?(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined>;
+  /** Returns the object to go on with, changed or not. It may run twice for one write. */
+  mutate?(
+    attributes: AdmissionAttributes,
+    reinvocation?: Reinvocation,
+  ): Promise<KubernetesObject | undefined>;
   validate?(attributes: AdmissionAttributes): Promise<void>;
 }

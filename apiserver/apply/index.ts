@@ -1,6 +1,7 @@
 /** Ownership of fields and server-side apply (K54, K55). Version conversion is injected. */
 export { configurationProblem } from './configuration';
 export { readManagedFields, writeManagedFields, type Owner } from './managed-fields';
+export { mergeConfiguration } from './merge';
 export { MergeTypes, type MergeType } from './merge-type';
 export { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 export { serverSideApply, type ApplyRequest } from './server-side-apply';

@@ -1,5 +1,6 @@
 /** What admission plugins use to convert, encode and decode the objects of a request. */
 import type { AdmissionVersions } from '../admission';
+import { MergeTypes } from '../apply';
 import { objectAt } from '../machinery/fields';
 import {
   apiVersionOf,
@@ -25,13 +26,15 @@ export function singleVersion(types: BuiltinTypes): AdmissionVersions {
     equivalents: [],
     convert: (object) => Promise.resolve(object),
     marshal: (object, kind) => new KindCodec(types, kind).marshal(object),
-    decode: (value, kind) => decodedObject(decodeTyped(types, kind, value), kind),
+    decode: (value, kind, mode) => decodedObject(decodeTyped(types, kind, value), kind, mode),
+    mergeType: (kind) =>
+      new MergeTypes((name) => types.definition(name)).of({ $ref: types.schemaName(kind) ?? '' }),
   };
 }
 
 /** For a write of a stored resource. */
 export function admissionVersions(
-  { definition, versions, types }: StoreParts,
+  { definition, versions, types, typeOf }: StoreParts,
   { subresource, signal }: WriteContext,
 ): AdmissionVersions {
   const equivalents = versions.all.flatMap((other) => {
@@ -49,11 +52,13 @@ export function admissionVersions(
     equivalents,
     convert: async (object, kind) => versions.convert(object, versionOf(kind), signal),
     marshal: (object, kind) => versionOf(kind).builtin?.served.marshal(object) ?? object,
-    decode: (value: JsonObject, kind) => {
+    decode: (value: JsonObject, kind, mode) => {
       const version = versionOf(kind);
       const result = version.custom?.decode(value) ?? decodeTyped(types, kind, value);
-      return fromHub(version, toDefaultedHub(version, decodedObject(result, kind)));
+      const object = decodedObject(result, kind, version.custom ? undefined : mode);
+      return fromHub(version, toDefaultedHub(version, object));
     },
+    mergeType: (kind) => typeOf(versionOf(kind)),
   };
 }
 
@@ -63,9 +68,16 @@ function kindOf(definition: ResourceDefinition, subresource: string): GroupVersi
   return subresources.find(({ name }) => name === subresource)?.kind;
 }
 
-function decodedObject(result: DecodeResult, kind: GroupVersionKind): KubernetesObject {
+function decodedObject(
+  result: DecodeResult,
+  kind: GroupVersionKind,
+  mode?: 'strict',
+): KubernetesObject {
   if (result.kind === 'invalid') {
     throw internalError(result.message.replace(decodeErrorPrefix(kind), ''));
+  }
+  if (mode === 'strict' && result.unknownFields.length > 0) {
+    throw internalError(`strict decoding error: ${result.unknownFields.join(', ')}`);
   }
   const metadata = objectAt(result.object, 'metadata');
   return { ...result.object, kind: kind.kind, apiVersion: apiVersionOf(kind), metadata };
