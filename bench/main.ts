@@ -1,4 +1,5 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
@@ -10,6 +11,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
                               [--keys N] [--versions N]
        npm run bench -- etcd [--only PART,...] [--json] [--seconds N]
        npm run bench -- raft [--only PART,...] [--tries N] [--minutes N] [--profile NAME]
+                             [--spinners N] [--kills N] [--interval N]
        npm run bench -- api [--only PART,...] [--seconds N]
        npm run bench -- kubernetes [--only PART,...] [--seconds N]
 
@@ -29,26 +31,31 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover, a partition or a transfer is tried (default 20)
   --profile NAME  measure failover and partitions for one profile: up, default or fast
-  --minutes N   how long elections are counted under full load (default 10)`;
+  --minutes N   how long elections are counted under full load (default 10)
+  --spinners N  spinning processes in the part busy (default 18 per CPU; may be 0)
+  --kills N     leader kills per cluster in that part (default 6)
+  --interval N  seconds between them (default 20)`;
 
 const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes'];
-const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes'] as const;
+const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
+
+const FLAGS = {
+  json: { type: 'boolean', default: false },
+  only: { type: 'string' },
+  seconds: { type: 'string', default: '5' },
+  keys: { type: 'string', default: '500000' },
+  versions: { type: 'string', default: '1000000' },
+  tries: { type: 'string', default: '20' },
+  minutes: { type: 'string', default: '10' },
+  spinners: { type: 'string', default: String(18 * availableParallelism()) },
+  kills: { type: 'string', default: '6' },
+  interval: { type: 'string', default: '20' },
+  profile: { type: 'string' },
+  help: { type: 'boolean', short: 'h', default: false },
+} as const;
 
 async function main(): Promise<number> {
-  const { positionals, values } = parseArgs({
-    allowPositionals: true,
-    options: {
-      json: { type: 'boolean', default: false },
-      only: { type: 'string' },
-      seconds: { type: 'string', default: '5' },
-      keys: { type: 'string', default: '500000' },
-      versions: { type: 'string', default: '1000000' },
-      tries: { type: 'string', default: '20' },
-      minutes: { type: 'string', default: '10' },
-      profile: { type: 'string' },
-      help: { type: 'boolean', short: 'h', default: false },
-    },
-  });
+  const { positionals, values } = parseArgs({ allowPositionals: true, options: FLAGS });
   const name = positionals[0] ?? '';
   if (values.help || positionals.length !== 1 || !BENCHMARKS.includes(name)) {
     console.log(USAGE);
@@ -83,7 +90,18 @@ async function main(): Promise<number> {
       console.error(`Invalid --profile ${profile}: the profiles are ${known}`);
       return 2;
     }
-    await benchRaft(parts, { tries: number('tries'), minutes: number('minutes'), profile });
+    if (!/^\d+$/.test(values.spinners)) {
+      console.error(`Invalid --spinners ${values.spinners}: a whole number is needed`);
+      return 2;
+    }
+    await benchRaft(parts, {
+      tries: number('tries'),
+      minutes: number('minutes'),
+      spinners: Number(values.spinners),
+      kills: number('kills'),
+      killIntervalMs: number('interval') * 1_000,
+      profile,
+    });
   }
   return 0;
 }

@@ -80,7 +80,8 @@ async function caughtUp(cluster: FaultCluster): Promise<void> {
   );
 }
 
-async function leaderOf(cluster: FaultCluster): ReturnType<FaultCluster['leader']> {
+/** Waits until a member reports that it leads. */
+export async function leaderOf(cluster: FaultCluster): ReturnType<FaultCluster['leader']> {
   let found: Awaited<ReturnType<FaultCluster['leader']>> | undefined;
   await waitFor('a member leads', async () => {
     found = await cluster.leader();

@@ -25,6 +25,13 @@ export interface LoadTarget extends Pick<FaultCluster, 'put'> {
   readonly members: readonly Pick<FaultMember, 'put'>[];
 }
 
+interface LoadOptions {
+  readonly inFlight: number;
+  /** Also puts through each member by itself. */
+  readonly isProbing: boolean;
+  readonly probeIntervalMs?: number;
+}
+
 /** Runs until stopped. */
 export class FaultLoad {
   readonly #cluster: LoadTarget;
@@ -36,14 +43,13 @@ export class FaultLoad {
   #probes = 0;
   #failures = 0;
 
-  /** `isProbing`: also puts through each member by itself. */
   constructor(
     cluster: LoadTarget,
-    { inFlight, isProbing }: { readonly inFlight: number; readonly isProbing: boolean },
+    { inFlight, isProbing, probeIntervalMs = PROBE_INTERVAL_MS }: LoadOptions,
   ) {
     this.#cluster = cluster;
     this.#workers = Array.from({ length: inFlight }, () => this.#work());
-    if (isProbing) this.#timer = setInterval(() => this.#probe(), PROBE_INTERVAL_MS);
+    if (isProbing) this.#timer = setInterval(() => this.#probe(), probeIntervalMs);
   }
 
   /** Puts of workers that ended with an error since the start. */
@@ -74,7 +80,7 @@ export class FaultLoad {
         .filter(({ startedMs }) => startedMs >= sinceMs)
         .reduce((least, { endedMs }) => Math.min(least, endedMs), Infinity);
       if (first < Infinity) return first - sinceMs;
-      await pause(1);
+      await pause(20);
     }
   }
 

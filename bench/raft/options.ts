@@ -6,6 +6,11 @@ export interface RaftBenchOptions {
   readonly tries: number;
   /** Full load while elections are counted. */
   readonly minutes: number;
+  /** Processes that compete for the CPUs in the part `busy`. */
+  readonly spinners: number;
+  /** Leader kills per cluster in that part, and the time between them. */
+  readonly kills: number;
+  readonly killIntervalMs: number;
   /** The one profile whose fail-overs and partitions are measured; default: each, and `up`. */
   readonly profile?: keyof typeof PROFILES | undefined;
 }

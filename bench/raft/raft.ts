@@ -3,6 +3,7 @@
  * Each part prints its own lines; where a peer is named, it runs in the same part.
  */
 import { cpus } from 'node:os';
+import { benchBusy } from './busy';
 import { benchCatchUp } from './catch-up';
 import { benchElections } from './elections';
 import { benchFailover } from './failover';
@@ -15,6 +16,7 @@ import { benchWalFlood } from './wal-flood';
 /** The parts by name, in the order in which they run. */
 export const RAFT_PARTS = {
   failover: benchFailover,
+  busy: benchBusy,
   partition: benchPartition,
   restart: benchRestart,
   transfer: benchTransfer,
