@@ -13,6 +13,8 @@ export const MARK_NAMES = [
   'campaign waits for apply of a configuration change',
   'commit learnt in an election',
   'election timeout grown',
+  'campaign after a disconnect',
+  'quiet heartbeat',
   'leader without a quorum steps down',
   'heartbeat beyond the log ignored',
   'implausible message dropped',

@@ -15,6 +15,11 @@ export interface RaftConfig extends RaftTiming {
   readonly id: MemberId;
   /** Starts of this member so far, this one included: makes its read keys unique (R82). */
   readonly incarnation: number;
+  /**
+   * The heartbeat interval while the log is idle (R15); no effect unless above `heartbeatTicks`.
+   * `RaftNode` defaults it to 250 ms if its transport reports disconnects.
+   */
+  readonly quietHeartbeatTicks?: number;
   /** Ask before campaigning (Raft §9.6). Off only in tests. */
   readonly isPreVoteOn: boolean;
   /** A leader without a quorum steps down; members that hear a leader refuse votes (R6). */
@@ -102,6 +107,7 @@ export function checkConfig(config: RaftConfig): void {
     tickMs: config.tickMs,
     incarnation: config.incarnation,
     heartbeatTicks: config.heartbeatTicks,
+    quietHeartbeatTicks: config.quietHeartbeatTicks ?? 1,
     electionTimeoutTicks: config.electionTimeoutTicks,
     learnerReadyPercent: config.learnerReadyPercent,
     maxLearners: config.maxLearners,

@@ -11,6 +11,7 @@ import type {
   RequestVote,
   RequestVoteResponse,
 } from './message';
+import { endQuiet } from './pacing';
 import { electionTimeoutOf } from './patience';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles';
 import { send, type RaftState } from './state';
@@ -29,6 +30,37 @@ export function campaign(state: RaftState): void {
   }
   if (state.config.isPreVoteOn) askPreVotes(state);
   else askVotes(state, { isTransfer: false });
+}
+
+/**
+ * The connection from `id` has closed. If that is the leader, it has probably crashed: campaigns
+ * without waiting for the timeout (R14). If it has not, the others still hear it and ignore the
+ * pre-vote (R6). A promise not to vote binds this member's own vote too (R84).
+ */
+export function handleDisconnect(state: RaftState, id: MemberId): void {
+  if (state.role !== 'follower' || state.leaderId !== id) return;
+  endQuiet(state);
+  const { isPreVoteOn, isCheckQuorumOn } = state.config;
+  if (!isPreVoteOn || !isCheckQuorumOn || state.noVoteTicks > 0) return;
+  mark('campaign after a disconnect');
+  state.isAnybodyHeard = false;
+  campaign(state);
+  state.isAfterDisconnect = isPreCandidate(state);
+}
+
+function isPreCandidate(state: RaftState): boolean {
+  return state.role === 'preCandidate';
+}
+
+/**
+ * All followers see a crash at the same moment, and would split the vote. So the better log
+ * proceeds, or the lower id among equal ones. This holds for one attempt: if the preferred member
+ * cannot win, random timeouts decide.
+ */
+function outranks({ log, config }: RaftState, { from, lastIndex, lastTerm }: PreVote): boolean {
+  const own = log.lastPosition;
+  if (own.index === lastIndex && own.term === lastTerm) return config.id < from;
+  return !log.isUpToDate({ index: lastIndex, term: lastTerm });
 }
 
 /**
@@ -77,9 +109,17 @@ export function hearsLeader(state: RaftState): boolean {
   );
 }
 
-/** Answers whether it would vote; changes nothing (R4). Learners answer too (R9). */
+/** Answers whether it would vote; changes nothing durable (R4). Learners answer too (R9). */
 export function handlePreVote(state: RaftState, message: PreVote): void {
   learnCommit(state, message);
+  if (state.isAfterDisconnect && message.term === state.term + 1) {
+    if (outranks(state, message)) {
+      // The sender may have ignored the first request, while it still had a leader.
+      sendPreVote(state, message.from);
+      return;
+    }
+    becomeFollower(state, state.term, undefined);
+  }
   const isGranted =
     (message.term > state.term || mayVoteFor(state, message.from)) &&
     state.log.isUpToDate({ index: message.lastIndex, term: message.lastTerm });
@@ -159,23 +199,17 @@ export function handleRequestVoteResponse(state: RaftState, message: RequestVote
 
 function askPreVotes(state: RaftState): void {
   becomePreCandidate(state);
-  const { index: lastIndex, term: lastTerm } = state.log.lastPosition;
   // Its own answer changes nothing durable, so it counts at once.
   countPreVote(state, state.config.id, true);
   if (state.role !== 'preCandidate') return;
+  for (const to of otherVoters(state)) sendPreVote(state, to);
+}
+
+function sendPreVote(state: RaftState, to: MemberId): void {
+  const { index: lastIndex, term: lastTerm } = state.log.lastPosition;
+  const from = state.config.id;
   const term = (state.term + 1) as Term;
-  const commit = knownCommit(state);
-  for (const to of otherVoters(state)) {
-    send(state, {
-      kind: 'preVote',
-      from: state.config.id,
-      to,
-      term,
-      lastIndex,
-      lastTerm,
-      ...commit,
-    });
-  }
+  send(state, { kind: 'preVote', from, to, term, lastIndex, lastTerm, ...knownCommit(state) });
 }
 
 function askVotes(state: RaftState, { isTransfer }: { readonly isTransfer: boolean }): void {

@@ -9,17 +9,21 @@ import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { Heartbeat, HeartbeatResponse } from './message';
 import { beginLeaseRound, noteLeaseConfirmed } from './lease';
+import { acceptQuiet } from './pacing';
 import { noteReadAcknowledged } from './read-index';
 import { sendProbe } from './replication';
 import { becomeFollower } from './roles';
 import { send, type RaftState } from './state';
-import type { Index } from './types';
+import type { Index, MemberId } from './types';
 
-/** Sends a heartbeat to every other member. */
-export function sendHeartbeats(state: RaftState): void {
+/** Sends heartbeats, by default to every other member. */
+export function sendHeartbeats(
+  state: RaftState,
+  receivers: readonly MemberId[] = state.tracker.memberIds,
+): void {
   assert(state.role === 'leader', 'a leader sends heartbeats', { role: state.role });
   beginLeaseRound(state);
-  for (const to of state.tracker.memberIds) {
+  for (const to of receivers) {
     const progress = state.tracker.progressOf(to);
     if (to === state.config.id || progress === undefined) continue;
     send(state, {
@@ -30,6 +34,7 @@ export function sendHeartbeats(state: RaftState): void {
       // Never beyond what the member surely shares with this log (R23).
       commitIndex: Math.min(progress.match, state.log.commitIndex) as Index,
       readBatch: state.leaderReads.lastBatch,
+      ...(state.pacing.phase !== 'active' && { isQuiet: true }),
     });
   }
 }
@@ -39,12 +44,14 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   if (message.commitIndex <= state.log.lastIndex) state.log.commitTo(message.commitIndex);
   else noteBeyondLog(state, message);
   state.toldMatch = undefined;
+  const isQuiet = message.isQuiet === true && acceptQuiet(state);
   send(state, {
     kind: 'heartbeatResponse',
     from: state.config.id,
     to: message.from,
     term: state.term,
     readBatch: message.readBatch,
+    ...(isQuiet && { isQuiet }),
   });
 }
 
@@ -68,6 +75,9 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
   const progress = state.tracker.progressOf(message.from);
   if (state.role !== 'leader' || progress === undefined) return;
   progress.isRecentlyActive = true;
+  if (message.isQuiet === true && state.pacing.phase !== 'active') {
+    state.pacing.echoes.add(message.from);
+  }
   noteReadAcknowledged(state, message);
   noteLeaseConfirmed(state);
   if (progress.match < state.log.lastIndex || progress.flow.kind !== 'replicate') {

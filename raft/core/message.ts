@@ -110,12 +110,16 @@ export interface Heartbeat extends MessageHeader {
   readonly commitIndex: Index;
   /** The newest batch of reads that asks for confirmation; 0 if there was none in this term. */
   readonly readBatch: number;
+  /** The log is idle, and the leader wants to send fewer heartbeats (R15). */
+  readonly isQuiet?: boolean;
 }
 
 /** Repeats the number of the heartbeat, and so confirms all batches up to it (R81). */
 export interface HeartbeatResponse extends MessageHeader {
   readonly kind: 'heartbeatResponse';
   readonly readBatch: number;
+  /** The follower has extended its election timeout (R15). */
+  readonly isQuiet?: boolean;
 }
 
 /** A snapshot of the leader has arrived on its own connection, whole (Raft §5; T11). */

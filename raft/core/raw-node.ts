@@ -11,13 +11,14 @@ import { applyConfChange } from './apply-conf-change';
 import type { ConfChange } from './conf-change';
 import { encodeConfChange } from './conf-change-codec';
 import { checkConfig, type RaftConfig } from './config';
-import { campaign } from './election';
+import { campaign, handleDisconnect } from './election';
 import { checkDelta, checkState, remember, verifyState, type StateMemory } from './invariants';
 import { leaseOf, type Lease } from './lease';
 import type { LogReader } from './log-reader';
 import { confChangeRefusal, type ConfChangeRefusal } from './membership';
 import { bytesOf } from './memory-log';
 import type { Message, Proposal } from './message';
+import { tickStrideOf, ticksUntilDue } from './pacing';
 import { ask, type ReadIndexResult } from './read-index';
 import type { Ready, StorageAppendAck } from './ready';
 import { appendProposals, handleUnreachable, hasRoomFor, maybeCommit } from './replication';
@@ -159,6 +160,12 @@ export class RawNode {
     this.#check();
   }
 
+  /** The connection on which a member's messages arrive has closed (R14). */
+  reportDisconnected(id: MemberId): void {
+    handleDisconnect(this.#state, id);
+    this.#check();
+  }
+
   /**
    * A snapshot for a member did not arrive, or nobody knows whether it did (R45). Its arrival is
    * told by the member itself.
@@ -191,6 +198,16 @@ export class RawNode {
    */
   lease(): Lease | undefined {
     return leaseOf(this.#state);
+  }
+
+  /** How many ticks a driver may sleep through and then deliver together; input can lower it. */
+  get tickStride(): number {
+    return tickStrideOf(this.#state);
+  }
+
+  /** Ticks until the next heartbeat or campaign: a driver must not sleep longer. */
+  get ticksUntilDue(): number {
+    return ticksUntilDue(this.#state);
   }
 
   /** Calls of `tick` so far. */

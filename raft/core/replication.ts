@@ -11,6 +11,7 @@ import { mark } from '../../base/mark';
 import { RAFT_LIMITS } from '../limits';
 import { bytesOf } from './memory-log';
 import type { AppendEntries, AppendEntriesResponse, AppendResult, Proposal } from './message';
+import { endQuiet } from './pacing';
 import {
   accept,
   becomeSnapshotting,
@@ -44,6 +45,7 @@ export function appendProposals(state: RaftState, proposals: readonly Proposal[]
   }));
   const last = entries.at(-1);
   if (last === undefined) return;
+  endQuiet(state);
   noteConfChange(state, entries);
   state.log.append(entries);
   state.uncommitted.add(last.index, bytesOf(entries));
@@ -103,6 +105,7 @@ export function sendProbe(state: RaftState, id: MemberId): void {
 export function handleUnreachable(state: RaftState, id: MemberId): void {
   const progress = state.tracker.progressOf(id);
   if (state.role !== 'leader' || id === state.config.id || progress === undefined) return;
+  endQuiet(state);
   noteUnreachable(progress);
   // No resend now, it would be lost as well: the answer to a heartbeat opens the probe again.
   if (progress.flow.kind === 'probe') progress.flow.isPaused = true;
@@ -251,6 +254,7 @@ function emitAppend(
   const prevTerm = log.termAt(prevIndex);
   assert(prevTerm !== undefined, 'an append begins inside of the log', { prevIndex });
   assertContiguous(prevIndex, entries);
+  endQuiet(state);
   const commitIndex = log.commitIndex;
   send(state, {
     kind: 'appendEntries',

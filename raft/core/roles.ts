@@ -7,6 +7,7 @@
  */
 import { assert } from '../../base/assert';
 import { Inflights } from './inflights';
+import { newPacing } from './pacing';
 import { endAskedReads } from './read-index';
 import { drawElectionTimeout, type RaftState } from './state';
 import type { Entry, Index, MemberId, Term } from './types';
@@ -82,6 +83,8 @@ function enterRole(
   state.leaderId = leaderId;
   state.electionElapsed = 0;
   state.heartbeatElapsed = 0;
+  state.pacing = newPacing();
+  state.isAfterDisconnect = false;
   state.toldMatch = undefined;
   drawElectionTimeout(state);
   state.tracker.clearVotes();

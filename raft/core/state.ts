@@ -8,6 +8,7 @@ import type { RaftConfig } from './config';
 import { Inflights } from './inflights';
 import type { LogReader } from './log-reader';
 import type { Message, Proposal, ReadKey } from './message';
+import { newPacing, type Pacing } from './pacing';
 import { electionTimeoutOf, type Patience } from './patience';
 import { RaftLog } from './raft-log';
 import type { ReadState } from './ready';
@@ -94,6 +95,9 @@ export interface RaftState extends Patience {
   heartbeatElapsed: number;
   /** Drawn anew at every change of role or term (R11), in ticks. */
   electionTimeout: number;
+  pacing: Pacing;
+  /** This pre-candidate campaigns because its connection to the leader closed (R14). */
+  isAfterDisconnect: boolean;
 
   /** The last acceptance that the leader was sent since its last heartbeat, if there was one. */
   toldMatch: Index | undefined;
@@ -167,6 +171,8 @@ export function createState(options: StateOptions): RaftState {
     electionElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: 1,
+    pacing: newPacing(),
+    isAfterDisconnect: false,
     toldMatch: undefined,
     failedElections: 0,
     isAnybodyHeard: false,

@@ -27,6 +27,7 @@ import {
   type TimeoutNow,
 } from './message';
 import { admitForwarded, maybeLeaveJoint } from './membership';
+import { beginInterval, endQuiet, heartbeatIntervalOf } from './pacing';
 import { electionTimeoutOf, noteElection, noteTick } from './patience';
 import { isPlausible } from './plausible';
 import { handleReadIndex, handleReadIndexResponse } from './read-index';
@@ -67,7 +68,9 @@ export function step(state: RaftState, message: Message): void {
 export function tick(state: RaftState): void {
   state.tickCount += 1;
   if (state.noVoteTicks > 0) state.noVoteTicks -= 1;
-  state.electionElapsed += 1;
+  // A quiet leader needs no quorum check: one missing response ends the phase.
+  if (state.pacing.graceTicks > 0) state.pacing.graceTicks -= 1;
+  else if (state.pacing.phase !== 'quiet') state.electionElapsed += 1;
   // The one that it has was drawn when it had to be long, perhaps hours ago.
   if (noteTick(state)) drawElectionTimeout(state);
   if (state.role === 'leader') tickLeader(state);
@@ -98,9 +101,9 @@ function tickLeader(state: RaftState): void {
 
 function heartbeatsAfter(state: RaftState, ticks: number): void {
   state.heartbeatElapsed += ticks;
-  if (state.heartbeatElapsed < state.config.heartbeatTicks) return;
+  if (state.heartbeatElapsed < heartbeatIntervalOf(state)) return;
   state.heartbeatElapsed = 0;
-  sendHeartbeats(state);
+  sendHeartbeats(state, beginInterval(state));
 }
 
 /** Brings this member to a later term, answers what is late; whether the message goes on. */
@@ -260,6 +263,7 @@ function followLeader(
   }
   state.electionElapsed = 0;
   promiseNoVote(state);
+  endQuiet(state);
 }
 
 function describe(state: RaftState): Readonly<Record<string, unknown>> {

@@ -15,6 +15,7 @@ import { giveUpLease } from './lease';
 import { bytesOf } from './memory-log';
 import { admitForwarded } from './membership';
 import type { Proposal, TimeoutNow, TimeoutNowResponse } from './message';
+import { endQuiet } from './pacing';
 import { appendProposals, hasRoomFor } from './replication';
 import { send, type RaftState } from './state';
 import type { MemberId, Term } from './types';
@@ -57,6 +58,7 @@ export function beginTransfer(state: RaftState, wantedId?: MemberId): TransferSt
   }
   const targetId = wantedId ?? bestTarget(state);
   if (targetId === undefined) return { kind: 'refused', reason: 'noTarget' };
+  endQuiet(state);
   state.transfer = { targetId, ticks: 0, stage: 'catchingUp', held: [] };
   state.isAppendDue = true;
   continueTransfer(state, targetId, { mayRepeat: false });

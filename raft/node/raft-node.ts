@@ -8,26 +8,27 @@
  *
  * A turn runs in a microtask after whatever caused it, so an idle member answers at once and one
  * under load does many things in one turn. Proposals that arrive while the disk works wait for it:
- * they share the next append and the next sync (Raft §10.2.2), and wait a tick at most.
+ * they share the next append and the next sync (Raft §10.2.2), for one heartbeat interval at most.
  *
  * Anything that throws or rejects here ends the node, and its owner must end the process (R61,
  * R95): silent continuation is divergence.
  */
 import { noFaults } from '../../base/ports/fault-point';
-import {
+import type {
+  ConfChange,
+  ConfState,
+  Entry,
+  Index,
+  MemberId,
+  Message,
   RawNode,
-  type ConfChange,
-  type ConfState,
-  type Entry,
-  type Index,
-  type MemberId,
-  type Message,
-  type Ready,
+  Ready,
 } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { AppendPipeline } from './append-pipeline';
 import { ApplyPipeline } from './apply-pipeline';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
+import { createCore } from './create-core';
 import { DiskHealth, syncFailure, type DiskState } from './disk-health';
 import { LeadershipWatch, type Leadership } from './leadership';
 import { MemberFilter } from './member-filter';
@@ -67,16 +68,10 @@ export class RaftNode {
 
   /** Throws if the state machine and the log do not belong together (R44). */
   constructor(options: RaftNodeOptions) {
-    const { memberId, wal, stateMachine, settings, random, logger } = options;
+    const { memberId, wal, stateMachine, settings, logger } = options;
     const confState = checkStart(options);
     this.#options = options;
-    this.#core = new RawNode({
-      config: { ...settings, id: memberId, incarnation: wal.identity.incarnation },
-      log: wal.log,
-      random,
-      appliedIndex: stateMachine.applied().index,
-      ...(options.isRemovedMember && { isRemovedMember: options.isRemovedMember }),
-    });
+    this.#core = createCore(options);
     this.#append = new AppendPipeline({
       memberId,
       core: this.#core,
@@ -136,8 +131,9 @@ export class RaftNode {
       if (this.#state !== 'created' || signal.aborted) return;
       this.#state = 'running';
       await transport.start({
-        receive: (messages) => this.#receive(messages),
-        reportUnreachable: (id) => this.#core.reportUnreachable(id),
+        receive: (messages) => this.#feed(() => this.#receive(messages)),
+        reportUnreachable: (id) => this.#feed(() => this.#core.reportUnreachable(id)),
+        reportDisconnected: (id) => this.#feed(() => this.#core.reportDisconnected(id)),
         snapshots: this.#snapshots.receiver,
         ...(onFirstContact && { onFirstContact }),
       });
@@ -146,8 +142,9 @@ export class RaftNode {
         tickMs: settings.tickMs,
         stallMs: (settings.electionTimeoutTicks * settings.tickMs) / 2,
         logger,
+        core: this.#core,
         onTick: () => this.#tick(),
-        onMissed: (ticks) => this.#missTicks(ticks),
+        onMissed: (ticks) => this.#feed(() => this.#core.ticksMissed(ticks)),
       });
       this.#scheduleTurn();
       await Promise.race([aborted, this.#failed]);
@@ -293,6 +290,7 @@ export class RaftNode {
       this.#snapshots.endTurn();
       this.#flushOutbox();
       this.#transfers.check(this.#leadership.current, this.#core.transferTargetId);
+      this.#ticker?.adjust();
     } catch (error) {
       this.#fail(error);
     }
@@ -335,28 +333,23 @@ export class RaftNode {
     this.#proposals.flush((proposals) => this.#core.propose(proposals));
   }
 
-  #receive(messages: readonly Message[]): void {
+  /** Gives the core input from the network or the clock, and schedules the work that results. */
+  #feed(input: () => void): void {
     if (this.#state !== 'running') return;
     try {
-      for (const message of messages) if (this.#admits(message)) this.#core.step(message);
+      input();
       this.#scheduleTurn();
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  #admits(message: Message): boolean {
-    return this.#disk.admits(message) && this.#members.admits(message, this.#apply.confState);
+  #receive(messages: readonly Message[]): void {
+    for (const message of messages) if (this.#admits(message)) this.#core.step(message);
   }
 
-  /** Heartbeats go ahead of what else there is to do after a stall. */
-  #missTicks(ticks: number): void {
-    try {
-      this.#core.ticksMissed(ticks);
-      if (this.#core.hasReady) this.#scheduleTurn();
-    } catch (error) {
-      this.#fail(error);
-    }
+  #admits(message: Message): boolean {
+    return this.#disk.admits(message) && this.#members.admits(message, this.#apply.confState);
   }
 
   #tick(): void {

@@ -39,7 +39,7 @@ class HandClock implements Clock {
   }
 }
 
-t.test('a late tick counts once, and only when all is read that came meanwhile (R11, R92)', (t) => {
+t.test('late ticks count in part, and only after pending input (R11, R92)', (t) => {
   const clock = new HandClock();
   const told: string[] = [];
   const stalls: number[] = [];
@@ -66,7 +66,11 @@ t.test('a late tick counts once, and only when all is read that came meanwhile (
   t.same(stalls, []);
   clock.fireAt(60_000);
   clock.fireAt(60_000);
-  t.same(told.splice(0), ['missed 5992', 'tick'], 'a minute is no more than a moment');
+  t.same(
+    told.splice(0),
+    ['missed 5980', ...Array<string>(13).fill('tick')],
+    'a minute counts as a quarter of an election timeout',
+  );
   t.equal(stalls.length, 1, 'but worth a line');
   ticker.stop();
   t.equal(clock.waitsMs, undefined);

@@ -181,6 +181,7 @@ class Schedule {
         sender.node.reportSnapshot(message.to, 'failed');
       }
       if (this.#random.unit() < 0.2) sender.node.reportUnreachable(message.to);
+      if (this.#random.unit() < 0.05) sender.node.reportDisconnected(message.to);
       return;
     }
     if (this.#random.unit() < this.#rates.duplicate) inFlight.push(message);
@@ -261,5 +262,6 @@ function drawSettings(draw: Random): Partial<RaftSettings> {
     learnerReadyPercent: draw.pick([1, 90]),
     maxLearners: 1 + draw.below(2),
     snapshotRetryTicks: draw.pick([5, 50]),
+    quietHeartbeatTicks: draw.pick([1, 2 * heartbeatTicks]),
   };
 }

@@ -74,6 +74,7 @@ const NEWCOMERS_MAX = 8;
 
 /** The production transport. */
 export class PeerTransport implements Transport {
+  readonly reportsDisconnects = true;
   readonly #options: PeerTransportOptions;
   readonly #own: OwnSide;
   readonly #peers = new Map<MemberId, Peer>();
@@ -364,5 +365,6 @@ function silent(receiver: TransportReceiver): TransportReceiver {
     reportUnreachable: (id) => {
       receiver.reportUnreachable(id);
     },
+    reportDisconnected: (id) => receiver.reportDisconnected?.(id),
   };
 }

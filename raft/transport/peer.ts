@@ -283,6 +283,7 @@ export class Peer {
 
   #onInboundClose(link: Link, reason: CloseReason): void {
     if (this.#inbound !== link) return;
+    const wasReceiving = this.#isReceiving;
     this.#inbound = undefined;
     this.#isReceiving = false;
     if (this.#outbound === undefined) this.#reason = `${reason.message} (${String(reason.code)})`;
@@ -291,7 +292,9 @@ export class Peer {
       this.logRefusal(reason.message);
     }
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
-    const { clock, random, reconnectMaxMs } = this.#context;
+    const { clock, random, reconnectMaxMs, receiver, id } = this.#context;
+    // A peer that updates its table of members is alive.
+    if (wasReceiving && reason.code !== CLOSE_CODES.removed) receiver.reportDisconnected?.(id);
     const limit = Math.min(reconnectMaxMs, RECONNECT_MIN_MS * 2 ** Math.min(this.#attempts, 10));
     this.#attempts += 1;
     this.#redial = clock.after(random.unit() * limit, () => this.dial());

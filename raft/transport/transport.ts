@@ -11,6 +11,8 @@ export interface TransportReceiver {
   receive(messages: readonly Message[]): void;
   /** Something that was to be sent to this member is lost (R34). */
   reportUnreachable(id: MemberId): void;
+  /** The connection on which this member's messages arrived has closed (R14). */
+  reportDisconnected?(id: MemberId): void;
   /**
    * A member whose log id was not known said hello, or one that has started anew since: to be
    * written to the members table (R66).
@@ -47,6 +49,8 @@ export interface PeerOptions {
 
 /** Carries messages to peers. */
 export interface Transport {
+  /** Whether it calls `reportDisconnected`, which makes frequent idle heartbeats unnecessary. */
+  readonly reportsDisconnects?: boolean;
   /** Starts to listen and to dial; from now on the receiver is told. */
   start(receiver: TransportReceiver): Promise<void>;
   /** Takes all messages of one turn; those to one peer leave in one frame (T4). */

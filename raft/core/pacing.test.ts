@@ -1,0 +1,113 @@
+/** Quiet heartbeats, and campaigns after a closed connection. */
+import t from 'tap';
+import { memberId, type CoreNetwork } from '../testing';
+import { elected, ELECTION_TICKS } from '../testing/clusters';
+
+const [ONE, TWO, THREE] = [memberId(1), memberId(2), memberId(3)];
+const PACED = { quietHeartbeatTicks: 25 };
+
+/** Counts the heartbeats to one follower while `run` runs. */
+function heartbeats(network: CoreNetwork, run: () => void): number {
+  let count = 0;
+  network.drop(({ kind, to }) => {
+    if (kind === 'heartbeat' && to === TWO) count += 1;
+    return false;
+  });
+  run();
+  return count;
+}
+
+t.test('heartbeats slow down at rest, unless reads rely on a lease (R15, R84)', (t) => {
+  for (const [readMode, expected] of [
+    ['safe', 12],
+    ['lease', 100],
+  ] as const) {
+    const network = elected(3, { ...PACED, readMode });
+    network.tickAll(10);
+    t.equal(
+      heartbeats(network, () => network.tickAll(300)),
+      expected,
+      readMode,
+    );
+    t.match(network.status(ONE), { role: 'leader', term: 1 });
+  }
+  t.end();
+});
+
+t.test('acknowledged appends replace heartbeats, lost ones do not (R15, R29)', (t) => {
+  const network = elected(3, PACED);
+  const write = (): void => {
+    for (let i = 0; i < 60; i++) {
+      network.propose(ONE, 'x');
+      network.tickAll();
+    }
+  };
+  t.equal(heartbeats(network, write), 0);
+  network.drop(({ kind, to }) => kind === 'appendEntries' && to === TWO);
+  t.ok(heartbeats(network, write) >= 19);
+  t.end();
+});
+
+t.test('a follower that ignores `isQuiet` keeps getting heartbeats in time (R15)', (t) => {
+  const network = elected(3, PACED);
+  const held = network.hold((each) => each.to === TWO && 'isQuiet' in each);
+  const preVotes = network.hold(({ kind }) => kind === 'preVote');
+  let count = 0;
+  for (let i = 0; i < 300; i++) {
+    network.tickAll();
+    for (const message of held.splice(0)) {
+      if (message.kind === 'heartbeat') network.stepInto({ ...message, isQuiet: false });
+      count += 1;
+    }
+    network.run();
+  }
+  t.equal(count, 100);
+  t.same(preVotes, []);
+  t.end();
+});
+
+t.test('a quiet leader without a quorum steps down (R15)', (t) => {
+  const network = elected(3, PACED);
+  network.tickAll(100);
+  network.isolate(ONE);
+  network.tick(ONE, 2 * PACED.quietHeartbeatTicks + 2 * ELECTION_TICKS);
+  t.not(network.status(ONE).role, 'leader');
+  t.end();
+});
+
+t.test('after a disconnect the best log wins without a tick, in any order (R14)', (t) => {
+  for (const order of [
+    [TWO, THREE],
+    [THREE, TWO],
+  ]) {
+    for (const isSimultaneous of [true, false]) {
+      for (const winner of [TWO, THREE]) {
+        const network = elected(3);
+        if (winner === THREE) network.cut(ONE, TWO);
+        network.propose(ONE, 'x');
+        network.crash(ONE);
+        for (const id of order) {
+          network.member(id).node.reportDisconnected(ONE);
+          if (!isSimultaneous) network.run();
+        }
+        network.run();
+        t.match(network.status(winner), { role: 'leader', term: 2 });
+      }
+    }
+  }
+  t.end();
+});
+
+t.test('disconnects depose neither a leader with a quorum nor one with a lease (R14)', (t) => {
+  for (const [readMode, ids] of [
+    ['safe', [TWO]],
+    ['lease', [TWO, THREE]],
+  ] as const) {
+    const network = elected(3, { readMode });
+    for (const id of ids) network.member(id).node.reportDisconnected(ONE);
+    network.run();
+    network.tickAll(3);
+    t.match(network.status(TWO), { role: 'follower', leaderId: ONE, term: 1 }, readMode);
+  }
+  t.end();
+});
