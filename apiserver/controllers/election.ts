@@ -3,12 +3,13 @@
  * kube-system. It renews the Lease; the others read it from their cache and take over when it was
  * given back, or not renewed for its whole duration by their own clock.
  *
- *   candidate ── Lease free or run out ─► leader ── renewal fails for too long ─► candidate
+ *   candidate ── Lease free or expired ─► leader ── the Lease names another server ─► candidate
  *       ▲                                   │
- *       └──────── Lease given back ◄────────┘ shutdown
+ *       └──────── Lease released ◄──────────┘ shutdown
  *
- * For a moment two may lead, if one of them is slow. That does no harm: every write of a controller
- * says which state it was decided from.
+ * A late or failed renewal does not end the leadership: restarting the controllers relists
+ * everything, which an overloaded machine can least afford. So two may lead until the slow one
+ * reaches the store again. That does no harm, because every controller write has a precondition.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -21,7 +22,7 @@ import { formatMicroTime } from '../machinery/time';
 
 /** What an election is made of. */
 export interface ElectionOptions {
-  readonly client: Loopback;
+  readonly client: Pick<Loopback, 'send'>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The server's name. One that starts again takes over at once from what it was before. */
@@ -35,8 +36,6 @@ const LEASE_NAME = 'keelson-controllers';
 const DURATION_MS = 4_000;
 const RENEW_MS = 1_500;
 const CANDIDATE_MS = 500;
-/** A leader that could not renew stops before others may take over. */
-const LEAD_MS_MAX = 3_500;
 
 /** One server's part in the election. */
 export class Election {
@@ -56,7 +55,8 @@ export class Election {
   async run(signal: AbortSignal, lead: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const isStopping = (): boolean => signal.aborted;
     while (!isStopping()) {
-      if (await this.#holds(signal)) await this.#lead(signal, lead);
+      await this.#update(signal);
+      if (this.#own !== undefined) await this.#lead(signal, lead);
       else await delay(this.#options.clock, CANDIDATE_MS, signal);
     }
   }
@@ -68,13 +68,9 @@ export class Election {
     // Who awaits `leading` below gets its failure; until then it must not count as unhandled.
     leading.catch(term.end);
     const isOver = (): boolean => term.signal.aborted;
-    let renewedMs = clock.monotonicMs();
-    while (!isOver() && clock.monotonicMs() - renewedMs < LEAD_MS_MAX) {
+    while (!isOver() && this.#own !== undefined) {
       await delay(clock, RENEW_MS, term.signal);
-      if (isOver()) break;
-      const askedMs = clock.monotonicMs();
-      if (await this.#holds(signal)) renewedMs = askedMs;
-      else if (this.#own === undefined) break;
+      if (!isOver()) await this.#update(signal);
     }
     term.end();
     await leading;
@@ -82,52 +78,73 @@ export class Election {
     else logger.warn('lost the controller leader election');
   }
 
-  /** Takes or renews the Lease if that is possible now. */
-  async #holds(signal: AbortSignal): Promise<boolean> {
+  /** Takes or renews the Lease if that is possible now. A failure leaves the role as it is. */
+  async #update(signal: AbortSignal): Promise<void> {
+    const own = this.#own;
     try {
-      this.#own = await (this.#own === undefined ? this.#take(signal) : this.#renew(signal));
-      return this.#own !== undefined;
+      this.#own = await (own === undefined ? this.#take(signal) : this.#renew(own, signal));
     } catch (error) {
-      // Somebody else has written it: whoever that was leads.
-      if (isApiError(error, 'Conflict') || isApiError(error, 'AlreadyExists')) {
-        this.#own = undefined;
-      } else if (!signal.aborted) {
-        const cause = error instanceof Error ? error.message : String(error);
-        this.#options.logger.warn('failed to update the controller Lease', { cause });
-      }
-      return false;
+      const isRace = isApiError(error, 'Conflict') || isApiError(error, 'AlreadyExists');
+      if (isRace || signal.aborted) return;
+      const cause = error instanceof Error ? error.message : String(error);
+      this.#options.logger.warn('failed to update the controller Lease', { cause });
     }
   }
 
-  #renew(signal: AbortSignal): Promise<KubernetesObject> {
-    const lease = this.#own ?? { metadata: {} };
+  /** Undefined if another server has taken over. */
+  async #renew(own: KubernetesObject, signal: AbortSignal): Promise<KubernetesObject | undefined> {
+    try {
+      return await this.#extend(own, signal);
+    } catch (error) {
+      if (signal.aborted) throw error;
+      // Even a conflict proves nothing: an earlier renewal may have timed out and yet been applied.
+      const current = await this.#read({}, signal);
+      if (current === undefined) return this.#create(signal);
+      return this.#isOwn(current) ? this.#extend(current, signal) : undefined;
+    }
+  }
+
+  #extend(lease: KubernetesObject, signal: AbortSignal): Promise<KubernetesObject> {
     return this.#put(lease, { ...specOf(lease), renewTime: this.#now() }, signal);
   }
 
   async #take(signal: AbortSignal): Promise<KubernetesObject | undefined> {
-    const lease = await this.#read(signal);
+    // From the cache: a stale one costs a conflict at worst.
+    const lease = await this.#read({ resourceVersion: '0' }, signal);
+    if (lease === undefined) return this.#create(signal);
+    if (this.#isOwn(lease)) return this.#extend(lease, signal);
+    if (!this.#isFree(lease)) return undefined;
+    const { leaseTransitions = 0 } = specOf(lease);
+    return this.#put(lease, this.#newSpec(leaseTransitions + 1), signal);
+  }
+
+  async #create(signal: AbortSignal): Promise<KubernetesObject> {
+    const body = { metadata: { name: LEASE_NAME }, spec: this.#newSpec(0) };
+    const options = { method: 'POST', path: LEASES, body, signal };
+    return (await this.#options.client.send(options)) as KubernetesObject;
+  }
+
+  #newSpec(leaseTransitions: number): LeaseSpec {
     const now = this.#now();
-    const spec = {
+    return {
       holderIdentity: this.#identity,
       leaseDurationSeconds: DURATION_MS / 1000,
       acquireTime: now,
       renewTime: now,
+      leaseTransitions,
     };
-    if (lease === undefined) {
-      const body = { metadata: { name: LEASE_NAME }, spec: { ...spec, leaseTransitions: 0 } };
-      const options = { method: 'POST', path: LEASES, body, signal };
-      return (await this.#options.client.send(options)) as KubernetesObject;
-    }
-    if (!this.#isFree(lease)) return undefined;
-    const { leaseTransitions = 0 } = specOf(lease);
-    return this.#put(lease, { ...spec, leaseTransitions: leaseTransitions + 1 }, signal);
   }
 
-  /** From the cache: a stale one costs a conflict at worst. */
-  async #read(signal: AbortSignal): Promise<KubernetesObject | undefined> {
+  #isOwn(lease: KubernetesObject): boolean {
+    return specOf(lease).holderIdentity === this.#identity;
+  }
+
+  async #read(
+    query: Readonly<Record<string, string>>,
+    signal: AbortSignal,
+  ): Promise<KubernetesObject | undefined> {
     try {
       const path = `${LEASES}/${LEASE_NAME}`;
-      const query = { resourceVersion: '0' };
       const options = { method: 'GET', path, query, signal };
       return (await this.#options.client.send(options)) as KubernetesObject;
     } catch (error) {
