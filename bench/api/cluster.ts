@@ -24,6 +24,8 @@ export interface ApiCluster {
   /** Process ids: of the API server, and of all that serve, with the replicas. */
   readonly apiServer: number;
   readonly pids: readonly number[];
+  /** The process of `keelson up` itself. */
+  readonly supervisor?: number | undefined;
   readonly target: (user: string) => ApiTarget;
   readonly close: () => Promise<void>;
 }
@@ -57,7 +59,7 @@ export async function startApiCluster(users: readonly string[]): Promise<ApiClus
   const processes = [...output.matchAll(/^ {2}(\S+) .* process (\d+)$/gm)];
   const pids = processes.map(([, , pid]) => Number(pid));
   const apiServer = Number(processes.find(([, name]) => name?.startsWith('apiserver'))?.[2]);
-  return { directory, apiServer, pids, target, close };
+  return { directory, apiServer, pids, supervisor: child.pid, target, close };
 }
 
 /** Writes a token file for `users` and the administrator `root`; returns its path. */

@@ -13,10 +13,21 @@ export interface Load {
   readonly bodyFile?: string;
 }
 
-/** Applies a load for `seconds`; returns the number of completed requests. */
-export async function runH2load(target: ApiTarget, load: Load, seconds: number): Promise<number> {
+/** When a run ends. */
+export type Amount = { readonly seconds: number } | { readonly requests: number };
+
+/** What a run completed. */
+export interface Run {
+  readonly requests: number;
+  readonly seconds: number;
+}
+
+/** Applies a load. */
+export async function runH2load(target: ApiTarget, load: Load, amount: Amount): Promise<Run> {
   const flags = [
-    `--duration=${Math.ceil(seconds * 1_000)}ms`,
+    'seconds' in amount
+      ? `--duration=${Math.ceil(amount.seconds * 1_000)}ms`
+      : `--requests=${amount.requests}`,
     `--clients=${load.connections}`,
     `--max-concurrent-streams=${load.streams}`,
     `--header=authorization: Bearer ${target.token}`,
@@ -24,8 +35,10 @@ export async function runH2load(target: ApiTarget, load: Load, seconds: number):
   if (load.bodyFile !== undefined) {
     flags.push(`--data=${load.bodyFile}`, '--header=content-type: application/json');
   }
+  const startMs = performance.now();
   const { stdout } = await promisify(execFile)('h2load', [...flags, target.url + load.path]);
-  return completedRequests(stdout);
+  const seconds = 'seconds' in amount ? amount.seconds : (performance.now() - startMs) / 1_000;
+  return { requests: completedRequests(stdout), seconds };
 }
 
 /** Reads h2load's output. Throws if a request failed, since errors are cheaper than successes. */

@@ -1,35 +1,55 @@
-/**
- * `npm run bench -- kubernetes`: `keelson up` beside kube-apiserver on three etcd members. h2load
- * drives them in turns, so that a change in the machine's speed affects both.
- */
+/** `npm run bench -- kubernetes`: `keelson up` beside kube-apiserver on three etcd members. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { ApiClient, startApiCluster, type ApiCluster } from '../api/cluster';
 import { configMap } from '../api/objects';
-import { sumUsage } from '../harness/process-usage';
-import { runH2load, type Load } from './h2load';
+import type { Load } from './h2load';
 import { startKubeApiserver } from './kube-apiserver';
+import {
+  alternate,
+  cpuPercent,
+  printRatio,
+  printRow,
+  printSamples,
+  sample,
+  USER,
+  warmUp,
+  type Pair,
+  type Sample,
+} from './measure';
 
-const USER = 'bench';
-const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
-const OBJECTS = 500;
-const SETUP_IN_FLIGHT = 25;
-const ROUNDS = 2;
+/** Each size has its own namespace, so that both servers list the same number of objects. */
+const SMALL = { path: '/api/v1/namespaces/default/configmaps', objects: 500 };
+const LARGE = { path: '/api/v1/namespaces/kube-node-lease/configmaps', objects: 20_000 };
+const SCRATCH_PATH = '/api/v1/namespaces/kube-public/configmaps';
+const ONE_IN_FLIGHT = { connections: 1, streams: 1 };
+const FIFTY_IN_FLIGHT = { connections: 5, streams: 10 };
 /** V8 needs tens of thousands of requests to optimize the code. */
-const WARM_UP_SECONDS = 6;
+const WARM_UP = { seconds: 6 };
+/** For the garbage collection and the integrity check that follow a start. */
+const SETTLE_MS = 15_000;
 
-/** The loads. Creates go to another namespace, so that both servers list the same objects. */
+interface Context {
+  readonly clusters: Pair<ApiCluster>;
+  /** The creates that filled `SMALL`, right after each cluster's start. */
+  readonly cold: Pair<Sample>;
+  readonly bodyFile: string;
+  readonly seconds: number;
+  /** Whether an earlier part has warmed up the code that creates objects. */
+  isCreateWarm: boolean;
+}
+
+/** The parts, in the order in which they run by default. */
 export const KUBERNETES_PARTS = {
-  get: { title: 'GET', path: `${CONFIG_MAPS}/object-0`, connections: 5, streams: 10 },
-  list: { title: `LIST of ${OBJECTS}`, path: CONFIG_MAPS, connections: 4, streams: 1 },
-  create: {
-    title: 'create',
-    path: '/api/v1/namespaces/kube-public/configmaps',
-    connections: 5,
-    streams: 10,
-  },
+  cold: printCold,
+  idle: benchIdle,
+  get: benchGet,
+  list: benchList,
+  'large-list': benchLargeList,
+  create: benchCreate,
 } as const;
 
 /** The programs needed, and where to get them. */
@@ -38,12 +58,6 @@ const PROGRAMS = {
   etcd: 'Debian: etcd-server, Homebrew: etcd',
   h2load: 'Debian: nghttp2-client, Homebrew: nghttp2',
 };
-
-interface Result {
-  readonly perSecond: number;
-  /** Per request, summed over the API server and its three store members. */
-  readonly cpuMicros: number;
-}
 
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchKubernetes(
@@ -55,20 +69,24 @@ export async function benchKubernetes(
   try {
     const keelson = await startApiCluster([USER]);
     clusters.push(keelson);
-    clusters.push(await startKubeApiserver([USER]));
-    await Promise.all(clusters.map(createObjects));
     const bodyFile = join(keelson.directory, 'body.json');
     const body = { ...configMap(''), metadata: { generateName: 'created-' } };
     writeFileSync(bodyFile, JSON.stringify(body));
-    console.log('\nConfigMaps of 1 kB in JSON. A ratio above 1 favours keelson.');
+    const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
+    const ours = await sample(keelson, first, { requests: SMALL.objects });
+    const peer = await startKubeApiserver([USER]);
+    clusters.push(peer);
+    const theirs = await sample(peer, first, { requests: SMALL.objects });
+    console.log('\nConfigMaps of 1 kB in JSON. Ratios are keelson to kube-apiserver.');
     printRow('', ['keelson', 'kube-apiserver', 'ratio']);
-    for (const name of parts) {
-      const part = KUBERNETES_PARTS[name];
-      const load = name === 'create' ? { ...part, bodyFile } : part;
-      const [ours, theirs] = (await alternate(clusters, load, seconds)) as [Result, Result];
-      console.log(`${part.title}, ${part.connections * part.streams} in flight`);
-      printResults(ours, theirs);
-    }
+    const context: Context = {
+      clusters: [keelson, peer],
+      cold: [ours, theirs],
+      bodyFile,
+      seconds,
+      isCreateWarm: false,
+    };
+    for (const name of new Set(parts)) await KUBERNETES_PARTS[name](context);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
   }
@@ -88,56 +106,54 @@ function printVersions(): boolean {
   return isComplete;
 }
 
-async function createObjects(cluster: ApiCluster): Promise<void> {
-  const client = new ApiClient(cluster.target('root'));
-  const create = async (index: number): Promise<void> => {
-    const status = await client.send('POST', CONFIG_MAPS, configMap(`object-${index}`));
+function printCold({ cold }: Context): void {
+  printSamples(`first ${SMALL.objects} creates after start, one at a time`, cold);
+}
+
+async function benchIdle({ clusters: [ours, theirs], seconds }: Context): Promise<void> {
+  await setTimeout(SETTLE_MS);
+  const shares = await Promise.all([
+    cpuPercent(ours, 4 * seconds),
+    cpuPercent(theirs, 4 * seconds),
+  ]);
+  console.log('idle');
+  printRatio('% of a CPU', shares);
+}
+
+async function benchGet({ clusters, seconds }: Context): Promise<void> {
+  for (const cluster of clusters) {
+    const client = new ApiClient(cluster.target(USER));
+    const status = await client
+      .send('POST', SCRATCH_PATH, configMap('one'))
+      .finally(() => client.close());
     if (status !== 201) throw new Error(`Creating a ConfigMap returned status ${status}`);
-  };
-  try {
-    for (let first = 0; first < OBJECTS; first += SETUP_IN_FLIGHT) {
-      await Promise.all(Array.from({ length: SETUP_IN_FLIGHT }, (_, i) => create(first + i)));
-    }
-  } finally {
-    client.close();
   }
+  const load = { path: `${SCRATCH_PATH}/one`, ...FIFTY_IN_FLIGHT };
+  await warmUp(clusters, load, WARM_UP);
+  printSamples('GET, 50 in flight', await alternate(clusters, load, { seconds }));
 }
 
-/** Returns one result per cluster. */
-async function alternate(
-  clusters: readonly ApiCluster[],
-  load: Load,
-  seconds: number,
-): Promise<Result[]> {
-  for (const cluster of clusters) await runH2load(cluster.target(USER), load, WARM_UP_SECONDS);
-  const totals = clusters.map((cluster) => ({ cluster, requests: 0, cpuSeconds: 0 }));
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const total of totals) {
-      const { pids, target } = total.cluster;
-      const before = sumUsage(pids).cpuSeconds;
-      total.requests += await runH2load(target(USER), load, seconds);
-      total.cpuSeconds += sumUsage(pids).cpuSeconds - before;
-    }
-  }
-  return totals.map(({ requests, cpuSeconds }) => ({
-    perSecond: requests / (ROUNDS * seconds),
-    cpuMicros: (cpuSeconds / requests) * 1e6,
-  }));
+async function benchList({ clusters, seconds }: Context): Promise<void> {
+  const load = { path: SMALL.path, connections: 4, streams: 1 };
+  const amount = { seconds: seconds / 3 };
+  await warmUp(clusters, load, amount);
+  printSamples(`LIST of ${SMALL.objects}, 4 in flight`, await alternate(clusters, load, amount));
 }
 
-function printResults(ours: Result, theirs: Result): void {
-  printRow('  requests per second', [
-    ours.perSecond.toFixed(0),
-    theirs.perSecond.toFixed(0),
-    (ours.perSecond / theirs.perSecond).toFixed(2),
-  ]);
-  printRow('  CPU µs per request', [
-    ours.cpuMicros.toFixed(0),
-    theirs.cpuMicros.toFixed(0),
-    (theirs.cpuMicros / ours.cpuMicros).toFixed(2),
-  ]);
+async function benchLargeList(context: Context): Promise<void> {
+  const { clusters, bodyFile, seconds } = context;
+  const { path, objects } = LARGE;
+  await warmUp(clusters, { path, bodyFile, ...FIFTY_IN_FLIGHT }, { requests: objects });
+  context.isCreateWarm = true;
+  const load = { path, ...ONE_IN_FLIGHT };
+  await warmUp(clusters, load, { requests: 2 });
+  // Counted, not timed: a list that is cut off would be a large part of the work.
+  const samples = await alternate(clusters, load, { requests: Math.ceil(seconds) });
+  printSamples(`LIST of ${objects}, one at a time`, samples);
 }
 
-function printRow(label: string, cells: readonly string[]): void {
-  console.log(label.padEnd(24) + cells.map((cell) => cell.padStart(16)).join(''));
+async function benchCreate({ clusters, bodyFile, seconds, isCreateWarm }: Context): Promise<void> {
+  const load = { path: SCRATCH_PATH, bodyFile, ...FIFTY_IN_FLIGHT };
+  if (!isCreateWarm) await warmUp(clusters, load, WARM_UP);
+  printSamples('create, 50 in flight', await alternate(clusters, load, { seconds }));
 }
