@@ -9,6 +9,11 @@ const END_OF_HEAD = '\r\n\r\n';
 /** What ends an answer of unknown length; JSON has no such bytes inside. */
 const END_OF_CHUNKS = Buffer.from('\r\n0\r\n\r\n');
 
+/** A server, with a client certificate if that takes the place of the token. */
+export interface ConnectionTarget extends ApiTarget {
+  readonly identity?: { readonly cert: string; readonly key: string };
+}
+
 /** Who asks one thing at a time. */
 export interface ApiConnection {
   /** Resolves with how many bytes the answer had; fails if its status is not a good one. */
@@ -33,10 +38,15 @@ export class HttpsConnection implements ApiConnection {
     socket.on('close', () => this.#onError(new Error('The server closed the connection')));
   }
 
-  static open(target: ApiTarget): Promise<HttpsConnection> {
+  static open(target: ConnectionTarget): Promise<HttpsConnection> {
     const { hostname, port } = new URL(target.url);
     return new Promise((resolve, reject) => {
-      const options = { host: hostname, port: Number(port), ca: target.authority };
+      const options = {
+        host: hostname,
+        port: Number(port),
+        ca: target.authority,
+        ...target.identity,
+      };
       const socket = connect(options, () => resolve(new HttpsConnection(socket, target)));
       socket.setNoDelay(true);
       socket.once('error', reject);
