@@ -1,5 +1,5 @@
 /** Stops a cluster from another process. Only the lock is trusted: `up.json` may be a copy's. */
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { lockDirectory, RealClock } from '../../base/node';
@@ -13,7 +13,8 @@ const POLL_MS = 50;
 /** Sends SIGTERM to the supervisor and waits for it. Returns false if none was running. */
 export async function stopCluster(dataDir: string): Promise<boolean> {
   const paths = dataPaths(dataDir);
-  requireClusterFile(paths);
+  // An in-memory server has no cluster file.
+  if (!existsSync(paths.logs)) requireClusterFile(paths);
   const holder = await holderOf(paths.root);
   if (holder === undefined) return false;
   const pid = Number(/^process (\d+)/.exec(holder)?.[1] ?? 0);

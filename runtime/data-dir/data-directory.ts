@@ -152,6 +152,12 @@ export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
 export function requireClusterFile(paths: DataPaths): ClusterFile {
   const cluster = readClusterFile(paths);
   if (cluster !== undefined) return cluster;
+  if (readOptionalFile(paths.up) !== undefined) {
+    throw new CommandError(
+      `${paths.root} belongs to \`keelson up --memory\`, which has no replicas. This command ` +
+        'needs a durable cluster.',
+    );
+  }
   throw new CommandError(
     `No cluster found in ${paths.root} (no cluster.json). Run \`keelson up\` first, or set ` +
       '--data-dir.',
