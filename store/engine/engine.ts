@@ -94,6 +94,8 @@ export interface KvEngine {
    * would not see. `pause` is called after each piece; resolves with the number of bytes.
    */
   checkFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
+  /** The same for the files that were read or merged since the last call. One call at a time. */
+  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
   /** About what it occupies on its medium. */
   sizeBytes(): Promise<number>;
   /** May be called twice. Does not flush. */

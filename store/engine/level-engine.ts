@@ -25,6 +25,7 @@ import type {
   KvEngine,
 } from './engine';
 import type { LevelFiles } from './level-files';
+import { LevelGuard } from './level-guard';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
 type Database = Level<Uint8Array, Uint8Array> & {
@@ -139,6 +140,7 @@ class LevelSnapshot implements EngineSnapshot {
 class LevelEngine implements KvEngine {
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
+  readonly #guard: LevelGuard | undefined;
   #unflushedBytes = 0;
   #unsyncedBytes = 0;
   #writesInFlight = 0;
@@ -149,6 +151,7 @@ class LevelEngine implements KvEngine {
   constructor(database: Database, options: LevelEngineOptions) {
     this.#database = database;
     this.#options = options;
+    this.#guard = options.files && new LevelGuard(options.files);
   }
 
   get location(): string {
@@ -160,6 +163,7 @@ class LevelEngine implements KvEngine {
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
+    this.#guard?.recordRead(key, key);
     return this.#unlessClosed(() =>
       options.snapshot === undefined
         ? this.#database.getSync(key)
@@ -173,7 +177,9 @@ class LevelEngine implements KvEngine {
   ): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
     try {
-      return await this.#database.getMany([...keys], readOptions(options));
+      const values = await this.#database.getMany([...keys], readOptions(options));
+      for (const key of keys) this.#guard?.recordRead(key, key);
+      return values;
     } catch (error) {
       throw this.#readError(error);
     }
@@ -192,11 +198,16 @@ class LevelEngine implements KvEngine {
     const next = this.#unlessClosed(() =>
       keysOnly ? this.#iterateKeys(all) : this.#iterateEntries(all),
     );
+    let position = range.start;
     return {
       next: async (count) => {
         assert(count >= 1, 'an iterator is asked for at least one pair', { count });
         try {
-          return await next.next(count);
+          const entries = await next.next(count);
+          const last = reverse ? undefined : entries.at(-1)?.key;
+          this.#guard?.recordRead(position, last ?? range.end);
+          position = last ?? position;
+          return entries;
         } catch (error) {
           throw this.#readError(error);
         }
@@ -289,6 +300,10 @@ class LevelEngine implements KvEngine {
     return (await this.#options.files?.check(pause)) ?? 0;
   }
 
+  async checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return (await this.#guard?.check(pause)) ?? 0;
+  }
+
   async reclaim({ start, end = FLUSH_KEY }: EngineRange): Promise<void> {
     await this.#database.compactRange(start, end);
   }
@@ -299,7 +314,7 @@ class LevelEngine implements KvEngine {
   }
 
   async close(): Promise<void> {
-    await this.#database.close();
+    await Promise.all([this.#database.close(), this.#guard?.close()]);
   }
 
   #iterateEntries(options: object): EngineIterator {

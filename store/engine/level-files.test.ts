@@ -11,7 +11,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
 import { RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import type { KvEngine } from './engine';
+import { readAll, type KvEngine } from './engine';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
 import { LevelManifest } from './level-manifest';
@@ -177,6 +177,79 @@ t.test('a damaged directory is refused before LevelDB changes it (S7)', async (t
   const again = await open('damaged');
   t.equal(fromUtf8(again.getSync(utf8('a'))!), '1');
   await again.close();
+});
+
+/** A running engine whose newest table has a flipped bit in the key `m-key`. */
+async function withHiddenUpdate(directory: string): Promise<KvEngine> {
+  const engine = await open(directory);
+  await write(engine, [['a', utf8('unrelated')]]);
+  await write(engine, [['m-key', utf8('old')]]);
+  await write(engine, [['m-key', utf8('new')]]);
+  await engine.checkUsedFiles(noPause);
+  const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
+  const table = await readFile(path);
+  table.write('m-kex', table.indexOf('m-key'));
+  await writeFile(path, table, { flag: 'r+' });
+  return engine;
+}
+
+t.test('a table that is corrupted while open is found by the check after its use', async (t) => {
+  const key = utf8('m-key');
+  const uses: Record<string, (engine: KvEngine) => unknown> = {
+    get: (engine) => t.equal(fromUtf8(engine.getSync(key)!), 'old', 'LevelDB notices nothing'),
+    getMany: (engine) => engine.getMany([key]),
+    scan: (engine) => readAll(engine, { start: utf8('b') }),
+    reverse: (engine) => readAll(engine, { start: utf8('a') }, { reverse: true }),
+    many: (engine) => engine.getMany([...Array.from({ length: 600 }, () => utf8('a')), key]),
+    async merge(engine) {
+      await engine.reclaim({ start: utf8('') });
+      await t.resolves(engine.checkFiles(noPause), 'the merged table has valid checksums');
+    },
+  };
+  for (const [name, use] of Object.entries(uses)) {
+    const engine = await withHiddenUpdate(`used-${name}`);
+    engine.getSync(utf8('a'));
+    t.ok((await engine.checkUsedFiles(noPause)) > 0, 'only the table that was read is checked');
+    t.equal(await engine.checkUsedFiles(noPause), 0, 'an idle engine checks nothing');
+    await use(engine);
+    await t.rejects(engine.checkUsedFiles(noPause), { code: 'STORE_CORRUPT' }, name);
+    await engine.close();
+  }
+});
+
+t.test('a growing manifest is read incrementally, across its blocks', async (t) => {
+  const engine = await open('growing');
+  const files = filesIn('growing');
+  const manifest = new LevelManifest();
+  for (let i = 0; i < 8; i++) {
+    await write(engine, [[String(i % 3).repeat(5_000), utf8('value')]]);
+    await engine.reclaim({ start: utf8('') });
+    t.same(await files.tables(manifest), await files.tables());
+  }
+  t.ok(manifest.offset > 0);
+  await engine.close();
+});
+
+t.test('open tables are released when descriptors run out, and at close', async (t) => {
+  let openFiles = 0;
+  const limited = new RealDisk(root);
+  limited.open = async (...args) => {
+    if (openFiles === 4) throw Object.assign(new Error('open'), { code: 'EMFILE' });
+    const file = await disk.open(...args);
+    const close = file.close.bind(file);
+    openFiles += 1;
+    return Object.assign(file, { close: () => close().finally(() => (openFiles -= 1)) });
+  };
+  const files = filesIn('limited', limited);
+  const engine = await openLevelEngine({ directory: join(root, 'limited'), files });
+  for (const key of 'abcdef') {
+    await write(engine, [[key, new SeededRandom(key).bytes(1_100_000)]]);
+  }
+  await engine.reclaim({ start: utf8('') });
+  await engine.checkUsedFiles(noPause);
+  t.equal(openFiles, 2);
+  await engine.close();
+  t.equal(openFiles, 0);
 });
 
 t.test('Snappy: literals and copies of every kind', (t) => {

@@ -2,13 +2,14 @@
  * LevelDB's files as we read them beside it. Its reads and merges do not look at the checksums of
  * its tables, and classic-level has no switch for that. So all tables are checked before a
  * directory is opened, since a merge would give damage new checksums, and again by the scrubber.
+ * `level-guard.ts` checks those in use far more often.
  *
  * What is missing from its logs, the journal shows (S3).
  */
 import { bytesId } from '../../base/encoding/bytes';
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { damagedState } from '../errors';
-import { LevelManifest, MANIFEST_BLOCK_BYTES } from './level-manifest';
+import { LevelManifest, MANIFEST_BLOCK_BYTES, type LevelTable } from './level-manifest';
 import { checkTable } from './level-table';
 
 /** Where the files are. */
@@ -40,19 +41,32 @@ export class LevelFiles {
    */
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
     let bytes = 0;
-    for (const [number, size] of await this.#tables()) {
-      const name = `${String(number).padStart(6, '0')}.ldb`;
-      await this.#read(name, (file) => {
-        bytes += size;
-        return checkTable((offset, length) => file.readAt(offset, length), size, pause);
-      });
+    for (const table of (await this.tables()).values()) {
+      await this.checkTable(table, pause);
+      bytes += table.size;
     }
     return bytes;
   }
 
-  async #tables(): Promise<ReadonlyMap<number, number>> {
+  /** Opens a table, which keeps it readable after LevelDB deletes it. */
+  openTable(table: LevelTable): Promise<DiskFile> {
+    return this.#open(nameOf(table));
+  }
+
+  /** Checks one table. With `opened` it reads that file, and closes it. */
+  checkTable(
+    table: LevelTable,
+    pause: (bytes: number) => Promise<void>,
+    opened?: DiskFile,
+  ): Promise<void> {
+    const check = (file: DiskFile): Promise<void> =>
+      checkTable((offset, length) => file.readAt(offset, length), table.size, pause);
+    return this.#read(nameOf(table), check, opened);
+  }
+
+  /** The live tables. While LevelDB stays open, reuse `manifest` to read only what is new. */
+  async tables(manifest = new LevelManifest()): Promise<ReadonlyMap<number, LevelTable>> {
     const { disk, directory, location } = this.#options;
-    const manifest = new LevelManifest();
     const current = await disk.readFile(`${directory}/CURRENT`);
     if (current === undefined) {
       // LevelDB would begin anew, and remove what it does not know.
@@ -63,8 +77,8 @@ export class LevelFiles {
     const name = /^(MANIFEST-\d+)\n$/.exec(bytesId(current))?.[1];
     if (name === undefined) throw damagedState(location, 'file CURRENT is invalid');
     await this.#read(name, async (file) => {
-      for (let at = 0; ; at += MANIFEST_BLOCK_BYTES) {
-        const block = await file.readAt(at, MANIFEST_BLOCK_BYTES);
+      for (;;) {
+        const block = await file.readAt(manifest.offset, MANIFEST_BLOCK_BYTES);
         manifest.add(block);
         if (block.length < MANIFEST_BLOCK_BYTES) return;
       }
@@ -73,11 +87,15 @@ export class LevelFiles {
   }
 
   /** Does nothing for a file that is gone: merged by now, or missed by LevelDB when it opens. */
-  async #read(name: string, read: (file: DiskFile) => Promise<void>): Promise<void> {
-    const { disk, directory, location } = this.#options;
-    let file: DiskFile | undefined;
+  async #read(
+    name: string,
+    read: (file: DiskFile) => Promise<void>,
+    opened?: DiskFile,
+  ): Promise<void> {
+    const { location } = this.#options;
+    let file = opened;
     try {
-      file = await disk.open(`${directory}/${name}`, { create: false });
+      file ??= await this.#open(name);
       await read(file);
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? error.code : undefined;
@@ -90,7 +108,15 @@ export class LevelFiles {
     }
   }
 
+  #open(name: string): Promise<DiskFile> {
+    return this.#options.disk.open(`${this.#options.directory}/${name}`, { create: false });
+  }
+
   #names(): Promise<readonly string[]> {
     return this.#options.disk.list(this.#options.directory);
   }
+}
+
+function nameOf({ number }: LevelTable): string {
+  return `${String(number).padStart(6, '0')}.ldb`;
 }

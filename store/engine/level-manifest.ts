@@ -7,7 +7,7 @@
  *            3 middle, 4 last part), part of a change; none begins in a block's last 6 bytes
  *   change   fields, each after its tag
  */
-import { concatBytes, EMPTY_BYTES, viewOf } from '../../base/encoding/bytes';
+import { bytesId, concatBytes, EMPTY_BYTES, viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
 import { levelChecksum } from './level-checksum';
 
@@ -19,21 +19,40 @@ const LENGTH_AT = 4;
 const KIND_AT = 6;
 const KIND = { whole: 1, first: 2, last: 4 } as const;
 const TAG = { comparator: 1, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
+/** LevelDB appends a sequence number and a type to each key. */
+const KEY_SUFFIX_BYTES = 8;
+
+/** A table file. Its first and last key are {@link bytesId} strings. */
+export interface LevelTable {
+  readonly number: number;
+  readonly size: number;
+  readonly smallest: string;
+  readonly largest: string;
+}
 
 /** The tables after all changes that were read. */
 export class LevelManifest {
-  /** Number of each table file, with its size in bytes. */
-  readonly tables = new Map<number, number>();
+  /** By file number. */
+  readonly tables = new Map<number, LevelTable>();
+  #offset = 0;
   #change = EMPTY_BYTES;
   #isAtEnd = false;
 
+  /** Where the next block starts. A partial block is added again once it has grown. */
+  get offset(): number {
+    return this.#offset;
+  }
+
   /** Takes the next block; the last one may be shorter. Fails with a `RangeError` for damage. */
   add(block: Uint8Array): void {
+    const changeBefore = this.#change;
     const zerosAt = this.#isAtEnd ? 0 : this.#read(block);
     // A power cut may leave zeros at the end. LevelDB skips them anywhere, and what follows in
     // the block with them.
     const isEmpty = block.subarray(zerosAt).every((byte) => byte === 0);
     if (!isEmpty) throw new RangeError('records follow zero padding');
+    if (block.length === MANIFEST_BLOCK_BYTES) this.#offset += block.length;
+    else this.#change = changeBefore;
   }
 
   /** Returns where zeros take the place of records. */
@@ -70,6 +89,12 @@ export class LevelManifest {
       const length = change.next();
       change.offset += length;
     };
+    const readKey = (): string => {
+      const length = change.next();
+      const start = change.offset;
+      change.offset += length;
+      return bytesId(change.bytes.subarray(start, change.offset - KEY_SUFFIX_BYTES));
+    };
     while (change.offset < change.bytes.length) {
       const tag = change.next();
       if (tag === TAG.comparator) {
@@ -82,10 +107,8 @@ export class LevelManifest {
       if (tag === TAG.deletedFile) this.tables.delete(change.next());
       if (tag !== TAG.newFile) continue;
       const number = change.next();
-      this.tables.set(number, change.next());
-      // Its smallest and its largest key.
-      skipBytes();
-      skipBytes();
+      const size = change.next();
+      this.tables.set(number, { number, size, smallest: readKey(), largest: readKey() });
     }
   }
 }

@@ -224,6 +224,10 @@ export class MemoryEngine implements KvEngine {
     return Promise.resolve(0);
   }
 
+  checkUsedFiles(): Promise<number> {
+    return Promise.resolve(0);
+  }
+
   sizeBytes(): Promise<number> {
     let bytes = 0;
     for (const [key, value] of this.#pairs.entries()) bytes += key.length + value.length;

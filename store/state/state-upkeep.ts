@@ -32,12 +32,25 @@ export class StateUpkeep {
    * not. `pause` is called after each piece; resolves with the number of bytes.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<number> {
-    const { engine, isClosed } = this.#options;
-    const [files] = await Promise.allSettled([engine.checkFiles(pause)]);
-    // Its files may be gone by now, and its engine closed.
-    if (isClosed()) throw storeError('STORE_STOPPED', 'Read aborted: the state was replaced');
-    if (files.status === 'rejected') throw files.reason;
-    return files.value + (await scrubState(this.#options.export(), engine.location, pause));
+    const { engine } = this.#options;
+    const fileBytes = await this.#unlessReplaced(engine.checkFiles(pause));
+    this.#throwIfReplaced();
+    return fileBytes + (await scrubState(this.#options.export(), engine.location, pause));
+  }
+
+  /** See `KvEngine.checkUsedFiles`. */
+  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.#unlessReplaced(this.#options.engine.checkUsedFiles(pause));
+  }
+
+  /** The files of a replaced state are being deleted, which is not corruption. */
+  #unlessReplaced(check: Promise<number>): Promise<number> {
+    return check.finally(() => this.#throwIfReplaced());
+  }
+
+  #throwIfReplaced(): void {
+    if (!this.#options.isClosed()) return;
+    throw storeError('STORE_STOPPED', 'Read aborted: the state was replaced');
   }
 
   /** Up to which revision the records are removed that compaction allows to remove. */

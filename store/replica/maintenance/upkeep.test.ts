@@ -100,6 +100,20 @@ t.test('history of a number of revisions is kept if it is asked for', async (t) 
   t.match(await readAt(14), { code: 'STORE_COMPACTED' });
 });
 
+t.test('a corrupt table in use ends the member within seconds (S7)', async (t) => {
+  const cluster = new SimReplicas('table checker', 3);
+  await cluster.startAll();
+  const failChecks = async (error: Error): Promise<void> => {
+    cluster.members[0]!.engines.current.checkUsedFiles = () => Promise.reject(error);
+    await cluster.simulator.runFor(5_100);
+  };
+  await failChecks(Object.assign(new Error('EMFILE'), { syscall: 'open' }));
+  await failChecks(storeError('STORE_STOPPED', 'replaced'));
+  t.same(cluster.failures, []);
+  await failChecks(storeError('STORE_CORRUPT', 'bad block'));
+  t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
+});
+
 t.test('what rots is found though nobody reads it, and ends the member (S7)', async (t) => {
   for (const lost of ['key', 'revision'] as const) {
     const cluster = new SimReplicas(`scrubber ${lost}`, 3);

@@ -15,6 +15,7 @@ import { RestFlush } from './rest-flush';
 import { Scrubber } from './scrubber';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
+import { TableChecker } from './table-checker';
 
 /** What it is made of. */
 export interface UpkeepOptions {
@@ -47,6 +48,7 @@ export class Upkeep {
   readonly #comparison: StateComparison;
   readonly #space: SpaceKeeper;
   readonly #scrubber: Scrubber;
+  readonly #tableChecker: TableChecker;
   readonly #restFlush: RestFlush;
 
   constructor(options: UpkeepOptions) {
@@ -74,6 +76,13 @@ export class Upkeep {
         else fail(error);
       },
     });
+    this.#tableChecker = new TableChecker({
+      clock,
+      logger,
+      check: (pause) => state.upkeep.checkUsedFiles(pause),
+      onCorruption: (error) => this.damaged(error),
+    });
+    this.#tableChecker.run().catch(fail);
     this.#scrubber = new Scrubber({
       ...common,
       random: random.fork('scrubber'),
@@ -111,6 +120,7 @@ export class Upkeep {
     this.#comparison.stop();
     this.#space.stop();
     this.#scrubber.stop();
+    this.#tableChecker.stop();
     this.#restFlush.stop();
   }
 }

@@ -1,0 +1,97 @@
+/**
+ * Verifies the tables that LevelDB has used, since it skips their checksums itself. The work is
+ * proportional to use, so it can run every few seconds. A table is used in two ways:
+ *
+ * - by a read in its key range;
+ * - by a merge, which copies corrupt data into a table with valid checksums and deletes the
+ *   original. Tables are kept open, so that the original can still be verified afterwards.
+ */
+import { bytesId } from '../../base/encoding/bytes';
+import type { DiskFile } from '../../base/ports/disk';
+import type { LevelFiles } from './level-files';
+import { LevelManifest, type LevelTable } from './level-manifest';
+
+/** Inclusive bounds as {@link bytesId} strings; no `last` means unbounded. */
+interface KeySpan {
+  readonly first: string;
+  readonly last: string | undefined;
+}
+
+/** After this many reads, all tables count as read. */
+const SPANS_MAX = 512;
+/** File descriptors for the default quota, at 1 MiB per table. */
+const OPEN_TABLES_MAX = 2048;
+
+/** Tracks the use of one open database. */
+export class LevelGuard {
+  readonly #files: LevelFiles;
+  readonly #manifest = new LevelManifest();
+  readonly #open = new Map<number, { readonly table: LevelTable; readonly file: DiskFile }>();
+  #openMax = OPEN_TABLES_MAX;
+  #spans: KeySpan[] = [];
+
+  constructor(files: LevelFiles) {
+    this.#files = files;
+  }
+
+  /** Records a read of the keys from `first` to `last`, whether or not it found any. */
+  recordRead(first: Uint8Array, last: Uint8Array | undefined): void {
+    if (this.#spans.length >= SPANS_MAX) return;
+    this.#spans.push({ first: bytesId(first), last: last && bytesId(last) });
+  }
+
+  /**
+   * Verifies the tables used since the last call began, and returns their size. Throws
+   * `STORE_CORRUPT`. One call at a time.
+   */
+  async check(pause: (bytes: number) => Promise<void>): Promise<number> {
+    const spans = this.#spans;
+    this.#spans = [];
+    const live = await this.#files.tables(this.#manifest);
+    for (const table of live.values()) await this.#keepOpen(table);
+    let bytes = 0;
+    for (const [number, { table, file }] of this.#open) {
+      if (live.has(number)) continue;
+      this.#open.delete(number);
+      await this.#files.checkTable(table, pause, file);
+      bytes += table.size;
+    }
+    for (const table of live.values()) {
+      if (spans.length < SPANS_MAX && !spans.some((span) => overlaps(span, table))) continue;
+      await this.#files.checkTable(table, pause);
+      bytes += table.size;
+    }
+    return bytes;
+  }
+
+  close(): Promise<void> {
+    return this.#limitOpenTables(0);
+  }
+
+  async #keepOpen(table: LevelTable): Promise<void> {
+    if (this.#open.has(table.number) || this.#open.size >= this.#openMax) return;
+    try {
+      this.#open.set(table.number, { table, file: await this.#files.openTable(table) });
+    } catch (error) {
+      const code = error instanceof Error && 'code' in error ? error.code : undefined;
+      // Connections and LevelDB need descriptors more urgently.
+      if (code === 'EMFILE' || code === 'ENFILE') await this.#limitOpenTables(this.#open.size >> 1);
+      else if (code !== 'ENOENT') throw error;
+    }
+    // The guard may have been closed meanwhile.
+    await this.#limitOpenTables(this.#openMax);
+  }
+
+  async #limitOpenTables(count: number): Promise<void> {
+    this.#openMax = Math.min(count, this.#openMax);
+    for (const [number, { file }] of this.#open) {
+      if (this.#open.size <= this.#openMax) return;
+      this.#open.delete(number);
+      await file.close();
+    }
+  }
+}
+
+function overlaps({ first, last }: KeySpan, table: LevelTable): boolean {
+  return first <= table.largest && (last === undefined || last >= table.smallest);
+}
