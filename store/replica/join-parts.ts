@@ -188,7 +188,9 @@ function makeUpkeep(parts: {
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
     onWhole: () => forgetStarts(disk),
     // Clients move on to another member, if there is one.
-    onDamage: config.peers.length > 1 ? fail : (): void => undefined,
+    onDamage: (error) => {
+      if (config.peers.length > 1 || state.applied().confState.voters.length > 1) fail(error);
+    },
     fail,
   });
 }
