@@ -12,8 +12,10 @@ import {
   newCluster,
   writeClusterFile,
   type ClusterFile,
+  type DataPaths,
 } from '../data-dir/data-directory';
 import { writeMemberFile } from '../data-dir/member-file';
+import { withKeelsonSnapshot } from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../machines/plan';
 import { withMemberStorage } from './offline-member';
@@ -44,8 +46,8 @@ export async function restoreCluster(
   const { root } = dataPaths(options.dataDir);
   const cluster = await restoredCluster(options);
   const isLocal = cluster.machines === undefined;
-  return buildDirectory(root, 'restore', async (building) => {
-    const plan = await planRestore(path, options.bumpRevision, onProgress);
+  const restore = async (file: string, building: DataPaths): Promise<RestoredCluster> => {
+    const plan = await planRestore(file, options.bumpRevision, onProgress);
     if (isLocal) writeClusterFile(building, cluster);
     else await createAdminDirectory(building, cluster, new RealClock().wallMs());
     for (const { memberId, name } of cluster.members) {
@@ -62,7 +64,10 @@ export async function restoreCluster(
       await new RealDisk(parent.root).syncDirectory('');
     }
     return { root, cluster, keys: plan.keys, revision: plan.revision };
-  });
+  };
+  return buildDirectory(root, 'restore', (building) =>
+    withKeelsonSnapshot(path, (file) => restore(file, building), onProgress),
+  );
 }
 
 async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {

@@ -39,6 +39,7 @@ export function registerSnapshot(program: Command): void {
     .command('restore <file>')
     .description(
       'Create a new cluster from a snapshot.\n\n' +
+        'A file from `etcdctl snapshot save` works too, given etcd and etcdutl on PATH.\n\n' +
         'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
         'The cluster gets new IDs and certificates and a higher revision, so ' +
         'clients of the old cluster relist instead of trusting stale caches.',

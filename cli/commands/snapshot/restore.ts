@@ -1,9 +1,14 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
 import { restoreCluster, type RestoreOptions } from '../../../runtime/admin/restore';
+import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
 import { printBundles } from '../../output/bundles';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { quoteForShell } from '../../output/shell';
+
+const ETCD_NOTE =
+  "Note: etcd's users and roles are not restored. To browse a Kubernetes backup, start the " +
+  'cluster with --controllers= so that no objects are garbage collected.\n';
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
@@ -16,4 +21,5 @@ export async function runSnapshotRestore(path: string, flags: RestoreOptions): P
   );
   if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster);
   else print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
+  if (await isEtcdSnapshot(path)) process.stderr.write(ETCD_NOTE);
 }

@@ -110,7 +110,7 @@ t.test('an etcd snapshot', { skip: whyUnusable('etcd') ?? false }, async (t) => 
   });
 
   const failures = [
-    { name: 'is truncated', bytes: snapshot.subarray(0, 20_000), error: 'it is truncated' },
+    { name: 'is truncated', bytes: snapshot.subarray(0, 16_384), error: 'it is truncated' },
     { name: 'is corrupt', bytes: Buffer.from(snapshot).fill(7, 9000, 9004), error: 'SHA-256' },
     { name: 'finds no etcd', env: { PATH: '/nonexistent' }, error: 'needs etcd on PATH' },
     { name: 'crashes etcd', script: 'echo panic: too new >&2; exit 2', error: 'panic: too new' },
