@@ -1,12 +1,12 @@
 /** The kube-apiserver stand-in: in memory beside the etcd placeholder, or on any real store. */
-import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../apiserver/auth';
+import type { ServiceAccountTokensOptions } from '../../apiserver/auth';
 import { selectControllers } from '../../apiserver/controllers';
 import type { ApiServerLimits } from '../../apiserver/limits';
 import { CommandError } from '../../base/failure';
 import { checkApiFeatures, checkApiFiles } from '../apiserver/check-options';
 import { serveApi, type ServeApiOptions, type ServingCertificates } from '../apiserver/serve-api';
 import { checkedServers, type EtcdServers } from '../etcd/servers';
-import { startMemoryServer } from '../memory/start-memory-server';
+import { serviceAccountTokens, startMemoryServer } from '../memory/start-memory-server';
 import { readPem } from '../pki/pki';
 import { loadOnce } from '../pki/certificate-reloader';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
@@ -86,7 +86,7 @@ async function serveFromEtcd(
   const backend = {
     kv: storage.kv,
     serving: options.serving,
-    tokens: new ServiceAccountTokens(options.serviceAccounts),
+    tokens: serviceAccountTokens(options.serviceAccounts),
     checkAccess: () => storage.checkAccess?.(),
     overrides: { limits: options.limits, keyPrefix: options.etcdPrefix, control: { faults: true } },
   };

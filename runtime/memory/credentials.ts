@@ -1,6 +1,8 @@
 /** The certificates of an in-memory server: generated at each start and never written to disk. */
 import { isIP } from 'node:net';
 import { createAuthority, issueCertificate, type CertifiedKey } from '../../base/node';
+import type { FrontProxyPki } from '../apiserver/front-proxy';
+import { FRONT_PROXY_PROFILE } from '../pki/profiles';
 
 const VALID_DAYS = 365;
 
@@ -30,6 +32,18 @@ export async function createMemoryPki(hosts: readonly string[], nowMs: number): 
     issueUserCertificate(ca, { name: 'kubernetes-admin', groups: ['system:masters'] }, nowMs),
   ]);
   return { ca, serving, admin };
+}
+
+/** Generates a front-proxy CA. Its client certificate is issued when an APIService needs it. */
+export async function createFrontProxyPki(nowMs: number): Promise<FrontProxyPki> {
+  const validity = { validDays: VALID_DAYS, nowMs };
+  const ca = await createAuthority({ commonName: 'keelson front proxy', ...validity });
+  let client: Promise<CertifiedKey> | undefined;
+  return {
+    ca: ca.certificate,
+    clientCertificate: () =>
+      (client ??= issueCertificate(ca, { ...FRONT_PROXY_PROFILE, ...validity })),
+  };
 }
 
 /** Issues a server certificate for DNS names and IP addresses. */

@@ -18,7 +18,7 @@ import {
 import { installManifests } from '../manifests/install-manifests';
 import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
-import { createMemoryPki, type MemoryPki } from './credentials';
+import { createFrontProxyPki, createMemoryPki, type MemoryPki } from './credentials';
 import { MemoryStore } from './memory-store';
 import { resetRoutes } from './reset/routes';
 import { Snapshots } from './reset/snapshots';
@@ -49,7 +49,7 @@ export interface MemoryServer extends RunningService {
   fork(context: ServiceContext): Promise<MemoryServer>;
 }
 
-interface Credentials extends Pick<ApiBackend, 'serving' | 'tokens'> {
+interface Credentials extends Pick<ApiBackend, 'serving' | 'tokens' | 'frontProxy'> {
   readonly pki?: MemoryPki;
 }
 
@@ -147,16 +147,19 @@ async function credentialsOf(options: Recipe['options'], nowMs: number): Promise
   const { host } = parseAddress(options.listen) as HostPort;
   const pki = options.pki ?? (await createMemoryPki([host], nowMs));
   const ca = pki.ca.certificate;
-  return { tokens, serving: { ...pki.serving, clientCa: ca, servingCa: ca }, pki };
+  const frontProxy = await createFrontProxyPki(nowMs);
+  return { tokens, serving: { ...pki.serving, clientCa: ca, servingCa: ca }, pki, frontProxy };
 }
 
-function serviceAccountTokens({
+/** Fills in the defaults. Throws a `CommandError` for an unusable key. */
+export function serviceAccountTokens({
   issuer = DEFAULT_ISSUER,
   signingKey = createSigningKey(),
   acceptedKeys = [],
+  ...rest
 }: Partial<ServiceAccountTokensOptions> = {}): ServiceAccountTokens {
   try {
-    return new ServiceAccountTokens({ issuer, signingKey, acceptedKeys });
+    return new ServiceAccountTokens({ issuer, signingKey, acceptedKeys, ...rest });
   } catch (error) {
     throw new CommandError(`Invalid service account keys: ${(error as Error).message}`);
   }
