@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
+import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';
 
@@ -14,6 +15,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
                              [--spinners N] [--kills N] [--interval N]
        npm run bench -- api [--only PART,...] [--seconds N]
        npm run bench -- kubernetes [--only PART,...] [--seconds N]
+       npm run bench -- operators [--only PART,...]
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
@@ -23,6 +25,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
+  operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
+          (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
 
   --only PART   these parts (default: all)
   --json        print JSON (store and etcd only)
@@ -36,7 +40,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   --kills N     leader kills per cluster in that part (default 6)
   --interval N  seconds between them (default 20)`;
 
-const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes'];
+const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes', 'operators'];
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
 
 const FLAGS = {
@@ -77,6 +81,9 @@ async function main(): Promise<number> {
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds);
+  } else if (name === 'operators') {
+    const parts = partsOf(OPERATOR_PARTS, only);
+    return parts === undefined ? 2 : benchOperators(parts);
   } else if (name === 'api') {
     const parts = partsOf(API_PARTS, only);
     if (parts === undefined) return 2;

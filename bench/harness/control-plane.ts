@@ -9,11 +9,14 @@ import { freePorts, waitFor } from '../../cluster-test/harness/processes';
 import { writeTokenFile, type ApiCluster, type ApiTarget } from '../api/cluster';
 import { checkReady } from '../kubernetes/kube-apiserver';
 import { MemberProcess } from '../raft/fault-cluster';
+import { sumUsage } from './process-usage';
 
 /** A running pair. `target('root')` is the administrator. */
 export interface ControlPlane extends ApiCluster {
   /** From spawning etcd until `/readyz` and the namespace `default` return 200. */
   readonly startMs: number;
+  /** The CPU time of both processes until then. */
+  readonly startCpuMs: number;
 }
 
 /** Prints the versions of the real binaries. Returns false if one is missing from PATH. */
@@ -58,7 +61,9 @@ export async function startControlPlane(assets = ''): Promise<ControlPlane> {
     const what = 'kube-apiserver is ready (KEELSON_BENCH_VERBOSE=1 shows its log)';
     await waitFor(what, () => checkReady(target('root')));
     const startMs = performance.now() - beganMs;
-    return { directory, apiServer, pids: [apiServer, etcd], target, close, startMs };
+    const pids = [apiServer, etcd];
+    const startCpuMs = sumUsage(pids).cpuSeconds * 1000;
+    return { directory, apiServer, pids, target, close, startMs, startCpuMs };
   } catch (error) {
     await close();
     throw error;

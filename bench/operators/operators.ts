@@ -1,0 +1,76 @@
+/** `npm run bench -- operators`: the envtest stand-ins beside the real etcd and kube-apiserver. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { cpus, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { renderTable } from '../../base/table';
+import { writeAssets } from '../../runtime/envtest/assets';
+import { printControlPlaneVersions, startControlPlane } from '../harness/control-plane';
+import { percentile } from '../harness/workload';
+import type { OperatorRow, Sample } from './row';
+import { envtestStart } from './start';
+
+/** The rows, by their names for `--only`. */
+export const OPERATOR_PARTS = {
+  start: envtestStart,
+} as const satisfies Readonly<Record<string, OperatorRow>>;
+
+const ROUNDS = 3;
+const HEADER = ['', 'keelson ms', 'real ms', 'ratio', 'keelson CPU ms', 'real CPU ms', 'ratio'];
+
+/** Runs the comparison and prints it; returns the exit code. */
+export async function benchOperators(
+  parts: readonly (keyof typeof OPERATOR_PARTS)[],
+): Promise<number> {
+  console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`);
+  if (!printControlPlaneVersions()) return 2;
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-assets-'));
+  const results = parts.map((name): Result => ({
+    row: OPERATOR_PARTS[name],
+    keelson: [],
+    real: [],
+  }));
+  try {
+    const assets = writeAssets({ directory, args: [], env: process.env });
+    // The sides take turns, so that a change in the machine's speed affects both.
+    for (let round = 0; round < ROUNDS; round++) {
+      await measure(results, 'keelson', assets);
+      await measure(results, 'real');
+    }
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+  console.log(`\nMedians of ${ROUNDS} new servers each. A ratio above 1 favours keelson.`);
+  console.log(renderTable([HEADER, ...results.map(cellsOf)]));
+  return 0;
+}
+
+interface Result {
+  readonly row: OperatorRow;
+  readonly keelson: Sample[];
+  readonly real: Sample[];
+}
+
+async function measure(
+  results: readonly Result[],
+  side: 'keelson' | 'real',
+  assets?: string,
+): Promise<void> {
+  const plane = await startControlPlane(assets);
+  try {
+    for (const result of results) result[side].push(await result.row.measure(plane));
+  } finally {
+    await plane.close();
+  }
+}
+
+function cellsOf({ row, keelson, real }: Result): string[] {
+  const compare = (field: keyof Sample): string[] => {
+    const median = (samples: readonly Sample[]): number =>
+      percentile(
+        samples.map((sample) => sample[field]).sort((a, b) => a - b),
+        0.5,
+      );
+    return [median(keelson), median(real), median(real) / median(keelson)].map((n) => n.toFixed(2));
+  };
+  return [row.title, ...compare('ms'), ...compare('cpuMs')];
+}
