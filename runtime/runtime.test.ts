@@ -1,4 +1,6 @@
 /** Starts replicas, API servers and clusters as a library, without the CLI in this process. */
+import { X509Certificate } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
@@ -8,12 +10,14 @@ import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
 import { storeError, type Revision } from '../store';
 import { createKvClient } from '../store/wire';
+import { renewCertificates } from './admin/certificates';
 import { clusterStatus } from './admin/status';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
 import { dataPaths, requireClusterFile } from './data-dir/data-directory';
 import { checkEtcdAccess } from './etcd/check-access';
+import { initCluster } from './machines/init';
 import { pkiPaths, readPem } from './pki/pki';
 import { startReplica } from './replica/start-replica';
 import { openStoreAccess } from './store-access';
@@ -47,13 +51,65 @@ function readyz(url: string, dataDir: string): Promise<number | undefined> {
 }
 
 t.test('a cluster starts after a failed start, and close leaves no process', async (t) => {
-  const options = clusterOptions(t);
+  const options = { ...clusterOptions(t), tlsSan: ['api.test'] };
   await t.rejects(startCluster(options, { nodeArgs: ['-e', 'process.exit(3)'] }), /exit code 3/);
   const cluster = await startCluster(options);
   t.equal(await readyz(cluster.api!.url, options.dataDir), 200);
+  await t.test('a renewal keeps the names and updates the kubeconfig', async (t) => {
+    const { apiServer, admin } = pkiPaths(dataPaths(options.dataDir).pki);
+    const serving = () => new X509Certificate(readPem(apiServer.certificate));
+    const before = serving();
+    await renewCertificates(options.dataDir, Date.now());
+    t.not(serving().serialNumber, before.serialNumber);
+    t.equal(serving().subjectAltName, before.subjectAltName);
+    for (const file of [admin.certificate, admin.key]) {
+      t.match(readPem(cluster.api!.kubeconfig), btoa(readPem(file)));
+    }
+  });
   await Promise.all([cluster.close(), cluster.close()]);
   t.equal(cluster.processes.length, 2);
   for (const { pid } of cluster.processes) t.throws(() => process.kill(pid, 0), /ESRCH/);
+});
+
+t.test('periodic certificate checks renew in time, and leak no listener or timer', async (t) => {
+  const checks = new Set<() => void>();
+  const events = new EventEmitter();
+  let aheadMs = 0;
+  const clock = {
+    monotonicMs: () => performance.now(),
+    wallMs: () => Date.now() + aheadMs,
+    after: (ms: number, run: () => void) => {
+      if (ms < 3_600_000) return context.clock.after(ms, run);
+      checks.add(run);
+      events.emit('scheduled');
+      return () => checks.delete(run);
+    },
+  };
+  const lines: string[] = [];
+  const log = (line: string) => lines.push(line);
+  const cluster = await startCluster({ ...clusterOptions(t), apiservers: 0 }, { clock, log });
+  const listeners = t.capture(EventTarget.prototype, 'addEventListener');
+  for (let month = 1; month <= 12; month++) {
+    aheadMs += 30 * 86_400_000;
+    const [check] = checks;
+    checks.delete(check!);
+    check!();
+    await once(events, 'scheduled');
+  }
+  t.equal(listeners().length, 0);
+  listeners.restore();
+  await cluster.close();
+  t.same(
+    lines.filter((line) => line.includes('certificate')),
+    ['certificates were renewed'],
+  );
+  t.equal(checks.size, 0);
+});
+
+t.test('a local cluster does not start on the files of several machines', async (t) => {
+  const options = clusterOptions(t);
+  await initCluster({ dataDir: options.dataDir, members: [{ name: 'a', address: 'localhost:1' }] });
+  await t.rejects(prepareCluster(options), /Run each of its bundles with keelson serve/);
 });
 
 t.test('close interrupts a cluster that is starting', async (t) => {

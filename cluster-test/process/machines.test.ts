@@ -45,7 +45,10 @@ async function setUp(t: Test) {
         return serialNumber;
       }),
     );
-  const issued = () => ['member-a', 'member-a', 'apiserver'].map((name) => new X509Certificate(read(`bundles/a/pki/${name}.crt`)).serialNumber);
+  const issued = () =>
+    ['member-a', 'member-a', 'apiserver'].map(
+      (name) => new X509Certificate(read(`bundles/a/pki/${name}.crt`)).serialNumber,
+    );
   return { hosts, served, issued };
 }
 
@@ -81,7 +84,10 @@ t.test('start, renew, lose a host, replace it, back up and restore', onLinux, as
   const restored = await hosts.follow('Restoring');
   t.match(restored, /^hello .*^kube-root-ca.crt .*^without-c /ms);
   t.notMatch(restored, /after-backup/);
-  t.same(stopped.map(({ exitCode }) => exitCode), [0, 0, 0]);
+  t.same(
+    stopped.map(({ exitCode }) => exitCode),
+    [0, 0, 0],
+  );
 });
 
 if (isLongRun) {

@@ -91,7 +91,8 @@ export class ManualHosts {
     const isOver = (): boolean => pattern.test(server.log) || server.child.stderr?.closed === true;
     // The error below says more than a timeout would.
     await eventually('a log line', isOver, 90_000).catch(() => undefined);
-    if (!pattern.test(server.log)) throw new Error(`${host} did not log ${pattern}:\n${server.log}`);
+    if (!pattern.test(server.log))
+      throw new Error(`${host} did not log ${pattern}:\n${server.log}`);
   }
 
   /** Kills all processes of a host at once. */
@@ -115,7 +116,10 @@ export class ManualHosts {
     const [, source, host = '', target] = /^scp (.+) (\S+):(\S+)$/.exec(line) ?? [];
     if (source !== undefined) return `cp ${source} '${this.home(host)}/${target}'`;
     return line
-      .replace(/10\.0\.0\.(\d):2379/g, (_all, n) => `127.0.0.${Number(n) + 1}:${this.#ports.replica}`)
+      .replace(
+        /10\.0\.0\.(\d):2379/g,
+        (_all, n) => `127.0.0.${Number(n) + 1}:${this.#ports.replica}`,
+      )
       .replace(/^keelson (init|snapshot restore)/, `$& --api-port ${this.#ports.api}`);
   }
 }

@@ -25,6 +25,7 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/bin/worker.js',
     'dist/testing/index.js',
     'dist/api/resources.json',
+    'dist/runtime/machines/keelson.service',
     'LICENSE',
   ]) {
     t.ok(paths.includes(path), path);

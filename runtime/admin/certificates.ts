@@ -1,6 +1,7 @@
 /** Lists and renews the certificates of a data directory. Running processes reload them. */
 import { X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';
+import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { readUpFile } from '../cluster/up-file';
@@ -61,7 +62,7 @@ async function renewLocal(
 ): Promise<readonly string[]> {
   const { apiServer, apiAuthority, admin } = pkiPaths(paths.pki);
   const altNames = readCertificate(apiServer.certificate).subjectAltName?.split(', ') ?? [];
-  const apiNames = altNames.map((name) => name.slice(name.indexOf(':') + 1));
+  const apiNames = altNames.map(hostOfAltName);
   const encode = (file: string): string => Buffer.from(readPem(file)).toString('base64');
   const embedded = [apiAuthority.certificate, admin.certificate, admin.key].map((file) => ({
     file,
@@ -81,6 +82,12 @@ async function renewLocal(
     text = text.replaceAll(`: ${before}\n`, `: ${encode(file)}\n`);
   writePrivateFile(kubeconfig, text);
   return renewed;
+}
+
+/** `DNS:a` gives `a`, and `IP Address:0:0:0:0:0:0:0:1` gives `::1`. */
+function hostOfAltName(altName: string): string {
+  const host = altName.slice(altName.indexOf(':') + 1);
+  return host.includes(':') ? new SocketAddress({ address: host, family: 'ipv6' }).address : host;
 }
 
 function readCertificate(file: string): X509Certificate {

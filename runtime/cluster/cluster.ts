@@ -1,4 +1,5 @@
 /** The interface between a supervised cluster and the program that hosts it. */
+import type { Clock } from '../../base/ports/clock';
 import type { SupervisedProcess, Supervisor } from '../supervisor/supervisor';
 
 /** What the hosting program provides. */
@@ -7,6 +8,8 @@ export interface ClusterHost {
   readonly log?: (line: string) => void;
   /** Arguments that make `node` run the keelson CLI. Default: this package's entry point. */
   readonly nodeArgs?: readonly string[];
+  /** Times restarts and certificate renewal. Default: the system's. */
+  readonly clock?: Clock;
 }
 
 /** A cluster at the moment it became ready. */

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { assert } from '../../base/assert';
 import { RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
-import type { Cancel } from '../../base/ports/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import {
   dataPaths,
@@ -74,14 +74,14 @@ export async function prepareCluster(
   options: ClusterOptions,
   host: ClusterHost = {},
 ): Promise<Cluster> {
-  const { log = () => undefined, nodeArgs = [builtPath('bin/keelson.ts')] } = host;
+  const { nodeArgs = [builtPath('bin/keelson.ts')] } = host;
   checkApiOptions(options);
   const paths = dataPaths(options.dataDir);
   makePrivateDirectory(paths.root);
   makePrivateDirectory(paths.logs);
   const lock = await takeDirectory(paths);
   try {
-    const cluster = new SupervisedCluster({ options, paths, nodeArgs }, lock, log);
+    const cluster = new SupervisedCluster({ options, paths, nodeArgs }, lock, host);
     await cluster.prepare();
     return cluster;
   } catch (error) {
@@ -96,7 +96,7 @@ class SupervisedCluster implements Cluster {
   readonly #context: ClusterContext;
   readonly #lock: DirectoryLock;
   readonly #log: (line: string) => void;
-  readonly #clock = new RealClock();
+  readonly #clock: Clock;
   readonly #etcd: EtcdServers | undefined;
   readonly #kubeconfig: string;
   readonly #upFile: UpFileWriter;
@@ -111,13 +111,14 @@ class SupervisedCluster implements Cluster {
   #notNoted = '';
   #waiters: (() => void)[] = [];
 
-  constructor(context: ClusterContext, lock: DirectoryLock, log: (line: string) => void) {
+  constructor(context: ClusterContext, lock: DirectoryLock, host: ClusterHost) {
     const { options, paths } = context;
     this.#options = options;
     this.#paths = paths;
     this.#context = context;
     this.#lock = lock;
-    this.#log = log;
+    this.#log = host.log ?? (() => undefined);
+    this.#clock = host.clock ?? new RealClock();
     this.#etcd = etcdOf(options);
     this.#kubeconfig =
       options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);

@@ -6,6 +6,7 @@ import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { onParentGone, onTerminalGone } from '../../../runtime/supervisor/child-channel';
+import { quoteForShell } from '../../output/shell';
 import { isDetached, reportStart, startDetached } from './detach';
 
 const FLUSH_TIMEOUT_MS = 1_000;
@@ -87,8 +88,4 @@ function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): G
   yield `Ready in ${seconds} s. Kubernetes API: ${info.api.url}${front}`;
   yield `${stop} to stop; data is kept. For kubectl:`;
   yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
-}
-
-function quoteForShell(path: string): string {
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }
