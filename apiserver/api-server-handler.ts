@@ -4,6 +4,7 @@ import { Aggregator } from './aggregation';
 import { builtinReviews, type Authorizer } from './auth';
 import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
+import type { Control } from './control';
 import type { ResourceTable } from './controllers';
 import { healthChecks, storeProblem } from './health-checks';
 import {
@@ -45,6 +46,7 @@ export interface Assembly {
   readonly shutdown: Shutdown;
   readonly watches: OpenWatches;
   readonly loopback: Loopback;
+  readonly control: Control;
   readonly clusterIpRanges: ClusterIpRanges;
   readonly requestMetrics: ApiMetrics;
   readonly storeSilentMs: () => number;
@@ -105,7 +107,10 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     }),
   };
   const endpoints = nonResourceEndpoints(options, assembly, { discovery, openapi });
-  const router = new Router(handlerParts, { builtin: resources, custom }, endpoints);
+  const router = new Router(handlerParts, { builtin: resources, custom }, [
+    assembly.control.endpoint(authorizer),
+    ...endpoints,
+  ]);
   const run = pipeline(
     {
       clock,
@@ -113,7 +118,8 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
       logger,
       limits,
       authenticators,
-      authorizer,
+      authorizer: assembly.control.observed(authorizer, 'request'),
+      interceptor: assembly.control,
       metrics: requestMetrics,
       types: assembly.types,
       allowAnonymous: options.allowAnonymous ?? true,
@@ -137,7 +143,7 @@ function admissionChain(
   const readParameters = parameterReader(assembly.loopback, assembly.resources);
   const plugins = options.admissionPlugins({
     ...parts,
-    authorizer,
+    authorizer: assembly.control.observed(authorizer, 'admission'),
     readParameters,
     resourceOfKind: (apiVersion, kind) => assembly.resources.ofKind(apiVersion, kind),
   });

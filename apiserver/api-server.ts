@@ -75,7 +75,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const watches = new OpenWatches();
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
-  const forControl = { clock, kv, keyPrefix, storages, resources, loopback };
+  const forControl = { clock, limits, kv, keyPrefix, storages, resources, loopback };
   const control = new Control(forControl, options.control);
   const state = { isStarted: false };
   const isReady = (): boolean =>
@@ -90,6 +90,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     shutdown,
     watches,
     loopback,
+    control,
     clusterIpRanges,
     requestMetrics: apiMetrics(metrics),
     storeSilentMs: () => kv.silentMs,

@@ -56,6 +56,8 @@ export class Storages {
   readonly #bySegment = new Map<string, Storage>();
   readonly #byName = new Map<string, Storage>();
   readonly #cachers: Cacher[] = [];
+  /** The latest cache of each key segment; weak, so that a deleted CRD's cache is freed. */
+  readonly #opened = new Map<string, WeakRef<Cacher>>();
   /** The claims on node ports, which are no resource of the API (k8s keeps a bitmap there). */
   readonly nodePorts: Storage;
 
@@ -97,6 +99,12 @@ export class Storages {
     return [...this.#bySegment.values()];
   }
 
+  /** The watch caches that are serving, including those of custom resources. */
+  readyCaches(): readonly Cacher[] {
+    const caches = [...this.#opened.values()].flatMap((reference) => reference.deref() ?? []);
+    return caches.filter((cache) => cache.isReady());
+  }
+
   /** Resolves when every cache is filled; rejects if they are stopped before. */
   async whenReady(): Promise<void> {
     await Promise.all(this.all().map((storage) => storage.whenReady()));
@@ -136,7 +144,9 @@ export class Storages {
     });
     if (this.#options.withoutCache) return storage;
     const limits = this.#options.cacheLimits;
-    return new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
+    const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
+    this.#opened.set(keySegment, new WeakRef(cache));
+    return cache;
   }
 }
 

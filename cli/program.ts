@@ -11,6 +11,7 @@ import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
 import { registerEnvtest } from './commands/envtest/command';
 import { registerInit } from './commands/init/command';
+import { registerFault } from './commands/fault/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerMember } from './commands/member/command';
@@ -54,6 +55,7 @@ export function buildProgram(): Command {
   registerServe(program);
   registerCerts(program);
   registerStatus(program);
+  registerFault(program);
   registerTransfer(program);
   registerMember(program);
   registerKv(program);

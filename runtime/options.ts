@@ -55,6 +55,8 @@ export interface ApiFeatureOptions {
   readonly disableAdmissionPlugins?: readonly string[];
   /** Each is `*`, `name` or `-name`; `['*']` by default. */
   readonly controllers?: readonly string[];
+  /** Serves the fault routes of `/keelson/v1/`. An in-memory server always does. */
+  readonly enableFaults?: boolean;
   /** A CIDR, or two with a comma for dual stack. */
   readonly serviceClusterIpRange?: string;
   /** Where the Services of webhooks and APIServices run, each as `NAMESPACE/NAME=HOST:PORT`. */

@@ -1,24 +1,26 @@
-/** Owns the state behind `/keelson/v1/` and connects it to one API server. */
-import type { Clock } from '../../base/ports/clock';
-import type { Kv } from '../../store/index';
+/** Owns the state behind `/keelson/v1/` and connects it to one API server's request pipeline. */
 import type { Authorizer } from '../auth';
-import type { ResourceTable } from '../controllers';
-import type { NonResourceEndpoint } from '../http';
-import type { Loopback } from '../loopback';
-import type { Storages } from '../served-resources';
+import {
+  isControlPath,
+  type Handler,
+  type Interceptor,
+  type NonResourceEndpoint,
+  type OpenContext,
+  type RequestContext,
+  type WatchTap,
+} from '../http';
+import type { ApiResponse } from '../machinery/api-handler';
+import type { ControlDependencies } from './dependencies';
+import { FaultSet } from './faults/fault-set';
+import { FaultedRequest } from './faults/request-faults';
+import { faultRoutes } from './faults/routes';
+import { followRoute } from './observation/follow';
+import { PermissionUsage } from './observation/permission-usage';
+import { RequestLog } from './observation/request-log';
+import { rbacRoute, requestsRoute, watchesRoute } from './observation/routes';
+import { TrackedWatch } from './observation/tracked-watch';
 import type { ControlRoute } from './route';
 import { RouteTable } from './route-table';
-
-/** The parts of the server that control routes work on. */
-export interface ControlDependencies {
-  readonly clock: Clock;
-  readonly kv: Kv;
-  readonly keyPrefix: string;
-  readonly storages: Storages;
-  readonly resources: ResourceTable;
-  /** Its requests bypass faults and the request log. */
-  readonly loopback: Loopback;
-}
 
 /** What additional routes are given. */
 export interface ControlParts extends ControlDependencies {
@@ -34,12 +36,32 @@ export interface ControlOptions {
 }
 
 /** The control routes of one API server, and their state. */
-export class Control {
-  readonly #routes: readonly ControlRoute[];
+export class Control implements Interceptor {
+  readonly #dependencies: ControlDependencies;
+  readonly #routes: ControlRoute[];
   readonly #stopping = new AbortController();
+  readonly #log: RequestLog;
+  readonly #watches = new Set<TrackedWatch>();
+  readonly #faults: FaultSet;
+  readonly #usage: PermissionUsage | undefined;
+  #lastWatchId = 0;
 
   constructor(dependencies: ControlDependencies, options: ControlOptions = {}) {
-    this.#routes = options.routes?.({ ...dependencies, resetControl: () => undefined }) ?? [];
+    this.#dependencies = dependencies;
+    this.#log = new RequestLog(dependencies.clock);
+    this.#faults = new FaultSet(dependencies, this.#watches);
+    this.#routes = [
+      requestsRoute(this.#log, dependencies),
+      watchesRoute(this.#watches, dependencies),
+      ...(options.routes?.({ ...dependencies, resetControl: () => this.#reset() }) ?? []),
+    ];
+    if (options.faults !== true) return;
+    this.#usage = new PermissionUsage();
+    this.#routes.push(
+      ...faultRoutes(this.#faults, dependencies.clock),
+      followRoute(dependencies),
+      rbacRoute(this.#usage),
+    );
   }
 
   /** The router's entry for `/keelson/v1/`. */
@@ -48,8 +70,54 @@ export class Control {
     return (context) => table.serve(context);
   }
 
+  /** Wraps an authorizer so that its decisions count towards a user's minimal roles. */
+  observed(authorizer: Authorizer, caller: 'request' | 'admission'): Authorizer {
+    return this.#usage?.observe(authorizer, caller) ?? authorizer;
+  }
+
+  intercept(context: OpenContext, next: Handler): Promise<ApiResponse> {
+    const isWatch = context.info.verb === 'watch';
+    const hasFaults = this.#faults.all.length > 0;
+    if ((!isWatch && !hasFaults) || this.#isExempt(context)) return next(context);
+    if (isWatch) context.tapWatch = this.#watchTap(context);
+    if (!hasFaults) return next(context);
+    return new FaultedRequest(this.#dependencies, this.#faults, context).serve(next);
+  }
+
+  onResponse(context: RequestContext, status: number, latencyMs: number): void {
+    if (this.#isExempt(context)) return;
+    // A request that a reset has released belongs to the log that the reset cleared.
+    if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;
+    this.#log.add(context, status, latencyMs);
+  }
+
   /** Ends everything that would delay a shutdown. */
   close(): void {
     this.#stopping.abort();
+    this.#faults.abort();
+  }
+
+  #reset(): void {
+    this.#faults.abort();
+    this.#log.clear();
+    this.#usage?.reset();
+  }
+
+  #isExempt({ request, info }: RequestContext): boolean {
+    if (info.kind === 'nonResource' && isControlPath(info.path)) return true;
+    return this.#dependencies.loopback.isOwn(request);
+  }
+
+  #watchTap(context: RequestContext): WatchTap {
+    return (events, end) => {
+      if (end.signal.aborted) return events;
+      const { clock } = this.#dependencies;
+      const id = ++this.#lastWatchId;
+      const watch = new TrackedWatch({ id, context, events, end, clock, log: this.#log });
+      this.#watches.add(watch);
+      end.signal.addEventListener('abort', () => this.#watches.delete(watch), { once: true });
+      this.#faults.onWatchOpened(watch);
+      return watch;
+    };
   }
 }

@@ -16,9 +16,27 @@ export function choiceQuery<Choice extends string>(
   choices: readonly Choice[],
 ): Choice | undefined {
   const text = query.get(name);
-  const choice = choices.find((each) => each === text);
-  if (text === null || choice !== undefined) return choice;
-  throw badRequest(`unknown ${name} ${quoted(text)} (supported: ${choices.join(', ')})`);
+  return text === null ? undefined : oneOf(name, text, choices);
+}
+
+/** A parameter that must be present and not empty. */
+export function requiredQuery(query: URLSearchParams, name: string): string {
+  const text = query.get(name) ?? '';
+  if (text === '') throw badRequest(`the option "${name}" requires a value`);
+  return text;
+}
+
+/** Returns `value` if it is one of `choices`. The error lists them. */
+export function oneOf<Choice extends string>(
+  what: string,
+  value: unknown,
+  choices: readonly Choice[],
+): Choice {
+  const choice = choices.find((each) => each === value);
+  if (choice !== undefined) return choice;
+  const problem =
+    value === undefined ? `missing ${what}` : `unknown ${what} ${JSON.stringify(value)}`;
+  throw badRequest(`${problem} (supported: ${choices.join(', ') || 'none'})`);
 }
 
 /** `true` or `false`; false if the parameter is absent. */

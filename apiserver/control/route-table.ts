@@ -1,7 +1,7 @@
 /** Serves `/keelson/v1/`: requires cluster-admin, finds the route and encodes its result. */
 import { childSignal } from '../../base/async/child-signal';
 import { utf8 } from '../../base/encoding/bytes';
-import type { Authorizer, UserInfo } from '../auth';
+import { WELL_KNOWN, type Authorizer, type UserInfo } from '../auth';
 import { CONTROL_PREFIX, isControlPath, type RequestContext } from '../http';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { ConfigError } from '../machinery/config-field';
@@ -16,6 +16,7 @@ import {
   methodNotAllowed,
   quoted,
 } from '../machinery/status';
+import { oneOf } from './query';
 import type { ControlRoute } from './route';
 
 const BODY_BYTES_MAX = 3 * 1024 * 1024;
@@ -95,7 +96,7 @@ export class RouteTable {
   /** The pipeline has authorized the URL, but monitoring roles often allow every URL. */
   async #requireClusterAdmin(user: UserInfo, path: string): Promise<void> {
     const decision = await this.#authorizer.authorize({ user, verb: '*', target: ALL_RESOURCES });
-    if (decision.isAllowed) return;
+    if (decision.isAllowed && user.name !== WELL_KNOWN.anonymousUser) return;
     const why = `User ${quoted(user.name)} cannot use ${quoted(path)}: it requires cluster-admin`;
     throw forbidden({ group: '', resource: '' }, '', escapeForbiddenText(why));
   }
@@ -132,9 +133,7 @@ function matchPath(pattern: string, path: string): Record<string, string> | unde
 function checkQuery({ query: known = [] }: ControlRoute, query: URLSearchParams): void {
   for (const name of query.keys()) {
     // client-go adds `timeout`, which the pipeline applies.
-    if (name === 'timeout' || known.includes(name)) continue;
-    const supported = known.length === 0 ? 'none' : known.join(', ');
-    throw badRequest(`unknown option ${quoted(name)} (supported: ${supported})`);
+    if (name !== 'timeout') oneOf('option', name, known);
   }
 }
 

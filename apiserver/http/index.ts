@@ -1,7 +1,7 @@
 /** The API over HTTP (layer 7): pipeline, router, handlers, and the server with its sockets. */
 export type { AuditLog } from './filters/audit-stage';
 export { aggregatedContentType, DiscoveryEndpoint, type Registration } from './discovery';
-export type { HealthCheck } from './endpoints/health';
+export { isProbe, type HealthCheck } from './endpoints/health';
 export { apiMetrics, type ApiMetrics } from './filters/metrics';
 export {
   discoveryEndpoint,
@@ -16,7 +16,13 @@ export { openapiV2Endpoint } from './endpoints/openapi-v2-endpoint';
 export { openidEndpoint } from './endpoints/openid-endpoint';
 export { OpenWatches } from './filters/open-watches';
 export { pipeline, type PipelineParts } from './pipeline';
-export type { Handler, OpenContext, RequestContext, WatchTap } from './request-context';
+export type {
+  Handler,
+  Interceptor,
+  OpenContext,
+  RequestContext,
+  WatchTap,
+} from './request-context';
 export {
   CONTROL_PREFIX,
   isControlPath,

@@ -3,8 +3,8 @@
  * hands on; a failure answers in that stage's form and nothing after it runs.
  *
  *   measure → panic guard → audit id → request info → shutdown gate → deadline → compression
- *   → authentication → audit → impersonation → rate limiting → authorization → router (decoding,
- *   admission, store)
+ *   → authentication → audit → impersonation → injected faults → rate limiting → authorization
+ *   → router (decoding, admission, store)
  */
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
@@ -21,6 +21,7 @@ import {
   isApiError,
   timeout,
   unauthorized,
+  type ApiError,
 } from '../machinery/status';
 import { newUid } from '../registry';
 import type { BuiltinTypes } from '../schema';
@@ -32,7 +33,7 @@ import { InFlight } from './filters/in-flight';
 import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { isLongRunning, requestInfoOf } from './request-info';
-import type { Handler, OpenContext, RequestContext } from './request-context';
+import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StorePatience } from './filters/store-patience';
@@ -50,6 +51,7 @@ export interface PipelineParts {
   readonly allowAnonymous: boolean;
   readonly authorizer: Authorizer;
   readonly auditLog: AuditLog | undefined;
+  readonly interceptor: Interceptor;
   /** Whether a request comes too late (K41). */
   readonly isShuttingDown: (request: ApiRequest) => boolean;
   /** Whether a resource and its subresource are served: other names become no metric labels. */
@@ -90,6 +92,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     (context, next) => authentication(parts, context, next),
     (context, next) => audited(parts, context, next),
     (context, next) => impersonation(parts, context, next),
+    (context, next) => parts.interceptor.intercept(context, next),
     (context, next) => inFlight.serve(context, next),
     (context, next) => authorization(parts, context, next),
   ];
@@ -142,9 +145,9 @@ async function guardPanics(
   try {
     return await next(context);
   } catch (error) {
-    if (isApiError(error)) return errorResponse(context, error);
+    if (isApiError(error)) return failed(context, error);
     // Who has gone is not waiting, and what ended for want of a reader did not fail.
-    if (context.request.signal.aborted) return errorResponse(context, timeout());
+    if (context.request.signal.aborted) return failed(context, timeout());
     const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
     logger.error('a request failed unexpectedly', {
       method: context.request.method,
@@ -153,8 +156,13 @@ async function guardPanics(
       cause,
     });
     const message = `the request failed unexpectedly, see the log of the API server for audit id ${context.auditId}`;
-    return errorResponse(context, internalError(message, error));
+    return failed(context, internalError(message, error));
   }
+}
+
+function failed(context: RequestContext, error: ApiError): ApiResponse {
+  context.record.error = error;
+  return errorResponse(context, error);
 }
 
 /** K41: a server that stops takes nothing new, but says until the end how it is. */

@@ -42,5 +42,13 @@ export interface ResourceRequestContext extends RequestContext {
   readonly info: ResourceRequestInfo;
 }
 
+/** The pipeline's hooks for fault injection and the request log. */
+export interface Interceptor {
+  /** A stage between impersonation and flow control. */
+  intercept(context: OpenContext, next: Handler): Promise<ApiResponse>;
+  /** Called for every request, when its response starts. */
+  onResponse(context: RequestContext, status: number, latencyMs: number): void;
+}
+
 /** The rest of the way of a request. */
 export type Handler = (context: RequestContext) => Promise<ApiResponse>;

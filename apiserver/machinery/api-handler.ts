@@ -21,6 +21,8 @@ export interface ApiRequest {
   readonly remoteAddress: string;
   /** Reads the whole body, at most `bytesMax`; beyond that rejects with the 413 error (K30). */
   readBody(bytesMax: number): Promise<Uint8Array>;
+  /** Sends a TCP reset, for fault injection. Absent if there is no socket. */
+  readonly resetConnection?: () => void;
   /** Aborted when the client goes away or the server shuts down. */
   readonly signal: AbortSignal;
 }

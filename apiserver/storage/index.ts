@@ -10,6 +10,7 @@ export {
   type SelectableField,
   type SelectionPredicate,
 } from './selection-predicate';
+export { translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { Encryption, type Sealer, type SealKey } from './encryption';
 export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';

@@ -35,6 +35,7 @@ export function apiFeatureOptions(): readonly Option[] {
       '--controllers <names>',
       "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)",
     ).argParser(commaList),
+    new Option('--enable-faults', 'allow `keelson fault`; for test clusters only'),
     new Option(
       '--service-cluster-ip-range <cidr>',
       'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',

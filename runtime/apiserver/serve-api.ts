@@ -168,6 +168,7 @@ function apiServerOptions(
     serviceAddress: options.serviceAddress,
     frontProxy: openFrontProxy(options, frontProxy, reloader),
     emptyNamespaces: options.emptyNamespaces,
+    control: { faults: options.enableFaults },
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),

@@ -31,6 +31,7 @@ export function apiFeatureArguments(options: ApiFeatureOptions): string[] {
     ...flag('--enable-admission-plugins', options.enableAdmissionPlugins?.join(',')),
     ...flag('--disable-admission-plugins', options.disableAdmissionPlugins?.join(',')),
     ...flag('--controllers', options.controllers?.join(',')),
+    ...(options.enableFaults === true ? ['--enable-faults'] : []),
     ...flag('--service-cluster-ip-range', options.serviceClusterIpRange),
     ...flag('--service-address', options.serviceAddress?.join(',')),
   ];

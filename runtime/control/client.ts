@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, request, type AgentOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
+import { isRegExp } from 'node:util/types';
 import { CommandError } from '../../base/failure';
 
 /** An API server and the credentials for it. */
@@ -14,10 +15,17 @@ export interface ControlTarget {
   readonly token?: string | undefined;
 }
 
+/** Query parameters. A list repeats its parameter, and undefined omits it. */
+export type Query = Readonly<
+  Record<string, string | number | boolean | readonly string[] | undefined>
+>;
+
+/** The part of {@link ControlClient} that parses responses. */
+export type ControlCalls = Pick<ControlClient, 'call' | 'stream'>;
+
 /** Options of one call. */
 export interface CallOptions {
-  /** Undefined values are left out. */
-  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
+  readonly query?: Query;
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
   /** How long the server may stay silent; 0 for no limit. */
@@ -78,9 +86,9 @@ export class ControlClient {
     const { query = {}, body, signal, idleTimeoutMs = IDLE_TIMEOUT_MS } = options;
     const url = new URL(`${server.replace(/\/$/, '')}/keelson/v1/${path}`);
     for (const [name, value] of Object.entries(query)) {
-      if (value !== undefined) url.searchParams.set(name, String(value));
+      for (const each of [value ?? []].flat()) url.searchParams.append(name, String(each));
     }
-    const payload = body === undefined ? '' : JSON.stringify(body);
+    const payload = body === undefined ? '' : JSON.stringify(body, rejectFunctions);
     const headers = {
       'content-type': 'application/json',
       'content-length': Buffer.byteLength(payload),
@@ -115,4 +123,10 @@ export class ControlClient {
         : `responded with ${statusCode}: ${body.trim()}`;
     throw new ControlError(statusCode, message ?? `${this.#target.url} ${fallback}`);
   }
+}
+
+/** JSON omits a function, which would turn `match: (request) => ...` into matching everything. */
+function rejectFunctions(key: string, value: unknown): unknown {
+  if (typeof value !== 'function' && !isRegExp(value)) return value;
+  throw new TypeError(`"${key}" must be JSON data, not a function or a regular expression.`);
 }

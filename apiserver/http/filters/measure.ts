@@ -5,7 +5,7 @@ import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
-import type { Handler, RequestContext } from '../request-context';
+import type { Handler, Interceptor, RequestContext } from '../request-context';
 import { isLongRunning, type RequestInfo, type ResourceRequestInfo } from '../request-info';
 
 /** What measuring needs. */
@@ -13,6 +13,7 @@ export interface MeasureParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: ApiMetrics;
+  readonly interceptor?: Interceptor;
   readonly isKnown: (info: RequestInfo) => boolean;
 }
 
@@ -45,6 +46,7 @@ export class RequestMeter {
     const response = await next(context);
     const seconds = (clock.monotonicMs() - startMs) / 1000;
     const dryRun = context.request.query.get('dryRun') === 'All' ? 'All' : '';
+    this.#parts.interceptor?.onResponse(context, response.status, seconds * 1000);
     logRequest(this.#parts, context, { status: response.status, seconds });
     if (context.record.annotations['authorization.k8s.io/decision'] !== 'allow') {
       // Anyone can send these, so they get no resource labels and no histograms.

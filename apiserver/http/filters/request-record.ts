@@ -3,6 +3,7 @@
  */
 import type { UserInfo } from '../../auth';
 import type { Json } from '../../machinery/object';
+import type { ApiError } from '../../machinery/status';
 import type { ReadTrace } from '../../storage';
 
 /** Filled while the request goes its way; never decides anything. */
@@ -15,6 +16,11 @@ export interface RequestRecord extends ReadTrace {
   objectName: string | undefined;
   /** What the body says, whatever its media type was; undefined if it cannot be read. */
   requestObject: Json | undefined;
+  /** The Status that the request failed with. */
+  error: ApiError | undefined;
+  /** The ids of the faults that fired on the request. */
+  faults: readonly string[] | undefined;
+  isFailureInjected: boolean;
   /** Of the audit event: `authorization.k8s.io/decision`, … */
   readonly annotations: Record<string, string>;
 }
@@ -27,6 +33,9 @@ export function newRequestRecord(): RequestRecord {
     objectName: undefined,
     requestObject: undefined,
     servedFrom: undefined,
+    error: undefined,
+    faults: undefined,
+    isFailureInjected: false,
     annotations: {},
   };
 }

@@ -6,6 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import t from 'tap';
 import { FLAG, frame, FRAME, PREFACE, requestFields } from '../../../base/testing/http2-frames';
 import { startServer } from '../../testing/test-server';
+import { get1, open2, session2, textOf } from '../../testing/tls-client';
 
 t.test('a disconnect at any moment ends the HTTP/2 watches', { timeout: 20_000 }, async (t) => {
   const watches: Promise<unknown>[] = [];
@@ -34,4 +35,17 @@ t.test('a disconnect at any moment ends the HTTP/2 watches', { timeout: 20_000 }
   }
   t.ok(watches.length > 16, `${watches.length} watches`);
   await t.resolves(Promise.all(watches));
+});
+
+t.test('a 504 aborts the handler that may still be waiting', { timeout: 20_000 }, async (t) => {
+  const aborts: Promise<unknown>[] = [];
+  const target = await startServer(t, ({ signal }) => {
+    aborts.push(once(signal, 'abort'));
+    return Promise.resolve({ status: 504, headers: {}, body: Buffer.from('late') });
+  });
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  t.equal(await textOf((await open2(session, '/')).stream), 'late');
+  t.equal((await get1(target)).text, 'late');
+  t.equal((await Promise.all(aborts)).length, 2);
 });

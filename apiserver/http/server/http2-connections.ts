@@ -12,7 +12,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
-import { Http2Exchange } from './http2-exchange';
+import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 
 /** What they share. */
 export interface Http2ConnectionsOptions {
@@ -40,8 +40,9 @@ export class Http2Connections {
   }
 
   /** Takes over a connection whose client has chosen HTTP/2. */
-  accept(socket: Socket & CertifiedSocket): void {
-    const { clock, limits } = this.#options;
+  accept(socket: Socket & CertifiedSocket, resetConnection: () => void): void {
+    const { clock, limits, handle, unread } = this.#options;
+    const shared = { handle, unread, resetConnection };
     const peerAt = peerOf(socket);
     let queuedBytes = 0;
     const connection: Http2Connection = new Http2Connection(wrapSocket(socket), {
@@ -53,7 +54,7 @@ export class Http2Connections {
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
       onStream: (stream, headers) => {
         if (queuedBytes > QUEUED_BYTES_MAX) stream.reset('refusedStream');
-        return this.#serve(connection, stream, headers, peerAt(clock.wallMs()));
+        return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), shared);
       },
       onQueued: (bytes) => (queuedBytes += bytes),
       onClose: () => this.#connections.delete(connection),
@@ -74,8 +75,9 @@ export class Http2Connections {
     stream: Http2Stream,
     headers: Http2Headers,
     peer: Peer,
+    shared: ExchangeOptions,
   ): Http2Exchange {
-    const exchange = new Http2Exchange(stream, this.#options);
+    const exchange = new Http2Exchange(stream, shared);
     if (stream.isClosed) return exchange;
     exchange
       .serve(headers, peer, () => connection.close())

@@ -13,11 +13,12 @@ import { hasOnlyInvalidCertificate, type Peer } from './client-certificate';
 import { splitUrl } from './request-head';
 import { errorResponse } from '../encoding/respond';
 
-/** What all requests of a server share. */
+/** What all requests of a connection share. */
 export interface ExchangeOptions {
   readonly handle: ApiHandler;
   /** Of answers that nobody reads (K20). */
   readonly unread: CommonDeadline;
+  readonly resetConnection: () => void;
 }
 
 /** Whoever reads a body. */
@@ -112,6 +113,7 @@ export class Http2Exchange implements StreamReader {
       certificate,
       remoteAddress: address,
       readBody: (bytesMax) => this.#readBody(bytesMax, headers),
+      resetConnection: this.#options.resetConnection,
       signal: this.#controller.signal,
     };
   }

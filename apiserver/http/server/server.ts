@@ -22,6 +22,7 @@ import {
   type CertifiedSocket,
   type Peer,
 } from './client-certificate';
+import { ConnectionResets } from './connection-reset';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
 import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
@@ -68,6 +69,7 @@ export class ApiHttpServer {
   /** Those among them whose end nothing but {@link ApiHttpServer.close} brings about. */
   readonly #http1Sockets = new Set<Socket>();
   readonly #http2: Http2Connections;
+  readonly #resets = new ConnectionResets();
   readonly #busy = new Set<AbortController>();
   /** Of answers that nobody reads. */
   readonly #unread: CommonDeadline;
@@ -96,6 +98,7 @@ export class ApiHttpServer {
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       this.#upgrade({ request, socket, head, isProtocol: (name) => !isTokenProtocol(name) });
     });
+    this.#resets.track(this.#server);
     this.#limitHttp1();
     this.#takeConnections();
     // A handshake that failed is the client's affair; it has no request to answer.
@@ -158,7 +161,7 @@ export class ApiHttpServer {
         this.#http1Sockets.delete(socket);
       });
       if (socket.alpnProtocol === 'h2') {
-        this.#http2.accept(socket);
+        this.#http2.accept(socket, () => this.#resets.reset(socket));
         return;
       }
       this.#http1Sockets.add(socket);
@@ -202,7 +205,8 @@ export class ApiHttpServer {
     request.on('error', abort);
     try {
       const peer = peerOf(request.socket as Socket & CertifiedSocket)(clock.wallMs());
-      const apiRequest = requestOf(request, peer, controller.signal);
+      const reset = (): void => this.#resets.reset(request.socket);
+      const apiRequest = requestOf(request, peer, controller.signal, reset);
       const answer = hasOnlyInvalidCertificate(peer, apiRequest)
         ? errorResponse({ request: apiRequest }, unauthorized())
         : await handle(apiRequest);
@@ -216,6 +220,8 @@ export class ApiHttpServer {
         const binary = String(answer.headers['content-type']).includes('protobuf');
         await this.#options.sendMessages(upgrade, answer.body, { binary });
       } else await this.#write(answer, request, response, controller.signal);
+      // After a timeout, the handler may still be waiting.
+      if (answer.status === 504) abort();
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       logger.error('failed to write a response', { path: request.url, cause });
@@ -281,6 +287,7 @@ function requestOf(
   request: IncomingMessage,
   { certificate, address }: Peer,
   signal: AbortSignal,
+  resetConnection: () => void,
 ): ApiRequest {
   const [path = '/', query = ''] = splitUrl(request.url ?? '/');
   return {
@@ -291,6 +298,7 @@ function requestOf(
     certificate,
     remoteAddress: address,
     readBody: (bytesMax) => readBody(request, bytesMax),
+    resetConnection,
     signal,
   };
 }

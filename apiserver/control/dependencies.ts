@@ -1,0 +1,19 @@
+/** The parts of an API server that the control routes work on. */
+import type { Clock } from '../../base/ports/clock';
+import type { Kv } from '../../store/index';
+import type { ResourceTable } from '../controllers';
+import type { ApiServerLimits } from '../limits';
+import type { Loopback } from '../loopback';
+import type { Storages } from '../served-resources';
+
+/** Given to `Control` by `createApiServer`. */
+export interface ControlDependencies {
+  readonly clock: Clock;
+  readonly limits: ApiServerLimits;
+  readonly kv: Kv;
+  readonly keyPrefix: string;
+  readonly storages: Storages;
+  readonly resources: ResourceTable;
+  /** Its requests bypass faults and the request log. */
+  readonly loopback: Loopback;
+}

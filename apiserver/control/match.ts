@@ -1,0 +1,115 @@
+/** Selects requests, for faults and for queries of the request log. */
+import { isJsonArray, isJsonObject } from '../machinery/json';
+import type { Json } from '../machinery/object';
+import { badRequest, quoted } from '../machinery/status';
+import { oneOf } from './query';
+import { resolveResource, type ResourceSources } from './resource-names';
+import type { RequestSubject } from './subject';
+
+/** The verbs that change objects. */
+export const WRITE_VERBS = ['create', 'update', 'patch', 'delete', 'deletecollection'] as const;
+/** The verbs of resource requests. */
+export const VERBS = ['get', 'list', 'watch', ...WRITE_VERBS] as const;
+/** The fields of a {@link RequestMatch}. */
+export const MATCH_FIELDS = ['verb', 'resource', 'namespace', 'name', 'user', 'userAgent'] as const;
+
+type OneOrMore<T> = T | readonly T[];
+
+/** All given fields must match. A list matches if any of its values does. */
+export interface RequestMatch {
+  readonly verb?: OneOrMore<(typeof VERBS)[number]>;
+  /** `configmaps`, `deployments.apps`; a subresource as `pods/status`. */
+  readonly resource?: OneOrMore<string>;
+  /** Exact, or a prefix followed by `*`. */
+  readonly namespace?: OneOrMore<string>;
+  /** Exact, or a prefix followed by `*`. */
+  readonly name?: OneOrMore<string>;
+  /** Exact, or a prefix followed by `*`. */
+  readonly user?: OneOrMore<string>;
+  /** A substring of the User-Agent header. */
+  readonly userAgent?: OneOrMore<string>;
+}
+
+type Values = Partial<Record<(typeof MATCH_FIELDS)[number], readonly string[]>>;
+
+/** A validated {@link RequestMatch}. */
+export class Matcher {
+  /** Each resource is `group/resource/subresource`. */
+  readonly #values: Values;
+
+  constructor(values: Values) {
+    this.#values = values;
+  }
+
+  /** Undefined if any verb matches. */
+  get verbs(): readonly string[] | undefined {
+    return this.#values.verb;
+  }
+
+  matches(subject: RequestSubject): boolean {
+    return this.matchesExceptName(subject) && matchesPattern(this.#values.name, subject.name);
+  }
+
+  matchesExceptName(subject: RequestSubject): boolean {
+    const { verb, resource, namespace, user, userAgent } = this.#values;
+    return (
+      (verb?.includes(subject.verb) ?? true) &&
+      (resource?.includes(`${subject.group}/${subject.resource}/${subject.subresource}`) ?? true) &&
+      matchesPattern(namespace, subject.namespace) &&
+      matchesPattern(user, subject.user) &&
+      (userAgent?.some((part) => subject.userAgent.includes(part)) ?? true)
+    );
+  }
+}
+
+function matchesPattern(patterns: readonly string[] | undefined, value: string): boolean {
+  if (patterns === undefined) return true;
+  return patterns.some((pattern) =>
+    pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value,
+  );
+}
+
+/** Rejects an unknown field, verb or resource with a 400. */
+export async function parseMatch(
+  sources: ResourceSources,
+  match: Json,
+  signal: AbortSignal,
+): Promise<Matcher> {
+  if (!isJsonObject(match)) throw badRequest('match must be an object');
+  const values: Values = {};
+  for (const [name, value] of Object.entries(match)) {
+    const field = oneOf('match option', name, MATCH_FIELDS);
+    const list = isJsonArray(value) ? value : [value];
+    const texts = list.filter((each) => typeof each === 'string');
+    if (texts.length === 0 || texts.length < list.length) {
+      throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
+    }
+    values[field] = texts;
+  }
+  for (const verb of values.verb ?? []) oneOf('verb', verb, VERBS);
+  for (const pattern of [values.namespace, values.name, values.user].flat()) {
+    if (pattern?.slice(0, -1).includes('*') !== true) continue;
+    throw badRequest(`invalid pattern ${quoted(pattern)}: "*" is allowed only at the end`);
+  }
+  if (values.resource !== undefined) {
+    const keys: string[] = [];
+    for (const text of values.resource) keys.push(...(await resourceKeys(sources, text, signal)));
+    values.resource = keys;
+  }
+  return new Matcher(values);
+}
+
+async function resourceKeys(
+  sources: ResourceSources,
+  text: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const [name = '', ...rest] = text.split('/');
+  const subresource = rest.join('/');
+  const found = await resolveResource(sources, name, signal);
+  if (rest.length > 0) {
+    const known = found.flatMap(({ subresources }) => subresources.map((each) => each.name));
+    oneOf(`${name} subresource`, subresource, [...new Set(known)]);
+  }
+  return found.map(({ group, resource }) => `${group}/${resource}/${subresource}`);
+}

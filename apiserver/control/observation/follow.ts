@@ -1,0 +1,99 @@
+/**
+ * The route behind `waitFor`: a list and watch that no fault can hit. The server also keeps the
+ * timeout, because the client may be running under fake timers.
+ */
+import { childSignal } from '../../../base/async/child-signal';
+import { delay } from '../../../base/ports/clock';
+import { collectionPath } from '../../controllers';
+import type { LoopbackRequest, WatchEvent } from '../../loopback';
+import { objectsAt, textAt } from '../../machinery/fields';
+import type { Json, KubernetesObject } from '../../machinery/object';
+import { badRequest, isApiError } from '../../machinery/status';
+import type { ControlDependencies } from '../dependencies';
+import { WAIT_TIMEOUT_MS } from '../faults/routes';
+import { integerQuery, requiredQuery } from '../query';
+import { resolveResource } from '../resource-names';
+import type { ControlRequest, ControlRoute } from '../route';
+
+/** A line of the stream. `SYNC` replaces all objects seen so far. */
+export type FollowEvent =
+  | { readonly type: 'SYNC'; readonly items: readonly KubernetesObject[] }
+  | WatchEvent
+  | { readonly type: 'TIMEOUT'; readonly timeoutMs: number };
+
+type Selection = Required<Pick<LoopbackRequest, 'path' | 'query'>>;
+
+const RELIST_PAUSE_MS = 20;
+
+/** `GET follow`. */
+export function followRoute(dependencies: ControlDependencies): ControlRoute {
+  return {
+    method: 'GET',
+    path: 'follow',
+    query: ['resource', 'namespace', 'name', 'labelSelector', 'timeoutMs'],
+    stream: async (request) => {
+      const timeoutMs = integerQuery(request.query, 'timeoutMs') ?? WAIT_TIMEOUT_MS;
+      const selection = await selectionOf(dependencies, request);
+      return follow(dependencies, selection, timeoutMs, request.signal);
+    },
+  };
+}
+
+async function selectionOf(
+  dependencies: ControlDependencies,
+  { query, signal }: ControlRequest,
+): Promise<Selection> {
+  const [resource] = await resolveResource(dependencies, requiredQuery(query, 'resource'), signal);
+  const name = query.has('name') ? requiredQuery(query, 'name') : undefined;
+  const needsNamespace = resource.isNamespaced && name !== undefined;
+  const namespace = query.get('namespace') || (needsNamespace ? 'default' : '');
+  if (!resource.isNamespaced && namespace !== '') {
+    throw badRequest(`${resource.resource} are cluster-scoped: leave out the namespace`);
+  }
+  return {
+    path: collectionPath(resource, encodeURIComponent(namespace)),
+    query: {
+      labelSelector: query.get('labelSelector') ?? '',
+      fieldSelector: name === undefined ? '' : `metadata.name=${name.replace(/[\\,=]/g, '\\$&')}`,
+    },
+  };
+}
+
+async function* follow(
+  { clock, loopback }: ControlDependencies,
+  { path, query }: Selection,
+  timeoutMs: number,
+  client: AbortSignal,
+): AsyncGenerator<FollowEvent> {
+  const { signal, end } = childSignal(client);
+  const cancelTimer = clock.after(timeoutMs, end);
+  try {
+    while (!signal.aborted) {
+      try {
+        // The timeout does not cancel the list, so there is always a last state to report.
+        const list = await loopback.send({ method: 'GET', path, query, signal: client });
+        yield { type: 'SYNC', items: itemsOf(list) };
+        const resourceVersion = textAt(list, 'metadata', 'resourceVersion');
+        yield* loopback.watch({ path, query: { ...query, resourceVersion }, signal });
+      } catch (error) {
+        if (!isApiError(error) || (error.code !== 410 && error.code !== 429)) throw error;
+      }
+      await delay(clock, RELIST_PAUSE_MS, signal);
+    }
+    if (!client.aborted) yield { type: 'TIMEOUT', timeoutMs };
+  } finally {
+    cancelTimer();
+    end();
+  }
+}
+
+/** The items of a built-in list lack the `kind` and `apiVersion` that watch events have. */
+function itemsOf(list: Json): readonly KubernetesObject[] {
+  const kind = textAt(list, 'kind').replace(/List$/, '');
+  const apiVersion = textAt(list, 'apiVersion');
+  return objectsAt(list, 'items').map((item) => ({
+    kind,
+    apiVersion,
+    ...(item as KubernetesObject),
+  }));
+}

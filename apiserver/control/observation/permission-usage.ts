@@ -1,0 +1,117 @@
+/**
+ * The distinct permissions that each user needed. It observes the authorizer, and so includes what
+ * no URL shows: `create` for an apply, `impersonate`, and the checks of admission plugins.
+ */
+import { heldRules, type AuthorizationAttributes, type Authorizer } from '../../auth';
+import { isControlPath } from '../../http';
+import { badRequest } from '../../machinery/status';
+import { VERBS } from '../match';
+
+/** A verb on a resource or on a URL. Fields that do not apply are empty. */
+export interface Permission {
+  readonly verb: string;
+  readonly group: string;
+  /** With its subresource: `pods/status`. */
+  readonly resource: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly url: string;
+}
+
+/** Which of a user's permissions to report. */
+export interface UsageQuery {
+  readonly user: string;
+  readonly includeDenied: boolean;
+  readonly acrossResets: boolean;
+}
+
+type Use = readonly [user: string, isAllowed: boolean, permission: Permission];
+
+const LOOPBACK_USER = 'system:apiserver';
+
+/** Room for about 30,000 distinct uses. */
+const KEY_LENGTH_TOTAL_MAX = 4 * 1024 * 1024;
+
+/** Records authorization decisions. */
+export class PermissionUsage {
+  /** From a JSON-encoded {@link Use} to the last generation in which it occurred. */
+  readonly #uses = new Map<string, number>();
+  #generation = 0;
+  #keyLengthTotal = 0;
+  /** The last generation of which a use was lost. */
+  #incompleteGeneration = -1;
+
+  /** Wraps an authorizer. Admission probes for optional permissions, so its denials are ignored. */
+  observe(authorizer: Authorizer, caller: 'request' | 'admission'): Authorizer {
+    return {
+      rulesFor: (user, namespace) => heldRules(authorizer, user, namespace),
+      authorize: async (attributes) => {
+        const decision = await authorizer.authorize(attributes);
+        if (decision.isAllowed || caller === 'request') this.#add(attributes, decision.isAllowed);
+        return decision;
+      },
+    };
+  }
+
+  /** Starts a new generation. Earlier ones are kept while they leave it enough room. */
+  reset(): void {
+    if (this.#keyLengthTotal > KEY_LENGTH_TOTAL_MAX / 2) {
+      this.#uses.clear();
+      this.#keyLengthTotal = 0;
+      this.#incompleteGeneration = this.#generation;
+    }
+    this.#generation += 1;
+  }
+
+  /** Throws a 400 instead of returning an incomplete result, or one for a mistyped user. */
+  permissionsOf({ user, includeDenied, acrossResets }: UsageQuery): readonly Permission[] {
+    const since = acrossResets ? 0 : this.#generation;
+    if (this.#incompleteGeneration >= since) {
+      throw badRequest(
+        'too many distinct permissions were used to record all: use fewer namespaces',
+      );
+    }
+    const uses = [...this.#uses]
+      .filter(([, generation]) => generation >= since)
+      .map(([key]) => JSON.parse(key) as Use);
+    const users = [...new Set(uses.map(([name]) => name))];
+    if (!users.includes(user)) {
+      throw badRequest(`user "${user}" has made no requests (seen: ${users.join(', ') || 'none'})`);
+    }
+    return uses
+      .filter(([name, isAllowed]) => name === user && (isAllowed || includeDenied))
+      .map(([, , permission]) => permission);
+  }
+
+  #add(attributes: AuthorizationAttributes, isAllowed: boolean): void {
+    if (attributes.user.name === LOOPBACK_USER) return;
+    const permission = permissionOf(attributes);
+    if (isControlPath(permission.url)) return;
+    const key = JSON.stringify([attributes.user.name, isAllowed, permission] satisfies Use);
+    if (!this.#uses.has(key)) {
+      if (this.#keyLengthTotal + key.length > KEY_LENGTH_TOTAL_MAX) {
+        this.#incompleteGeneration = this.#generation;
+        return;
+      }
+      this.#keyLengthTotal += key.length;
+    }
+    this.#uses.set(key, this.#generation);
+  }
+}
+
+function permissionOf({ verb, target }: AuthorizationAttributes): Permission {
+  if (target.kind === 'nonResource') {
+    return { verb, group: '', resource: '', namespace: '', name: '', url: target.path };
+  }
+  const { group, resource, subresource } = target;
+  return {
+    verb,
+    group,
+    resource: subresource === '' ? resource : `${resource}/${subresource}`,
+    // A Namespace counts as inside itself, but a Role there exists only while it does.
+    namespace: group === '' && resource === 'namespaces' ? '' : target.namespace,
+    // Object names vary between runs. For `impersonate`, `bind` or `sign`, the name is the point.
+    name: VERBS.some((each) => each === verb) ? '' : target.name,
+    url: '',
+  };
+}

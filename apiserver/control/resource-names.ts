@@ -1,0 +1,75 @@
+/** Resolves resource names as users type them: `configmaps`, `cm`, `Deployment.apps`. */
+import type { ResourceTable } from '../controllers';
+import type { Loopback } from '../loopback';
+import { isTrueAt, objectsAt, textAt, textsAt } from '../machinery/fields';
+import type { GroupVersionResource } from '../machinery/object';
+import { badRequest, isApiError, quoted } from '../machinery/status';
+
+/** One served version of a resource. */
+export interface NamedResource extends GroupVersionResource {
+  readonly kind: string;
+  readonly singular: string;
+  readonly shortNames: readonly string[];
+  readonly isNamespaced: boolean;
+  readonly subresources: readonly { readonly name: string }[];
+}
+
+/** Where resources are looked up. */
+export interface ResourceSources {
+  readonly resources: ResourceTable;
+  readonly loopback: Loopback;
+}
+
+/** All served resources with this plural, singular, short name or kind; a 400 if there is none. */
+export async function resolveResource(
+  { resources, loopback }: ResourceSources,
+  text: string,
+  signal: AbortSignal,
+): Promise<readonly [NamedResource, ...NamedResource[]]> {
+  const [name = '', ...groupParts] = text.toLowerCase().split('.');
+  const group = groupParts.join('.');
+  let candidates: readonly NamedResource[] = [...resources.all(), ...resources.served()];
+  if (group !== '') candidates = candidates.filter((each) => each.group === group);
+  if (candidates.length === 0) candidates = await discoverGroup(loopback, group, signal);
+  const [first, ...others] = candidates.filter(({ resource, singular, kind, shortNames }) =>
+    [resource, singular, kind.toLowerCase(), ...shortNames].includes(name),
+  );
+  if (first !== undefined && name !== '') return [first, ...others];
+  throw badRequest(
+    `unknown resource ${quoted(text)}: use a name from \`kubectl api-resources\`, such as ` +
+      '"configmaps" or "deployments.apps". A CRD must be established first',
+  );
+}
+
+/** Only discovery knows the resources of an aggregated API. */
+async function discoverGroup(
+  loopback: Loopback,
+  group: string,
+  signal: AbortSignal,
+): Promise<readonly NamedResource[]> {
+  try {
+    const path = `/apis/${encodeURIComponent(group)}`;
+    const apiGroup = await loopback.send({ method: 'GET', path, signal });
+    const version = textAt(apiGroup, 'preferredVersion', 'version');
+    const list = await loopback.send({ method: 'GET', path: `${path}/${version}`, signal });
+    const entries = objectsAt(list, 'resources');
+    const paths = entries.map((entry) => textAt(entry, 'name').split('/'));
+    return entries
+      .filter((entry) => !textAt(entry, 'name').includes('/'))
+      .map((entry) => ({
+        group,
+        version,
+        resource: textAt(entry, 'name'),
+        kind: textAt(entry, 'kind'),
+        singular: textAt(entry, 'singularName'),
+        shortNames: textsAt(entry, 'shortNames'),
+        isNamespaced: isTrueAt(entry, 'namespaced'),
+        subresources: paths.flatMap(([parent, name]) =>
+          parent === entry['name'] && name !== undefined ? [{ name }] : [],
+        ),
+      }));
+  } catch (error) {
+    if (isApiError(error) && error.code === 404) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,40 @@
+/** Who requested what: the facts that faults match on and that the request log shows. */
+import type { RequestContext } from '../http';
+import { textAt } from '../machinery/fields';
+
+/** A request's client and target. Fields that do not apply are empty. */
+export interface RequestSubject {
+  /** After impersonation; empty if authentication failed. */
+  readonly user: string;
+  readonly userAgent: string;
+  readonly verb: string;
+  readonly path: string;
+  readonly group: string;
+  readonly resource: string;
+  readonly subresource: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+const NO_RESOURCE = { group: '', resource: '', subresource: '', namespace: '', name: '' };
+
+/** The name of a create is known only once its body has been read. */
+export function subjectOf({ info, request, user, record }: RequestContext): RequestSubject {
+  const target = info.kind === 'resource' ? info : NO_RESOURCE;
+  return {
+    user: user.name,
+    userAgent: request.headers['user-agent'] ?? '',
+    verb: info.verb,
+    path: info.path,
+    group: target.group,
+    resource: target.resource,
+    subresource: target.subresource,
+    namespace: target.namespace,
+    name: target.name || (record.objectName ?? textAt(record.requestObject, 'metadata', 'name')),
+  };
+}
+
+/** Records that a fault fired on the request. */
+export function noteFault({ record }: RequestContext, id: string): void {
+  record.faults = [...new Set(record.faults).add(id)];
+}

@@ -1,0 +1,27 @@
+/** Resets TLS connections at the TCP level, for fault injection. */
+import type { Server, Socket } from 'node:net';
+
+/** A `TLSSocket` cannot send an RST, so this remembers the TCP socket below each. */
+export class ConnectionResets {
+  readonly #tcpSockets = new Map<string, Socket>();
+
+  /** Tracks the connections that a TLS server accepts. */
+  track(server: Server): void {
+    server.on('connection', (tcp: Socket) => {
+      const key = keyOf(tcp);
+      this.#tcpSockets.set(key, tcp);
+      tcp.once('close', () => this.#tcpSockets.delete(key));
+    });
+  }
+
+  /** The client gets ECONNRESET. */
+  reset(tls: Socket): void {
+    if (tls.destroyed) return;
+    this.#tcpSockets.get(keyOf(tls))?.resetAndDestroy();
+    tls.destroy();
+  }
+}
+
+function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return [localAddress, remoteAddress, remotePort].join();
+}

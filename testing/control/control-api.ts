@@ -1,0 +1,58 @@
+/** The fault and observation methods of a `startKeelson()` instance. */
+import type {
+  FailureClass,
+  LoggedRequest,
+  RbacObject,
+  RequestMatch,
+  WatchStatus,
+} from '../../apiserver/control';
+import type { ControlCalls, Query } from '../../runtime/control/client';
+import { faultsOf, type Faults } from './faults';
+import { waitForOn, type WaitFor } from './wait-for';
+
+/** Selects entries of the request log. */
+export interface RequestFilter extends RequestMatch {
+  readonly status?: number;
+  readonly failure?: FailureClass;
+  /** Only entries newer than the one with this id. */
+  readonly after?: number;
+  /** Only this many of the newest. */
+  readonly limit?: number;
+}
+
+/** Options of `minimalRoles()`. */
+export interface MinimalRolesOptions {
+  /** Of the roles and bindings; `<user>-minimal` by default. */
+  readonly name?: string;
+  /** One ClusterRole, instead of a Role in each namespace. */
+  readonly clusterWide?: boolean;
+  /** Also cover the requests that RBAC denied. */
+  readonly includeDenied?: boolean;
+  /** Cover everything since the start, instead of since the last reset. */
+  readonly acrossResets?: boolean;
+}
+
+/** See docs/faults.md. No fault affects these calls, and the request log omits them. */
+export interface ControlApi {
+  readonly faults: Faults;
+  readonly waitFor: WaitFor;
+  /** The matching ones of the last 5000 requests since the last reset, oldest first. */
+  requests(filter?: RequestFilter): Promise<LoggedRequest[]>;
+  /** The watches that clients have open. */
+  watches(match?: RequestMatch): Promise<WatchStatus[]>;
+  /** The smallest roles that cover what a user did, each followed by its binding. */
+  minimalRoles(user: string, options?: MinimalRolesOptions): Promise<RbacObject[]>;
+}
+
+/** Implements {@link ControlApi} for the server behind `client`. */
+export function controlApi(client: ControlCalls): ControlApi {
+  const items = async <Item>(path: string, query: Query): Promise<Item[]> =>
+    (await client.call<{ items: Item[] }>('GET', path, { query })).items;
+  return {
+    faults: faultsOf(client),
+    waitFor: waitForOn(client),
+    requests: (filter) => items('requests', { ...filter }),
+    watches: (match) => items('watches', { ...match }),
+    minimalRoles: (user, options) => items('rbac', { ...options, user }),
+  };
+}

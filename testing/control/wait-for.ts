@@ -1,0 +1,138 @@
+/** `k.waitFor()`: checks a condition on every change. It sets no timer; the server does. */
+import { inspect } from 'node:util';
+import type { FollowEvent } from '../../apiserver/control';
+import type { ControlCalls } from '../../runtime/control/client';
+
+/** Options of a wait. */
+export interface WaitOptions {
+  /** In real time, even under fake timers; 4000 by default. */
+  readonly timeoutMs?: number;
+}
+
+/** The objects of a resource; those of all namespaces by default. */
+export interface CollectionTarget {
+  /** `configmaps`, `deployments.apps`, `Widget`. */
+  readonly resource: string;
+  readonly namespace?: string;
+  readonly labelSelector?: string;
+}
+
+/** One object. Its namespace, if it needs one, is `default` by default. */
+export interface ObjectTarget extends CollectionTarget {
+  readonly name: string;
+}
+
+/** An object of any kind. Pass your own type to `waitFor` to have its fields checked. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- conditions reach into any field
+export type AnyObject = Record<string, any>;
+
+/** A condition is met when it returns a truthy value. One that throws is not met yet. */
+export interface WaitFor {
+  /** Waits until the object does not exist. */
+  (target: ObjectTarget, condition: 'deleted', options?: WaitOptions): Promise<undefined>;
+  /** Waits until the object exists and meets the condition. */
+  <T = AnyObject>(
+    target: ObjectTarget,
+    condition?: (object: T) => unknown,
+    options?: WaitOptions,
+  ): Promise<T>;
+  /** Waits until the objects meet the condition; by default, until there is one. */
+  <T = AnyObject>(
+    target: CollectionTarget,
+    condition?: (objects: T[]) => unknown,
+    options?: WaitOptions,
+  ): Promise<T[]>;
+}
+
+type Target = CollectionTarget & { readonly name?: string };
+
+interface Seen {
+  readonly metadata: { readonly namespace?: string; readonly name?: string };
+}
+
+type State = Seen | Seen[] | undefined;
+
+const OBJECTS_SHOWN_MAX = 10;
+
+/** The options as query parameters, of which the server rejects unknown ones. */
+export function waitQuery(options: WaitOptions = {}): { timeoutMs?: number } {
+  if (typeof options === 'object') return { ...options };
+  throw new TypeError('The options must be an object such as { timeoutMs: 1000 }.');
+}
+
+/** Implements {@link WaitFor} for the server behind `client`. */
+export function waitForOn(client: ControlCalls): WaitFor {
+  return ((target: Target, condition?: unknown, options?: WaitOptions) =>
+    waitFor(client, target, condition, options)) as WaitFor;
+}
+
+async function waitFor(
+  client: ControlCalls,
+  target: Target,
+  condition: unknown,
+  options?: WaitOptions,
+): Promise<State> {
+  const isMet = predicateOf(target, condition);
+  const query = { ...target, ...waitQuery(options) };
+  const objects = new Map<string, Seen>();
+  let state: State;
+  let thrown = '';
+  for await (const event of client.stream<FollowEvent>('follow', { query })) {
+    if (event.type === 'TIMEOUT') {
+      const awaited = inspect(target, { breakLength: Infinity });
+      throw new Error(
+        `Timed out after ${event.timeoutMs} ms waiting for ${awaited}.${thrown}\n` +
+          `Last state seen: ${describeState(state)}`,
+      );
+    }
+    applyEvent(objects, event);
+    const all = [...objects.values()];
+    state = target.name === undefined ? all : all[0];
+    try {
+      if (await isMet(state)) return state;
+      thrown = '';
+    } catch (error) {
+      thrown = `\nThe condition threw ${String(error)}`;
+    }
+  }
+  throw new Error(`keelson stopped during waitFor(). Last state seen: ${describeState(state)}`);
+}
+
+function predicateOf(target: Target, condition: unknown): (state: State) => unknown {
+  if (typeof target !== 'object' || ('name' in target && typeof target.name !== 'string')) {
+    const example = "{ resource: 'configmaps', name: 'settings' }";
+    throw new TypeError(`waitFor() needs a target such as ${example}, got ${inspect(target)}.`);
+  }
+  const exists = (state: State): boolean => [state ?? []].flat().length > 0;
+  if (condition === undefined) return exists;
+  if (condition === 'deleted') return (state) => !exists(state);
+  if (typeof condition === 'function') {
+    return (state) => state !== undefined && (condition as (state: State) => unknown)(state);
+  }
+  throw new TypeError(`The condition must be a function or 'deleted', got ${inspect(condition)}.`);
+}
+
+function applyEvent(
+  objects: Map<string, Seen>,
+  event: Exclude<FollowEvent, { type: 'TIMEOUT' }>,
+): void {
+  if (event.type === 'SYNC') objects.clear();
+  for (const object of event.type === 'SYNC' ? event.items : [event.object]) {
+    const key = [object.metadata.namespace, object.metadata.name].join('/');
+    if (event.type === 'DELETED') objects.delete(key);
+    else objects.set(key, object);
+  }
+}
+
+function describeState(state: State): string {
+  if (state === undefined) return 'the object does not exist';
+  const show = (value: State): string =>
+    JSON.stringify(
+      value,
+      (key, field: unknown) => (key === 'managedFields' ? undefined : field),
+      2,
+    );
+  if (!Array.isArray(state)) return show(state);
+  const cut = state.length > OBJECTS_SHOWN_MAX ? ` (showing ${OBJECTS_SHOWN_MAX})` : '';
+  return `a list of ${state.length}${cut}: ${show(state.slice(0, OBJECTS_SHOWN_MAX))}`;
+}
