@@ -1,13 +1,14 @@
 /** What certificates and requests for them say, for those who have to judge what they are sent. */
 import { webcrypto, X509Certificate } from 'node:crypto';
-import { loadX509 } from './certificates';
 
 /**
  * The organizations that a request (PKCS #10, PEM) names, which Kubernetes reads as groups;
  * undefined if it cannot be read or is not signed with its own key.
  */
 export async function requestedOrganizations(pem: string): Promise<readonly string[] | undefined> {
-  const { Pkcs10CertificateRequest } = await loadX509();
+  // The library needs the metadata polyfill before it.
+  await import('reflect-metadata');
+  const { Pkcs10CertificateRequest } = await import('@peculiar/x509');
   try {
     const request = new Pkcs10CertificateRequest(pem);
     return (await request.verify(webcrypto)) ? request.subjectName.getField('O') : undefined;

@@ -106,7 +106,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/node\/ciphers\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
-  [/^@peculiar\//, /^base\/node\/certificates\.ts$/],
+  [/^@peculiar\//, /^base\/node\/certificate-(signer|reader)\.ts$/],
   [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
