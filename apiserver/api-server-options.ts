@@ -8,9 +8,10 @@ import type { Kv } from '../store/index';
 import type { AdmissionParts, AdmissionPlugin } from './admission';
 import type { FrontProxy } from './aggregation';
 import type { Authenticator, Authorizer, ServiceAccountTokens } from './auth';
+import type { BootstrapStep } from './bootstrap';
 import type { CacherLimits } from './cacher';
 import type { ControlOptions } from './control';
-import type { ControllerName, Leadership } from './controllers';
+import type { ControllerName, Leadership, WhenPopulated } from './controllers';
 import type { AuditLog } from './http';
 import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
@@ -70,6 +71,10 @@ export interface ApiServerOptions {
   readonly controllers?: readonly ControllerName[];
   /** Replaces the controllers' leader election, for a server that has its store to itself. */
   readonly leadership?: Leadership;
+  /** Lets the controllers ignore a resource until it has an object. */
+  readonly whenPopulated?: WhenPopulated;
+  /** What `start` creates, for a store that already has the rest; everything by default. */
+  readonly bootstrap?: readonly BootstrapStep[];
   /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
   readonly serviceClusterIpRange?: string | undefined;
   /** Calls webhooks and aggregated API servers; without it they fail. The caller closes it. */

@@ -12,7 +12,12 @@ import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
 import { bootstrap } from './bootstrap';
 import { Control } from './control';
-import { CONTROLLER_NAMES, Controllers, ResourceTable } from './controllers';
+import {
+  CONTROLLER_NAMES,
+  Controllers,
+  ResourceTable,
+  type ControllersOptions,
+} from './controllers';
 import { apiMetrics, OpenWatches } from './http';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
 import { Loopback } from './loopback';
@@ -100,16 +105,10 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const running = new AbortController();
   const background = new Background();
   const kept = keptObjectsOf(options, clusterIpRanges);
-  const controllers = new Controllers({
+  const controllers = createControllers(options, {
     client: loopback,
-    clock: options.clock,
-    logger: options.logger,
     keptObjects: kept,
     resources,
-    names: options.controllers ?? CONTROLLER_NAMES,
-    leadership: options.leadership,
-    name: options.name ?? 'apiserver',
-    uid: newUid(options.random.fork('controllers')),
   });
   return {
     handle,
@@ -121,8 +120,8 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
       background.add(storages.run(running.signal));
       await storages.whenReady();
       for (const loop of loops) background.add(loop(running.signal));
-      const { logger } = options;
-      const toCreate = { loopback, keptObjects: kept, definitions, clock, logger };
+      const { logger, bootstrap: steps } = options;
+      const toCreate = { steps, loopback, keptObjects: kept, definitions, clock, logger };
       await bootstrap(toCreate, running.signal);
       background.add(controllers.run(address));
       state.isStarted = true;
@@ -157,6 +156,22 @@ function createParts(
     services,
     webhooks: new WebhookClient({ https, services, clock }),
   };
+}
+
+function createControllers(
+  options: ApiServerOptions,
+  server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources'>,
+): Controllers {
+  return new Controllers({
+    ...server,
+    clock: options.clock,
+    logger: options.logger,
+    names: options.controllers ?? CONTROLLER_NAMES,
+    leadership: options.leadership,
+    whenPopulated: options.whenPopulated,
+    name: options.name ?? 'apiserver',
+    uid: newUid(options.random.fork('controllers')),
+  });
 }
 
 function keptObjectsOf(options: ApiServerOptions, [range]: ClusterIpRanges): readonly KeptObject[] {

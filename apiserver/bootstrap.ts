@@ -17,8 +17,13 @@ import {
   type ResourceDefinition,
 } from './registry';
 
+/** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
+export type BootstrapStep = 'defaults' | 'keptObjects';
+
 /** What a new cluster is given, and what by. */
 export interface BootstrapParts {
+  /** All by default. */
+  readonly steps?: readonly BootstrapStep[] | undefined;
   readonly loopback: Loopback;
   readonly keptObjects: readonly KeptObject[];
   /** All that is built in. */
@@ -38,7 +43,8 @@ const FLOW_CONTROL = '/apis/flowcontrol.apiserver.k8s.io/v1';
 export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   for (;;) {
     try {
-      await createAll(parts, signal);
+      if (parts.steps?.includes('defaults') ?? true) await createDefaults(parts, signal);
+      if (parts.steps?.includes('keptObjects') ?? true) await createKept(parts, signal);
       return;
     } catch (error) {
       if (signal.aborted || !isApiError(error) || !PASSING.includes(error.reason)) throw error;
@@ -51,11 +57,10 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
 
 /**
  * Namespaces first, since everything else may live in one; then all at once, so that a new cluster
- * waits for two writes and not for two hundred. Of what controllers keep, the first namespaces have
- * theirs before anybody is let in.
+ * waits for two writes and not for two hundred.
  */
-async function createAll(
-  { loopback, keptObjects, definitions }: BootstrapParts,
+async function createDefaults(
+  { loopback, definitions }: BootstrapParts,
   signal: AbortSignal,
 ): Promise<void> {
   const create = (path: string, objects: readonly KubernetesObject[]): Promise<void> =>
@@ -67,10 +72,19 @@ async function createAll(
     create(`${FLOW_CONTROL}/prioritylevelconfigurations`, BOOTSTRAP_PRIORITY_LEVELS),
     create(`${FLOW_CONTROL}/flowschemas`, BOOTSTRAP_FLOW_SCHEMAS),
     create('/apis/apiregistration.k8s.io/v1/apiservices', builtinApiServices(definitions)),
-    ...keptObjects.flatMap((kept) =>
+  ]);
+}
+
+/** The first namespaces have these before the server is ready; a controller does the rest. */
+async function createKept(
+  { loopback, keptObjects }: BootstrapParts,
+  signal: AbortSignal,
+): Promise<void> {
+  await Promise.all(
+    keptObjects.flatMap((kept) =>
       namespacesOf(kept).map((namespace) => keepObject(loopback, kept, namespace, signal)),
     ),
-  ]);
+  );
 }
 
 function namespacesOf({ object }: KeptObject): readonly string[] {

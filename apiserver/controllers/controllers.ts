@@ -13,7 +13,7 @@ import { DefinitionRemoval } from './definition-removal';
 import { DisruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
 import { GarbageCollector } from './garbage-collection/garbage-collector';
-import { Informers } from './informers';
+import { Informers, type WhenPopulated } from './informers';
 import { KeptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
 import { NodeTaints } from './node-taints';
@@ -66,6 +66,7 @@ export interface ControllersOptions extends ControllerParts {
   readonly names: readonly ControllerName[];
   /** An election through a Lease by default. */
   readonly leadership?: Leadership | undefined;
+  readonly whenPopulated?: WhenPopulated | undefined;
 }
 
 /** The controllers of one API server. */

@@ -26,11 +26,21 @@ export interface ObjectListener {
   listed?(resource: ResourceDefinition, uids: ReadonlySet<string>): void;
 }
 
+/**
+ * Resolves once a resource has an object, or the signal aborts. Calls `onEmpty` if it must wait.
+ * Most resources stay empty, and this can be much cheaper than a list and a watch through the API.
+ */
+export type WhenPopulated = (
+  resource: ResourceDefinition,
+  options: { readonly onEmpty: () => void; readonly signal: AbortSignal },
+) => Promise<void>;
+
 /** What informers are made of. */
 export interface InformersOptions {
   readonly client: Loopback;
   readonly resources: ResourceTable;
   readonly listeners: readonly ObjectListener[];
+  readonly whenPopulated?: WhenPopulated | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -113,6 +123,8 @@ class Informer {
 
   /** Lists, watches from there, and lists again only when the watch cannot be resumed. */
   async run(signal: AbortSignal): Promise<void> {
+    const onEmpty = (): void => this.#announceList(new Set());
+    await this.#options.whenPopulated?.(this.#resource, { onEmpty, signal });
     let resourceVersion: string | undefined;
     while (!isAborted(signal)) {
       try {
@@ -157,9 +169,13 @@ class Informer {
       }
       page = list['metadata'] as ObjectMeta;
     } while (continueOf(page).continue !== undefined);
+    this.#announceList(uids);
+    return page.resourceVersion ?? '';
+  }
+
+  #announceList(uids: ReadonlySet<string>): void {
     for (const listener of this.#listeners) listener.listed?.(this.#resource, uids);
     this.#listed();
-    return page.resourceVersion ?? '';
   }
 }
 
