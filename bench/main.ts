@@ -7,6 +7,7 @@ import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';
+import { benchTestKit } from './test-kit/test-kit';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N]
                               [--keys N] [--versions N]
@@ -16,6 +17,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
        npm run bench -- api [--only PART,...] [--seconds N]
        npm run bench -- kubernetes [--only PART,...] [--seconds N]
        npm run bench -- operators [--only PART,...]
+       npm run bench -- testing
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
@@ -27,6 +29,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
+  testing  startKeelson() beside the same: start, creates, reset, fork and memory
 
   --only PART   these parts (default: all)
   --json        print JSON (store and etcd only)
@@ -40,7 +43,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   --kills N     leader kills per cluster in that part (default 6)
   --interval N  seconds between them (default 20)`;
 
-const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes', 'operators'];
+const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes', 'operators', 'testing'];
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
 
 const FLAGS = {
@@ -70,6 +73,7 @@ async function main(): Promise<number> {
     console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
     return 2;
   }
+  if (name === 'testing') return benchTestKit();
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');

@@ -13,7 +13,8 @@ const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver'];
 
 if (enableCompileCache === undefined) {
   const command = process.argv[2] ?? '';
-  runWithCompiledCode(BUNDLE, PROCESSES.includes(command) ? command : 'other');
+  const use = PROCESSES.includes(command) ? command : 'other';
+  runWithCompiledCode(BUNDLE, process.argv.includes('--memory') ? 'memory' : use);
 } else {
   enableCompileCache();
   require(BUNDLE);

@@ -17,6 +17,7 @@ import { registerLease } from './commands/lease/command';
 import { registerMember } from './commands/member/command';
 import { registerMigrate } from './commands/migrate/command';
 import { registerReplica } from './commands/replica/command';
+import { registerReset } from './commands/reset/command';
 import { registerServe } from './commands/serve/command';
 import { registerSnapshot } from './commands/snapshot/command';
 import { registerStatus } from './commands/status/command';
@@ -56,6 +57,7 @@ export function buildProgram(): Command {
   registerCerts(program);
   registerStatus(program);
   registerFault(program);
+  registerReset(program);
   registerTransfer(program);
   registerMember(program);
   registerKv(program);

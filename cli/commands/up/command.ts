@@ -1,6 +1,5 @@
 /** Flags and help of `keelson up`. */
-import type { Command } from 'commander';
-import type { ClusterOptions } from '../../../runtime/cluster/options';
+import { Option, type Command } from 'commander';
 import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import {
@@ -10,7 +9,8 @@ import {
   logOptions,
   retentionOptions,
 } from '../../flags/flags';
-import { host, nameList, port, replicaCount, wholeNumber } from '../../flags/parsers';
+import { fileList, host, nameList, port, replicaCount, wholeNumber } from '../../flags/parsers';
+import type { UpFlags } from './up';
 
 /** Adds `keelson up`. */
 export function registerUp(program: Command): void {
@@ -64,11 +64,12 @@ export function registerUp(program: Command): void {
         'Logs are in DIR/logs/. A second cluster needs its own directory and port:\n' +
         '  keelson up --data-dir other --port 0',
     )
-    .action(async (flags: ClusterOptions) => {
+    .action(async (flags: UpFlags) => {
       const { runUp } = require('./up') as typeof import('./up');
       await runUp(flags);
     });
   const shared = [
+    ...memoryOptions(),
     ...storageOptions(),
     ...accessOptions(),
     ...apiFeatureOptions(),
@@ -79,4 +80,18 @@ export function registerUp(program: Command): void {
   for (const option of shared) {
     command.addOption(option);
   }
+}
+
+function memoryOptions(): readonly Option[] {
+  const durable = [...storageOptions(), ...retentionOptions()].map((each) => each.attributeName());
+  return [
+    new Option(
+      '--memory',
+      'run one process that keeps its data in memory, for tests; enables keelson reset and fault',
+    ).conflicts(['replicas', 'apiservers', 'restart', ...durable]),
+    new Option(
+      '--manifests <path>',
+      'with --memory: file or folder to install at start, which resets keep; repeatable',
+    ).argParser(fileList),
+  ];
 }

@@ -1,21 +1,34 @@
 /** `keelson up`: runs a supervised cluster until a signal stops it. */
-import { describeFailure } from '../../../base/failure';
+import { CommandError, describeFailure } from '../../../base/failure';
 import { LineWriter } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import { onParentGone, onTerminalGone } from '../../../runtime/supervisor/child-channel';
+import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import { quoteForShell } from '../../output/shell';
 import { isDetached, reportStart, startDetached } from './detach';
+import { onStopRequest, stopHint } from './stopping';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
+/** The flags of the command. */
+export interface UpFlags extends MemoryClusterOptions {
+  readonly detach?: boolean;
+  readonly memory?: boolean;
+}
+
 /** Runs the cluster in this process, or with `--detach` in a background process. */
-export async function runUp(flags: ClusterOptions & { readonly detach?: boolean }): Promise<void> {
+export async function runUp(flags: UpFlags): Promise<void> {
+  if (flags.manifests !== undefined && flags.memory !== true) {
+    throw new CommandError(
+      '--manifests requires --memory. Use kubectl apply on a durable cluster.',
+    );
+  }
   if (flags.detach === true && !isDetached()) return startDetached(flags.dataDir);
   try {
-    await supervise(flags);
+    if (flags.memory !== true) await supervise(flags);
+    else await (require('./memory') as typeof import('./memory')).serveFromMemory(flags);
   } catch (error) {
     reportStart({ kind: 'failed', message: describeFailure(error) });
     throw error;
@@ -60,21 +73,9 @@ async function supervise(flags: ClusterOptions): Promise<void> {
   }
 }
 
-function onStopRequest(stop: () => void, outlivesParent: () => boolean): void {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, stop);
-  onTerminalGone(stop);
-  onParentGone(() => {
-    if (!outlivesParent()) stop();
-  });
-  // The IPC channel alone must not keep this process alive.
-  process.channel?.unref();
-}
-
 function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): Generator<string> {
   const seconds = (elapsedMs / 1000).toFixed(1);
-  const stop = isDetached()
-    ? `Run \`keelson down --data-dir ${quoteForShell(flags.dataDir)}\``
-    : 'Press Ctrl-C';
+  const stop = stopHint(flags.dataDir);
   yield `keelson ${packageVersion()}: cluster ${info.clusterId} in ${info.dataDir}`;
   for (const { name, addresses, pid } of info.processes) {
     yield `  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`;

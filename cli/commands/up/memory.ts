@@ -1,0 +1,45 @@
+/** `keelson up --memory`: serves from this process until a signal stops it. */
+import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../../../base/node';
+import { packageVersion } from '../../../base/node/package-info';
+import {
+  startMemoryCluster,
+  type MemoryClusterOptions,
+} from '../../../runtime/memory/memory-cluster';
+import { quoteForShell } from '../../output/shell';
+import { isDetached, reportStart } from './detach';
+import { onStopRequest, stopHint } from './stopping';
+
+const FLUSH_TIMEOUT_MS = 1_000;
+
+/** Prints the banner on standard output, and logs to standard error. */
+export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void> {
+  const clock = new RealClock();
+  const { logLevel: level, logFormat: format } = flags;
+  const describeDropped = (count: number): string => droppedLine(format, count);
+  const out = new LineWriter({ fd: 1, describeDropped });
+  const writer = new LineWriter({ fd: 2, describeDropped });
+  const logger = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
+  let outlivesParent = false;
+  const stopRequested = new Promise<void>((resolve) =>
+    onStopRequest(resolve, () => outlivesParent),
+  );
+  const server = await startMemoryCluster(flags, { clock, logger, random: systemRandom().random });
+  try {
+    for (const line of [
+      `keelson ${packageVersion()}: in memory, process ${process.pid}`,
+      `Ready in ${process.uptime().toFixed(1)} s. Kubernetes API: ${server.url}`,
+      `${stopHint(flags.dataDir)} to stop; data is not kept. For kubectl:`,
+      `export KUBECONFIG=${quoteForShell(server.kubeconfig)}`,
+    ]) {
+      out.write(line);
+      reportStart({ kind: 'line', line });
+    }
+    outlivesParent = isDetached();
+    reportStart({ kind: 'ready' });
+    await Promise.race([stopRequested, server.ended]);
+  } finally {
+    await server.close();
+    out.write('stopped');
+    await Promise.all([out.flush(FLUSH_TIMEOUT_MS), writer.flush(FLUSH_TIMEOUT_MS)]);
+  }
+}
