@@ -1,7 +1,7 @@
 /** Wires admission, resources, endpoints and filters into the request handler. */
-import { AdmissionChain } from './admission';
+import { assembleAdmission } from './api-server-admission';
 import { Aggregator } from './aggregation';
-import { builtinReviews, type Authorizer } from './auth';
+import { builtinReviews } from './auth';
 import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
 import type { Control } from './control';
@@ -28,7 +28,6 @@ import { customResourcesOf } from './crd/serving';
 import type { ApiServerLimits } from './limits';
 import type { Loopback } from './loopback';
 import type { ApiHandler, ApiRequest } from './machinery/api-handler';
-import { parameterReader } from './policy-parameters';
 import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registry';
 import type { BuiltinTypes } from './schema';
 import { routedResources, storeOptions, type Storages } from './served-resources';
@@ -58,7 +57,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
   const { definitions, types, limits, parts, storages, shutdown, requestMetrics } = assembly;
   const { clock, random, logger, kv } = options;
   const authorizer = options.authorizer(parts);
-  const admission = admissionChain(options, assembly, authorizer);
+  const { admission, enforcingConfigurations } = assembleAdmission(options, assembly, authorizer);
   const forStores = storeOptions({ admission, clock, random, limits, types });
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
   const resources = routedResources(definitions, storages, {
@@ -119,6 +118,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
       limits,
       authenticators,
       authorizer: assembly.control.observed(authorizer, 'request'),
+      slowCalls: parts.webhooks.slowCalls,
       interceptor: assembly.control,
       metrics: requestMetrics,
       types: assembly.types,
@@ -129,25 +129,11 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
       isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
       isKnown: (info) => router.isKnown(info),
     },
-    aggregator(options, assembly, { discovery, openapi }).before(router.handle),
+    aggregator(options, assembly, { discovery, openapi }).before(
+      enforcingConfigurations(router.handle),
+    ),
   );
   return (request) => shutdown.during(() => run(request));
-}
-
-function admissionChain(
-  options: ApiServerOptions,
-  assembly: Assembly,
-  authorizer: Authorizer,
-): AdmissionChain {
-  const { parts } = assembly;
-  const readParameters = parameterReader(assembly.loopback, assembly.resources);
-  const plugins = options.admissionPlugins({
-    ...parts,
-    authorizer: assembly.control.observed(authorizer, 'admission'),
-    readParameters,
-    resourceOfKind: (apiVersion, kind) => assembly.resources.ofKind(apiVersion, kind),
-  });
-  return new AdmissionChain(plugins, parts);
 }
 
 function aggregator(

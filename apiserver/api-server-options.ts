@@ -79,6 +79,8 @@ export interface ApiServerOptions {
   readonly serviceClusterIpRange?: string | undefined;
   /** Calls webhooks and aggregated API servers; without it they fail. The caller closes it. */
   readonly https?: HttpsClient | undefined;
+  /** Above 1, admission configurations are acknowledged once all servers enforce them. */
+  readonly apiserverCount?: number | undefined;
   /** Where Services run, each as `NAMESPACE/NAME=HOST:PORT`. */
   readonly serviceAddress?: readonly string[] | undefined;
   /** Serve reads without a watch cache, straight from the store; false by default. */

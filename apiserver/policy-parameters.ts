@@ -13,7 +13,9 @@ export function parameterReader(
   return async (kind, namespace) => {
     const resource = resources.ofKind(textAt(kind, 'apiVersion'), textAt(kind, 'kind'));
     if (resource === undefined) return undefined;
-    const path = collectionPath(resource, resource.isNamespaced ? namespace : '');
+    const [version = '', group = ''] = textAt(kind, 'apiVersion').split('/').reverse();
+    const served = { group, version, resource: resource.resource };
+    const path = collectionPath(served, resource.isNamespaced ? namespace : '');
     const query = { resourceVersion: '0' };
     const { signal } = new AbortController();
     const list = await loopback.send({ method: 'GET', path, query, signal });

@@ -1,9 +1,11 @@
 /** Admission (layer 6): the chain and its plugins. */
 export { AdmissionChain } from './chain';
+export { ADMISSION_GROUP, ConfigurationCache } from './dynamic/configurations';
 export { isInScope, usageOf, usersOf } from './limits';
+export type { AdmissionParts } from './parts';
 export type { AdmissionAttributes, AdmissionPlugin, AdmissionVersions } from './plugin';
 export { NamespaceLifecycle, type NamespaceReader } from './plugins/namespace-lifecycle';
 export { isNotReadyTaint } from './plugins/node-taint';
 export { PROTECTION_FINALIZERS } from './plugins/storage-protection';
 export { selectPlugins, type PluginSelection } from './plugin-names';
-export { standardPlugins, type AdmissionParts } from './standard-plugins';
+export { standardPlugins } from './standard-plugins';

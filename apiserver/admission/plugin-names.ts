@@ -44,10 +44,10 @@ const PLUGINS = {
   NodeDeclaredFeatureValidator: 'default',
   JobValidation: 'inactive',
   PodResizeValidator: 'default',
-  MutatingAdmissionPolicy: 'unsupported',
-  MutatingAdmissionWebhook: 'unsupported',
+  MutatingAdmissionPolicy: 'default',
+  MutatingAdmissionWebhook: 'default',
   ValidatingAdmissionPolicy: 'default',
-  ValidatingAdmissionWebhook: 'unsupported',
+  ValidatingAdmissionWebhook: 'default',
   ResourceQuota: 'default',
   AlwaysDeny: 'unsupported',
 } as const;

@@ -1,12 +1,9 @@
 /** Builds the admission plugins of a server (K74). */
-import type { Clock } from '../../base/ports/clock';
-import type { Random } from '../../base/ports/random';
-import type { Authorizer } from '../auth';
-import type { GroupResource } from '../machinery/object';
 import type { Storage } from '../storage';
+import { dynamicPlugins } from './dynamic/plugins';
+import type { AdmissionParts } from './parts';
 import type { AdmissionPlugin } from './plugin';
 import { selectPlugins, type PluginName, type PluginSelection } from './plugin-names';
-import { AdmissionPolicies, type ParameterReader } from './plugins/admission-policies';
 import {
   certificateContent,
   certificateSubjectRestriction,
@@ -25,7 +22,7 @@ import { LimitRanger } from './plugins/limit-ranger';
 import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
 import { nodeDeclaredFeatureValidator } from './plugins/node-features';
 import { taintNodesByCondition } from './plugins/node-taint';
-import { OwnerPermissions, type KindResolver } from './plugins/owner-permissions';
+import { OwnerPermissions } from './plugins/owner-permissions';
 import { podResizeValidator } from './plugins/pod-resize';
 import { PodSecurity } from './plugins/pod-security';
 import { podTopologyLabels } from './plugins/pod-topology-labels';
@@ -35,16 +32,6 @@ import { ResourceQuota } from './plugins/resource-quota';
 import { RuntimeClass } from './plugins/runtime-class';
 import { ServiceAccount } from './plugins/service-account';
 import { storageObjectInUseProtection } from './plugins/storage-protection';
-
-/** What the plugins use of the server they are part of. */
-export interface AdmissionParts {
-  readonly storageOf: (resource: GroupResource) => Storage;
-  readonly authorizer: Authorizer;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly readParameters: ParameterReader;
-  readonly resourceOfKind: KindResolver;
-}
 
 /** The server's dependencies, plus those that need Node. */
 export interface StandardPluginsParts extends AdmissionParts {
@@ -96,12 +83,7 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     PodTopologyLabels: podTopologyLabels(storage('nodes')),
     NodeDeclaredFeatureValidator: nodeDeclaredFeatureValidator(storage('nodes')),
     PodResizeValidator: podResizeValidator(storage('nodes')),
-    ValidatingAdmissionPolicy: new AdmissionPolicies({
-      policies: storage('validatingadmissionpolicies', 'admissionregistration.k8s.io'),
-      bindings: storage('validatingadmissionpolicybindings', 'admissionregistration.k8s.io'),
-      namespaces,
-      readParameters: parts.readParameters,
-    }),
+    ...dynamicPlugins(parts),
     ResourceQuota: new ResourceQuota({ quotas: storage('resourcequotas'), clock }),
   };
 }

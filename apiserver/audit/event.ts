@@ -27,7 +27,9 @@ export interface AuditFacts {
 
 /** The line, without its end. */
 export function auditEventLine(facts: AuditFacts, decision: AuditDecision): string {
-  const { attributes, impersonatedUser, requestObject, responseObject, annotations } = facts;
+  const { attributes, impersonatedUser, requestObject, responseObject } = facts;
+  const annotations =
+    decision.level === 'Metadata' ? withoutPatches(facts.annotations) : facts.annotations;
   const shown = (object: Json | undefined): Json | undefined =>
     decision.omitManagedFields && object !== undefined ? withoutManagedFields(object) : object;
   return stringifyJson({
@@ -50,6 +52,14 @@ export function auditEventLine(facts: AuditFacts, decision: AuditDecision): stri
     stageTimestamp: formatMicroTime(facts.stageMs),
     annotations: Object.keys(annotations).length === 0 ? undefined : annotations,
   });
+}
+
+/** A webhook's patch can hold the data of a Secret, which the Metadata level must not log. */
+function withoutPatches(annotations: JsonObject): JsonObject {
+  const entries = Object.entries(annotations);
+  return Object.fromEntries(
+    entries.filter(([key]) => !key.startsWith('patch.webhook.admission.k8s.io/')),
+  );
 }
 
 function userOf({ name, uid, groups, extra }: UserInfo): JsonObject {

@@ -32,7 +32,11 @@ export { rbacAuthorizer, type RbacAuthorizerParts } from './rbac-storage';
 export { changeFor, type Change } from './reconciliation';
 export { builtinReviews, type Review, type ReviewParts } from './reviews';
 export { ServiceAccountAuthenticator } from './service-account-authenticator';
-export { parseServiceAccountUser } from './service-account-name';
+export {
+  parseServiceAccountUser,
+  serviceAccountGroups,
+  serviceAccountUser,
+} from './service-account-name';
 export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './service-account-tokens';
 export { WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';

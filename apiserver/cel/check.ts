@@ -3,6 +3,7 @@
  * must be there, and types must fit as far as they are known. What passes can still fail with a
  * value; what does not exist is refused here and never ignored.
  */
+import { patchTypeNamed } from './admission-scope';
 import { callFunction, callOf, isFunction, overloadsFor } from './functions';
 import { ExpressionError, macroOf, type Dialect, type Macro, type Node } from './syntax';
 import { accepts, common, dyn, typeNamed, typeText, type Type } from './cel-type';
@@ -112,6 +113,8 @@ function judge(node: Node, scope: Scope): Type {
       const values = node.args.map(([, value]) => value);
       return typeNamed('map', keys, commonType(values, scope));
     }
+    case 'struct':
+      return structType(node, scope);
     case '?:': {
       const [condition, yes, no] = node.args;
       const types = [condition, yes, no].map((each) => typeOf(each, scope));
@@ -154,7 +157,30 @@ function literalType(node: Node & { readonly op: 'value' }): Type {
 function nameType(name: string, node: Node, scope: Scope): Type {
   const type = scope.names.get(name) ?? (typeNames.includes(name) ? typeNamed('type') : undefined);
   if (type !== undefined) return type;
-  throw new ExpressionError(`undeclared reference to '${name}' (in container '')`, node.start);
+  throw undeclared(name, node);
+}
+
+function undeclared(name: string, node: Node): ExpressionError {
+  return new ExpressionError(`undeclared reference to '${name}' (in container '')`, node.start);
+}
+
+function hasPatchTypes({ names }: Scope): boolean {
+  return names.get('JSONPatch')?.name === 'type';
+}
+
+function structType(node: Node & { readonly op: 'struct' }, scope: Scope): Type {
+  const [typeName, fields] = node.args;
+  const type = hasPatchTypes(scope) ? patchTypeNamed(typeName) : undefined;
+  if (type === undefined) throw undeclared(typeName, node);
+  for (const [name, value, isOptional] of fields) {
+    const declared = fieldType(type, name, value);
+    const wanted = isOptional ? typeNamed('optional', declared) : declared;
+    const given = typeOf(value, scope);
+    if (fits(scope, wanted, given)) continue;
+    const expected = `expected type of field '${name}' is '${typeText(wanted)}'`;
+    throw new ExpressionError(`${expected} but provided type is '${typeText(given)}'`, value.start);
+  }
+  return type;
 }
 
 function fieldType(type: Type, name: string, node: Node): Type {
@@ -163,6 +189,7 @@ function fieldType(type: Type, name: string, node: Node): Type {
   if (type.name === 'map') return second;
   if (type.name === 'optional') return typeNamed('optional', fieldType(first, name, node));
   if (type.fields === undefined) {
+    if (patchTypeNamed(type.name) !== undefined) return dyn;
     const text = `type '${typeText(type)}' does not support field selection`;
     throw new ExpressionError(text, node.start);
   }
@@ -229,6 +256,7 @@ function callType(node: Node, scope: Scope): Type {
     typeOf(field, scope);
     return bool;
   }
+  if (name === 'jsonpatch.escapeKey' && !hasPatchTypes(scope)) throw undeclared('jsonpatch', node);
   const inside = name === '.format' ? { ...scope, isMixed: true } : scope;
   const types = args.map((arg) => typeOf(arg, inside));
   const result = functionType(name, types, node);
@@ -253,10 +281,7 @@ function checkLiteral(name: string, args: readonly Node[]): void {
 }
 
 function functionType(name: string, types: readonly Type[], node: Node): Type {
-  if (!isFunction(name)) {
-    const text = `undeclared reference to '${name.replace(/^\./, '')}' (in container '')`;
-    throw new ExpressionError(text, node.start);
-  }
+  if (!isFunction(name)) throw undeclared(name.replace(/^\./, ''), node);
   const results = overloadsFor(name, types).map(({ result }) => result);
   if (results.length === 0) throw mismatch(name.replace(/^\./, ''), types, node);
   return results.reduce((all, each) => common(all, each));

@@ -5,7 +5,7 @@
 import { typeNames } from './check';
 import { callFunction, callOf } from './functions';
 import { sortBy } from './library/lists';
-import { macroOf, type Macro, type Node } from './syntax';
+import { macroOf, type FieldInitializer, type Macro, type Node } from './syntax';
 import {
   equals,
   EvaluationError,
@@ -69,6 +69,8 @@ export class Evaluator {
         return mapOf(
           node.args.map(([key, value]) => [this.evaluate(key, scope), this.evaluate(value, scope)]),
         );
+      case 'struct':
+        return this.#construct(...node.args, scope);
       case '?:':
         return this.evaluate(node.args[this.#truth(node.args[0], scope) ? 1 : 2], scope);
       case '&&':
@@ -86,6 +88,15 @@ export class Evaluator {
         return this.#operate(node.op, this.evaluate(left, scope), this.evaluate(right, scope));
       }
     }
+  }
+
+  #construct(typeName: string, fields: readonly FieldInitializer[], scope: Scope): CelValue {
+    const entries = fields.flatMap(([name, node, isOptional]): CelEntry[] => {
+      const given = this.evaluate(node, scope);
+      const value = isOptional ? optionalValue(given) : given;
+      return value === undefined ? [] : [[name, value]];
+    });
+    return { typeName, ...mapOf(entries) };
   }
 
   #truth(node: Node, scope: Scope): boolean {
@@ -241,6 +252,9 @@ function itemOf(list: CelList, index: CelValue): CelValue | undefined {
 
 function fieldOf(container: CelValue, key: CelValue): CelValue | undefined {
   if (isMap(container)) return container.get(key);
+  if (key === 'requestResource' && container instanceof Object && key in container) {
+    return container.requestResource;
+  }
   throw new EvaluationError(`no such overload: ${kindOf(container)} has no fields`);
 }
 

@@ -3,6 +3,7 @@
  * go by it before anything runs, and calls choose by it among functions of one name.
  */
 import { addressFunctions } from './library/addresses';
+import { authorizerFunctions } from './library/authorizer';
 import { formatFunctions } from './library/formats';
 import { listFunctions } from './library/lists';
 import { operators } from './library/operators';
@@ -44,6 +45,7 @@ for (const library of [
   ...[operators, standardFunctions, optionalFunctions, stringFunctions, patternFunctions],
   ...[listFunctions, timeFunctions, quantityFunctions, urlFunctions, addressFunctions],
   ...[versionFunctions, formatFunctions],
+  authorizerFunctions,
 ]) {
   for (const [text, run] of Object.entries(library)) {
     const signature = parseSignature(text);

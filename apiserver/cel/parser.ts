@@ -17,6 +17,7 @@ import {
   RESERVED_WORDS,
   type BinaryOperator,
   type Dialect,
+  type FieldInitializer,
   type Node,
 } from './syntax';
 
@@ -139,8 +140,26 @@ class Parser {
         const op = this.#accept('?') ? '[?]' : '[]';
         node = { op, args: [node, this.#expression()], start };
         this.#expect(']');
+      } else if (this.#is('{')) {
+        const typeName = qualifiedName(node);
+        if (typeName === undefined) return node;
+        this.#advance();
+        node = { op: 'struct', args: [typeName, this.#items('}', () => this.#field())], start };
       } else return node;
     }
+  }
+
+  #field(): FieldInitializer {
+    const isOptional = this.#accept('?');
+    const name = this.#name();
+    this.#expect(':');
+    return [name, this.#expression(), isOptional];
+  }
+
+  #element(): Node {
+    if (!this.#is('?')) return this.#expression();
+    const message = 'optional elements in literals are not supported by keelson';
+    throw new ExpressionError(message, this.#token.start);
   }
 
   #selection(object: Node, start: number): Node {
@@ -160,7 +179,7 @@ class Parser {
     if (isNumber(this.#token) || this.#is('-')) return { op: 'value', args: this.#number(), start };
     if (kind === 'name' || this.#accept('.')) return this.#nameOrCall(start);
     if (this.#accept('[')) {
-      return { op: 'list', args: this.#items(']', () => this.#expression()), start };
+      return { op: 'list', args: this.#items(']', () => this.#element()), start };
     }
     if (this.#accept('{')) return { op: 'map', args: this.#items('}', () => this.#entry()), start };
     if (!this.#accept('(')) throw this.#unexpected('an operand');
@@ -193,7 +212,7 @@ class Parser {
   }
 
   #entry(): readonly [Node, Node] {
-    const key = this.#expression();
+    const key = this.#element();
     this.#expect(':');
     return [key, this.#expression()];
   }
@@ -210,10 +229,6 @@ class Parser {
       allowsLastComma && this.#is(',') && this.#peek().text === close;
     while (!this.#is(close) && !isAtLastComma()) {
       if (items.length > 0) this.#expect(',');
-      if (this.#is('?')) {
-        const message = 'optional elements in literals are not supported by keelson';
-        throw new ExpressionError(message, this.#token.start);
-      }
       items.push(read());
     }
     this.#accept(',');
@@ -285,4 +300,12 @@ function isProtobufPackage(node: Node): boolean {
   if (node.op !== '.') return false;
   const [parent, name] = node.args;
   return parent.op === 'id' && parent.args === 'google' && name === 'protobuf';
+}
+
+/** The text of `a.b.c`; undefined for any other expression. */
+function qualifiedName(node: Node): string | undefined {
+  let suffix = '';
+  let rest = node;
+  for (; rest.op === '.'; rest = rest.args[0]) suffix = `.${rest.args[1]}${suffix}`;
+  return rest.op === 'id' ? rest.args + suffix : undefined;
 }

@@ -25,11 +25,15 @@ export type Node =
   | NodeOf<'[]' | '[?]', readonly [container: Node, key: Node]>
   | NodeOf<'list', readonly Node[]>
   | NodeOf<'map', readonly (readonly [key: Node, value: Node])[]>
+  | NodeOf<'struct', readonly [typeName: string, fields: readonly FieldInitializer[]]>
   | NodeOf<'?:', readonly [condition: Node, whenTrue: Node, whenFalse: Node]>
   | NodeOf<'call', readonly [name: string, args: readonly Node[]]>
   | NodeOf<'rcall', readonly [name: string, receiver: Node, args: readonly Node[]]>
   | NodeOf<'!_' | '-_', Node>
   | NodeOf<BinaryOperator, readonly [left: Node, right: Node]>;
+
+/** `name: value` in a constructor, or `?name: value` with an optional value. */
+export type FieldInitializer = readonly [name: string, value: Node, isOptional: boolean];
 
 /** Words that cannot name a variable or a function. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set([

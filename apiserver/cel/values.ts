@@ -19,6 +19,8 @@ export type CelValue =
   | SemanticVersion
   | TextFormat
   | TypeName
+  | AccessCheck
+  | AccessDecision
   | Optional;
 
 /** A list. */
@@ -27,6 +29,8 @@ export type CelList = readonly CelValue[];
 /** A map, or an object of a schema. */
 export interface CelMap {
   readonly kind: 'map';
+  /** Set if a constructor such as `Object.spec{}` made it. */
+  readonly typeName?: string;
   readonly keys: readonly CelValue[];
   get(key: CelValue): CelValue | undefined;
 }
@@ -89,6 +93,35 @@ export type TextFormat = Parsed<'format'>;
 export interface TypeName {
   readonly kind: 'type';
   readonly name: string;
+}
+
+/** What an authorization check is about: a path or a resource. */
+export interface AccessQuery {
+  /** Checked in place of the request's user. */
+  readonly serviceAccount?: { readonly namespace: string; readonly name: string };
+  readonly path?: string;
+  readonly group?: string;
+  readonly resource?: string;
+  readonly subresource?: string;
+  readonly namespace?: string;
+  readonly name?: string;
+}
+
+/** `authorizer`, or a check that is being built from it. */
+export interface AccessCheck {
+  readonly kind: 'Authorizer' | 'PathCheck' | 'GroupCheck' | 'ResourceCheck';
+  readonly query: AccessQuery;
+  readonly decide: (query: AccessQuery, verb: string) => AccessDecision;
+  readonly requestResource?: AccessCheck;
+}
+
+/** The result of an authorization check. */
+export interface AccessDecision {
+  readonly kind: 'Decision';
+  readonly isAllowed: boolean;
+  readonly reason: string;
+  /** Empty unless the authorizer failed. */
+  readonly error: string;
 }
 
 /** A value that may be missing. */

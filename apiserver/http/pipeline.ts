@@ -29,7 +29,7 @@ import { audited, type AuditLog } from './filters/audit-stage';
 import { authorizationAttributes, demand, refusal } from './filters/authorization';
 import { acceptsGzip, compressed } from './filters/compress';
 import { isProbe } from './endpoints/health';
-import { InFlight } from './filters/in-flight';
+import { InFlight, type InFlightParts } from './filters/in-flight';
 import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -40,7 +40,7 @@ import { StorePatience } from './filters/store-patience';
 import { Warnings } from './encoding/warnings';
 
 /** What the stages are made of. */
-export interface PipelineParts {
+export interface PipelineParts extends InFlightParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

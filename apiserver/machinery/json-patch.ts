@@ -43,7 +43,13 @@ export type JsonPatchParseResult =
 /** What applying a patch gave; the message says which operation failed and why. */
 export type PatchResult =
   | { readonly kind: 'patched'; readonly value: Json }
-  | { readonly kind: 'failed'; readonly message: string };
+  | {
+      readonly kind: 'failed';
+      readonly message: string;
+      readonly op: JsonPatchOperation['op'];
+      readonly path: string;
+      readonly problem: string;
+    };
 
 /** Checks the body of a patch. */
 export function parseJsonPatch(body: Json): JsonPatchParseResult {
@@ -101,7 +107,7 @@ export function applyJsonPatch(
       if (!(error instanceof PatchFailure)) throw error;
       const path = operation.path.map((step) => `/${escapeStep(step)}`).join('');
       const message = `${operation.op} operation does not apply at "${path}": ${error.message}`;
-      return { kind: 'failed', message };
+      return { kind: 'failed', message, op: operation.op, path, problem: error.message };
     }
   }
   return { kind: 'patched', value: draft.value };

@@ -4,7 +4,8 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { createAuthority, issueCertificate, RealClock } from '../../base/node';
+import { createAuthority, issueCertificate, NodeHttpsClient, RealClock } from '../../base/node';
+import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
 import type { JsonObject } from '../machinery/object';
 
 /** A request that the server received. */
@@ -34,6 +35,20 @@ export interface WebhookServerOptions {
   readonly clientCa?: string;
 }
 
+const openPorts = new Set<number>();
+
+/** A client that reaches only this process's `WebhookServer`s, whatever a test has stored. */
+export function confinedHttpsClient(): HttpsClient {
+  const client = new NodeHttpsClient();
+  return {
+    request: (request) =>
+      request.host === '127.0.0.1' && openPorts.has(request.port)
+        ? client.request(request)
+        : Promise.reject(new HttpsError('transport', 'not a server of this test')),
+    close: () => client.close(),
+  };
+}
+
 /** A running server with a CA of its own. */
 export class WebhookServer {
   readonly port: number;
@@ -50,6 +65,7 @@ export class WebhookServer {
   private constructor(server: Server, ca: string, leaf: string) {
     this.#server = server;
     this.port = (server.address() as AddressInfo).port;
+    openPorts.add(this.port);
     this.caBundle = btoa(ca);
     this.leafBundle = btoa(leaf);
     server.on('secureConnection', () => this.connectionCount++);
@@ -100,6 +116,7 @@ export class WebhookServer {
   }
 
   async close(): Promise<void> {
+    openPorts.delete(this.port);
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.#server.closeAllConnections();
     await closed;

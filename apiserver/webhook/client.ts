@@ -11,6 +11,7 @@ import type { JsonObject } from '../machinery/object';
 import { isApiError, quoted } from '../machinery/status';
 import { decodeResponse, WebhookError, type WholeResponse } from './response';
 import type { ServiceResolver } from './service-resolver';
+import { SlowCalls } from './slow-calls';
 import { targetOf, type Target } from './target';
 
 /** One call of a webhook. */
@@ -48,16 +49,19 @@ const DEADLINE_EXCEEDED = new Error('context deadline exceeded');
 
 /** Calls admission and conversion webhooks. */
 export class WebhookClient {
+  readonly slowCalls: SlowCalls;
   readonly #dependencies: Dependencies;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
+    this.slowCalls = new SlowCalls(dependencies.clock);
   }
 
-  /** Returns the object that the webhook responds with. Rejects with a `WebhookError`. */
+  /** Returns the webhook's response. Rejects with a `WebhookError`, or a 429 if overloaded. */
   async post(call: WebhookCall): Promise<JsonObject> {
     const { body, timeoutSeconds, signal } = call;
     const target = targetOf(call.clientConfig);
+    const endCall = this.slowCalls.begin(urlOf({ target, path: target.path }), signal);
     const controller = new AbortController();
     const abort = (): void => controller.abort(ABORTED);
     if (signal?.aborted === true) abort();
@@ -75,6 +79,7 @@ export class WebhookClient {
       });
       return decodeResponse(response);
     } finally {
+      endCall();
       cancelTimeout();
       signal?.removeEventListener('abort', abort);
     }
@@ -149,7 +154,7 @@ export class WebhookClient {
   }
 }
 
-function urlOf({ target, path }: Attempt): string {
+function urlOf({ target, path }: Pick<Attempt, 'target' | 'path'>): string {
   return `https://${target.authority}${path}`;
 }
 

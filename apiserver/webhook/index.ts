@@ -1,6 +1,7 @@
 /** Calls from the API server to webhooks and Services (layer 5). */
 export { WebhookClient, type WebhookCall } from './client';
-export { WebhookError } from './response';
+export { goJsonType, WebhookError } from './response';
 export { parseServiceAddresses, type Endpoint } from './service-addresses';
 export { ServiceResolver, serviceHostName, type ServiceReference } from './service-resolver';
+export type { SlowCalls } from './slow-calls';
 export { decodeCaBundle } from './target';

@@ -13,7 +13,10 @@ export class WebhookError extends Error {
 
   constructor(
     message: string,
-    options: ErrorOptions & { statusCode?: number; isClientConfigInvalid?: boolean } = {},
+    options: ErrorOptions & {
+      statusCode?: number | undefined;
+      isClientConfigInvalid?: boolean;
+    } = {},
   ) {
     super(message, options);
     this.statusCode = options.statusCode;

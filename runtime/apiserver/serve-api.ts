@@ -53,6 +53,7 @@ export interface ServeApiOptions
   readonly advertise?: string;
   readonly tokenFile?: string;
   readonly cache: boolean;
+  readonly apiserverCount?: number;
   /** See {@link ApiServerOptions.emptyNamespaces}. */
   readonly emptyNamespaces?: boolean;
 }
@@ -165,6 +166,7 @@ function apiServerOptions(
     controllers: selectControllers(options.controllers ?? ['*']),
     serviceClusterIpRange: options.serviceClusterIpRange,
     https,
+    apiserverCount: options.apiserverCount,
     serviceAddress: options.serviceAddress,
     frontProxy: openFrontProxy(options, frontProxy, reloader),
     emptyNamespaces: options.emptyNamespaces,

@@ -51,6 +51,7 @@ export function apiServerSpec(
   return processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
     const settings = [...accessArguments(options), ...apiFeatureArguments(options)];
+    settings.push('--apiserver-count', String(options.apiservers));
     return ['--name', name, '--listen', listen, ...storage, ...tokens, ...settings, ...files];
   });
 }

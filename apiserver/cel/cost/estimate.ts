@@ -68,6 +68,8 @@ class Estimator {
         const values = parts(node.args.map(([, value]) => value));
         return this.#literal(node, MAP_COST + total(keys), values);
       }
+      case 'struct':
+        return this.#literal(node, MAP_COST, parts(node.args[1].map(([, value]) => value)));
       case '?:':
         return this.#choice(node, parts(node.args));
       case '&&':

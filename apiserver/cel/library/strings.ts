@@ -88,6 +88,8 @@ const upper = (text: string): string => text.replace(/[a-z]+/g, (part) => part.t
 
 /** The functions. */
 export const stringFunctions: Library = {
+  'jsonpatch::escapeKey(string): string': (key: string) =>
+    key.replaceAll('~', '~0').replaceAll('/', '~1'),
   'string.contains(string): bool': (text: string, part: string) => text.includes(part),
   'string.startsWith(string): bool': (text: string, part: string) => text.startsWith(part),
   'string.endsWith(string): bool': (text: string, part: string) => text.endsWith(part),

@@ -9,6 +9,7 @@ import type { Gauge } from '../../../base/metrics';
 import { WELL_KNOWN } from '../../auth';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
+import type { SlowCalls } from '../../webhook';
 import { FairSeats } from './fair-seats';
 import { flowLabels, flowMetrics, type FlowMetrics } from './flow-metrics';
 import { isProbe } from '../endpoints/health';
@@ -27,16 +28,19 @@ export interface InFlightParts {
   readonly clock: Clock;
   readonly limits: ApiServerLimits;
   readonly metrics: ApiMetrics;
+  readonly slowCalls?: SlowCalls;
 }
 
 /** The requests in flight of one API server. */
 export class InFlight {
   readonly #clock: Clock;
   readonly #metrics: FlowMetrics;
+  readonly #slowCalls: SlowCalls | undefined;
   readonly #seats: Readonly<Record<(typeof KINDS)[number], FairSeats>>;
 
-  constructor({ clock, limits, metrics }: InFlightParts) {
+  constructor({ clock, limits, metrics, slowCalls }: InFlightParts) {
     this.#clock = clock;
+    this.#slowCalls = slowCalls;
     this.#metrics = flowMetrics(metrics.registry);
     const queues = {
       clock,
@@ -77,11 +81,18 @@ export class InFlight {
       return textResponse(429, text, { 'retry-after': '1' });
     }
     this.#metrics.dispatched.increment(labels);
+    let isHeld = true;
+    const release = (): void => {
+      if (isHeld) seating.release();
+      isHeld = false;
+    };
+    const forget = this.#slowCalls?.hold(signal, release);
     try {
       return await next(context);
     } finally {
       this.#metrics.executions.observe(labels, (this.#clock.monotonicMs() - seatedMs) / 1000);
-      seating.release();
+      forget?.();
+      release();
     }
   }
 }

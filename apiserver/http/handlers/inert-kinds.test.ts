@@ -6,24 +6,10 @@ import { packageRoot } from '../../../base/node/package-info';
 import { startTestApi, type TestBody } from '../../testing/test-api';
 import { INERT_KINDS } from './inert-kinds';
 
-const ADMISSION = 'admissionregistration.k8s.io';
 const FLOW = 'flowcontrol.apiserver.k8s.io';
-
-const rules = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] };
-const matchConstraints = { resourceRules: [rules] };
-const applyConfiguration = { expression: 'Object{}' };
 
 /** An object of each kind, without its name where any will do. */
 const OBJECTS: Readonly<Record<string, TestBody>> = {
-  [`${ADMISSION}/mutatingwebhookconfigurations`]: { webhooks: [] },
-  [`${ADMISSION}/validatingwebhookconfigurations`]: { webhooks: [] },
-  [`${ADMISSION}/mutatingadmissionpolicies`]: {
-    spec: {
-      ...{ matchConstraints, failurePolicy: 'Fail', reinvocationPolicy: 'Never' },
-      mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration }],
-    },
-  },
-  [`${ADMISSION}/mutatingadmissionpolicybindings`]: { spec: { policyName: 'p' } },
   [`${FLOW}/flowschemas`]: {
     spec: { priorityLevelConfiguration: { name: 'p' }, matchingPrecedence: 100 },
   },

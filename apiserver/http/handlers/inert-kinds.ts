@@ -5,15 +5,10 @@
  */
 import type { GroupResource } from '../../machinery/object';
 
-const ADMISSION = 'no admission webhook or mutating policy is called';
 const FLOW = 'requests are queued per user only';
 
 /** By `group/resource`, with what does not happen. */
 export const INERT_KINDS: ReadonlyMap<string, string> = new Map([
-  ['admissionregistration.k8s.io/mutatingwebhookconfigurations', ADMISSION],
-  ['admissionregistration.k8s.io/validatingwebhookconfigurations', ADMISSION],
-  ['admissionregistration.k8s.io/mutatingadmissionpolicies', ADMISSION],
-  ['admissionregistration.k8s.io/mutatingadmissionpolicybindings', ADMISSION],
   ['flowcontrol.apiserver.k8s.io/flowschemas', FLOW],
   ['flowcontrol.apiserver.k8s.io/prioritylevelconfigurations', FLOW],
 ]);

@@ -6,7 +6,7 @@ import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import { accessOptions, DEFAULT_API_PORT, logOptions, storeOptions } from '../../flags/flags';
 import { frontProxyOptions } from '../../flags/front-proxy-flags';
-import { address, fileList, issuerUrl, memberName } from '../../flags/parsers';
+import { address, fileList, issuerUrl, memberName, wholeNumber } from '../../flags/parsers';
 
 /** What Kubernetes' own installer calls a cluster. */
 const DEFAULT_ISSUER = 'https://kubernetes.default.svc.cluster.local';
@@ -49,6 +49,12 @@ export function registerApiServer(program: Command): void {
       '--service-account-key-file <file>',
       'additional key that verifies service account tokens (PEM); repeatable',
       fileList,
+    )
+    .option(
+      '--apiserver-count <n>',
+      'API servers that share the store; above 1, a new webhook or policy applies on all at once',
+      wholeNumber(1, 1000),
+      1,
     )
     .option('--no-cache', 'disable the watch cache')
     .action(async (flags: StartApiServerOptions & LogOptions) => {

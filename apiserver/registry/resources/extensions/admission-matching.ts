@@ -1,4 +1,5 @@
 /** Which requests a webhook or policy applies to (k8s: admissionregistration/validation). */
+import type { AdmissionEnvironment } from '../../../cel';
 import { invalidField } from '../../../machinery/field-error';
 import { textAt, textsAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
@@ -16,7 +17,7 @@ import {
 } from '../validation/check';
 import { pathSegment, qualifiedName } from '../validation/formats';
 import { listThat, loneWildcard, uniqueItems } from '../validation/lists';
-import { celExpression, nonBlank, type ExpressionEnvironment } from './admission-expressions';
+import { celExpression, nonBlank } from './admission-expressions';
 
 /** A subresource must not follow a wildcard that covers it. */
 const coveredSubresources: Check = (value, at) => {
@@ -88,7 +89,7 @@ export const matchDefaults = fill.all(
 );
 
 /** Named CEL conditions. */
-export function matchConditions(environment: ExpressionEnvironment): Check {
+export function matchConditions(environment: AdmissionEnvironment): Check {
   const condition = fields({
     expression: nonBlank(celExpression(environment, 'bool')),
     name: required(qualifiedName),

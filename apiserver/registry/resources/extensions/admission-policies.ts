@@ -1,5 +1,5 @@
 /** Validating and mutating admission policies (k8s: admissionregistration/validation). */
-import { dyn, RESERVED_WORDS, type Type } from '../../../cel';
+import { dyn, RESERVED_WORDS, type AdmissionEnvironment, type Type } from '../../../cel';
 import { requiredField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
@@ -25,7 +25,7 @@ import {
 import { conditions } from '../validation/conditions';
 import { qualifiedName } from '../validation/formats';
 import { listThat, uniqueBy } from '../validation/lists';
-import { celExpression, nonBlank, type ExpressionEnvironment } from './admission-expressions';
+import { celExpression, nonBlank } from './admission-expressions';
 import {
   matchConditions,
   matchDefaults,
@@ -57,7 +57,7 @@ const identifier = textThat(
 );
 
 /** Each variable sees those before it. */
-function variables(environment: ExpressionEnvironment): Check {
+function variables(environment: AdmissionEnvironment): Check {
   return (value, at) => {
     const earlier = new Map<string, Type>();
     const variable = fields({
@@ -79,7 +79,12 @@ function isDeclared(variable: Json): boolean {
   return textAt(variable, 'expression').trim() !== '';
 }
 
-function commonSpec(environment: ExpressionEnvironment): Check {
+function declaredVariables(spec: Json): ReadonlyMap<string, Type> {
+  const declared = listAt(spec, 'variables').filter(isDeclared);
+  return new Map(declared.map((item) => [textAt(item, 'name'), dyn]));
+}
+
+function commonSpec(environment: AdmissionEnvironment): Check {
   return fields({
     failurePolicy: oneOf('Fail', 'Ignore'),
     paramKind: fields({ apiVersion: required(apiVersion), kind: required(kind) }),
@@ -91,10 +96,13 @@ function commonSpec(environment: ExpressionEnvironment): Check {
 
 const notWhiteSpace = textThat((value) => value.trim() !== '', 'must be non-empty if specified');
 
-function validation(environment: ExpressionEnvironment): Check {
+function validation(environment: AdmissionEnvironment): Check {
   return fields({
     expression: nonBlank(celExpression(environment, 'bool'), 'expression is not specified'),
-    messageExpression: untilError(notWhiteSpace, celExpression(environment, 'string')),
+    messageExpression: untilError(
+      notWhiteSpace,
+      celExpression({ ...environment, hasAuthorizer: false }, 'string'),
+    ),
     message: all(
       notWhiteSpace,
       textThat((message) => !/[\n\r]/.test(message.trim()), 'must not contain line breaks'),
@@ -108,7 +116,7 @@ const shortExpression: Check = (value, at) =>
     ? [requiredField(at, `must not exceed ${AUDIT_EXPRESSION_BYTES_MAX} bytes in length`)]
     : [];
 
-function auditAnnotations(policyName: string, environment: ExpressionEnvironment): Check {
+function auditAnnotations(policyName: string, environment: AdmissionEnvironment): Check {
   const annotation = fields({
     key: (key, at) => qualifiedName(`${policyName}/${textAt(key)}`, at),
     valueExpression: nonBlank(
@@ -130,12 +138,8 @@ const eitherList = required(
 
 const validatingPolicy = object((policy) => {
   const spec = objectAt(policy, 'spec');
-  const base = { hasParams: spec['paramKind'] !== undefined, isEvaluated: true };
-  const declared = listAt(spec, 'variables').filter(isDeclared);
-  const environment = {
-    ...base,
-    variables: new Map(declared.map((item) => [textAt(item, 'name'), dyn])),
-  };
+  const base = { hasParams: spec['paramKind'] !== undefined };
+  const environment = { ...base, variables: declaredVariables(spec) };
   const lists =
     isUnset(spec['validations']) && isUnset(spec['auditAnnotations'])
       ? { validations: eitherList, auditAnnotations: eitherList }
@@ -174,13 +178,12 @@ export const validatingPolicyRules: KindRules = {
   warnings: staticNameWarnings,
 };
 
-/** The expression is not compiled: keelson's CEL has no object constructors. */
-function patchOfType(type: string, field: string, other: string): Check {
+function patchOfType(type: string, field: string, other: string, expression: Check): Check {
   return when(
     ({ patchType }) => patchType === type,
     fields({
       [field]: required(
-        fields({ expression: nonBlank() }),
+        fields({ expression: nonBlank(expression) }),
         `must be specified when patchType is ${type}`,
       ),
       [other]: invalidIfSet(`must not be specified when patchType is ${type}`),
@@ -188,11 +191,15 @@ function patchOfType(type: string, field: string, other: string): Check {
   );
 }
 
-const mutation = all(
-  fields({ patchType: required(oneOf('ApplyConfiguration', 'JSONPatch')) }),
-  patchOfType('ApplyConfiguration', 'applyConfiguration', 'jsonPatch'),
-  patchOfType('JSONPatch', 'jsonPatch', 'applyConfiguration'),
-);
+function mutation(environment: AdmissionEnvironment): Check {
+  const configuration = celExpression(environment, 'Object');
+  const operations = celExpression(environment, 'list(JSONPatch)');
+  return all(
+    fields({ patchType: required(oneOf('ApplyConfiguration', 'JSONPatch')) }),
+    patchOfType('ApplyConfiguration', 'applyConfiguration', 'jsonPatch', configuration),
+    patchOfType('JSONPatch', 'jsonPatch', 'applyConfiguration', operations),
+  );
+}
 
 /** A deletion has no object to mutate. */
 export const mutableOperations = fields({
@@ -201,20 +208,20 @@ export const mutableOperations = fields({
   ),
 });
 
+const mutatingSpec = object((spec, at) => {
+  const base = { hasParams: spec['paramKind'] !== undefined };
+  const environment = { ...base, hasPatchTypes: true, variables: declaredVariables(spec) };
+  const own = fields({
+    matchConstraints: mutableOperations,
+    mutations: required(each(mutation(environment)), 'mutations must contain at least one item'),
+    reinvocationPolicy: required(oneOf('IfNeeded', 'Never')),
+  });
+  return all(commonSpec(base), own)(spec, at);
+});
+
 /** MutatingAdmissionPolicy. */
 export const mutatingPolicyRules: KindRules = {
   defaults,
-  check: fields({
-    spec: all(
-      object((spec, at) =>
-        commonSpec({ hasParams: spec['paramKind'] !== undefined, isEvaluated: false })(spec, at),
-      ),
-      fields({
-        matchConstraints: mutableOperations,
-        mutations: required(each(mutation), 'mutations must contain at least one item'),
-        reinvocationPolicy: required(oneOf('IfNeeded', 'Never')),
-      }),
-    ),
-  }),
+  check: fields({ spec: mutatingSpec }),
   warnings: staticNameWarnings,
 };

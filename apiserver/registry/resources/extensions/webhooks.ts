@@ -135,7 +135,7 @@ const webhook = all(
   fields({
     reinvocationPolicy: oneOf('IfNeeded', 'Never'),
     clientConfig,
-    matchConditions: matchConditions({ hasParams: false, isEvaluated: false }),
+    matchConditions: matchConditions({ hasParams: false }),
     admissionReviewVersions: required(reviewVersions, 'must specify one of v1, v1beta1'),
   }),
 );

@@ -1,0 +1,117 @@
+/** Evaluates the CEL expressions of webhooks and policies, within Kubernetes' cost limits. */
+import {
+  admissionScope,
+  compileExpression,
+  CostExceeded,
+  dyn,
+  EvaluationError,
+  Evaluator,
+  type CelMap,
+  type CelValue,
+  type Node,
+} from '../../cel';
+import { valueForRules } from '../../crd/schema';
+import { textAt } from '../../machinery/fields';
+import type { JsonObject } from '../../machinery/object';
+import { quoted } from '../../machinery/status';
+import { authorizerFor, withAccessChecks } from './access-checks';
+import type { AdmissionRequest, RequestView } from './request';
+
+const EXPRESSION_COST_MAX = 1_000_000;
+const POLICY_BUDGET = 10_000_000;
+const OUT_OF_BUDGET =
+  'validation failed due to running out of cost budget, no further validation rules will be run';
+
+/** What expressions see besides the request. */
+export interface ExpressionInputs {
+  readonly params?: JsonObject | undefined;
+  readonly namespaceObject?: JsonObject | undefined;
+  /** A policy's `spec.variables`. */
+  readonly variables?: readonly JsonObject[];
+}
+
+/** Expressions about one state of a write, which share variables and a budget. */
+export class Expressions {
+  readonly #scope = new Map<string, CelValue>();
+  #budget: number;
+
+  constructor(
+    request: AdmissionRequest,
+    view: RequestView,
+    { params, namespaceObject, variables = [] }: ExpressionInputs,
+    budget = POLICY_BUDGET,
+  ) {
+    this.#budget = budget;
+    const { object, oldObject } = view;
+    const described = { uid: '', ...request.describe(view) };
+    const values = { object, oldObject, request: described, params, namespaceObject };
+    for (const [name, value] of Object.entries(values)) {
+      this.#scope.set(name, valueForRules(value ?? null, undefined));
+    }
+    this.#scope.set('authorizer', authorizerFor(request));
+    this.#scope.set('variables', this.#lazyVariables(variables));
+  }
+
+  /** Returns the value, or an error whose message is for the client. */
+  async evaluate(text: string): Promise<CelValue | Error> {
+    const value = await withAccessChecks(() => this.#run(text));
+    if (this.#budget < 0) return new CostExceeded(OUT_OF_BUDGET);
+    if (!(value instanceof Error)) return value;
+    return new Error(`expression '${text}' resulted in error: ${value.message}`);
+  }
+
+  #run(text: string): CelValue | Error {
+    const node = this.#budget < 0 ? new CostExceeded(OUT_OF_BUDGET) : compile(text);
+    if (node instanceof Error) return node;
+    const evaluator = new Evaluator(EXPRESSION_COST_MAX);
+    let result: CelValue | Error;
+    try {
+      result = evaluator.evaluate(node, this.#scope);
+    } catch (error) {
+      if (!(error instanceof EvaluationError || error instanceof CostExceeded)) throw error;
+      result = error;
+    }
+    this.#budget -= EXPRESSION_COST_MAX - evaluator.left;
+    return result;
+  }
+
+  /** A variable is evaluated when it is first used, and only then can it fail. */
+  #lazyVariables(variables: readonly JsonObject[]): CelMap {
+    const texts = new Map(
+      variables.map((each) => [textAt(each, 'name'), textAt(each, 'expression')]),
+    );
+    const results = new Map<string, CelValue | Error>();
+    const get = (name: CelValue): CelValue | undefined => {
+      if (typeof name !== 'string' || !texts.has(name)) return undefined;
+      let result = results.get(name);
+      if (result === undefined) {
+        results.set(name, new Error('it refers to itself'));
+        try {
+          result = this.#run(texts.get(name) ?? '');
+        } finally {
+          results.delete(name);
+        }
+        results.set(name, result);
+      }
+      if (!(result instanceof Error)) return result;
+      const variable = `composited variable ${quoted(name)}`;
+      throw new EvaluationError(`${variable} fails to evaluate: ${result.message}`);
+    };
+    return { kind: 'map', keys: [...texts.keys()], get };
+  }
+}
+
+/** Which names an expression may use was checked when it was written. */
+const TYPES = admissionScope({ hasParams: true, hasPatchTypes: true }).set('variables', dyn);
+const COMPILED_MAX = 10_000;
+const compiled = new Map<string, Node | Error>();
+
+function compile(text: string): Node | Error {
+  const known = compiled.get(text);
+  if (known !== undefined) return known;
+  const checked = compileExpression(text, TYPES, 'stored');
+  const result = checked instanceof Error ? checked : checked.node;
+  if (compiled.size >= COMPILED_MAX) compiled.clear();
+  compiled.set(text, result);
+  return result;
+}
