@@ -33,6 +33,7 @@ const GATES_ENABLED_BY_1_36: readonly string[] = [
   'HostnameOverride',
   'ImageVolume',
   'MutableCSINodeAllocatableCount',
+  'MutatingAdmissionPolicy',
   'RelaxedServiceNameValidation',
   'ResourceHealthStatus',
   'StrictIPCIDRValidation',
@@ -44,7 +45,7 @@ const ALLOWED: readonly AllowedDifference[] = [
   // Against every version: deliberate differences and known gaps.
   {
     reason: 'keelson warns that it stores these kinds without acting on them',
-    caseName: /webhook|^apiservice|^flowschema|^prioritylevel|flow control/,
+    caseName: /^apiservice|^flowschema|^prioritylevel|flow control/,
     aspects: ['warnings'],
     at: /are stored but have no effect in keelson/,
   },

@@ -6,7 +6,7 @@ import type { Outcome } from './normalise';
 import { SETUP_FAILED } from './play';
 
 /** What differs. `wording`, the text of an error or a column's description, never fails a run. */
-export type Aspect = 'code' | 'body' | 'warnings' | 'causes' | 'wording';
+export type Aspect = 'code' | 'body' | 'warnings' | 'causes' | 'calls' | 'wording';
 
 /** One difference. */
 export interface Difference {
@@ -34,6 +34,16 @@ export function compare(keelson: Outcome, reference: Outcome): readonly Differen
     ...compareJson(statusFacts(keelson), statusFacts(reference), ''),
     ...compareMaps('causes', causesOf(keelson), causesOf(reference)),
   ];
+}
+
+/** The differences in what webhooks received. */
+export function compareCalls(
+  keelson: Outcome,
+  reference: Outcome,
+  normalise = (calls: Json): Json => calls,
+): readonly Difference[] {
+  const differences = compareJson(normalise(keelson.calls), normalise(reference.calls), '');
+  return differences.map((difference) => ({ ...difference, aspect: 'calls' }));
 }
 
 function summary({ code, body }: Outcome): string {

@@ -10,6 +10,7 @@ import { normalise } from './normalise';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups } from './report';
 import { isUnexplained, runSuites } from './run';
+import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
 import { referenceVersion } from './servers/reference';
 
@@ -68,7 +69,7 @@ t.test('keelson responds as kube-apiserver does', { skip: skip ?? false }, async
   const samples = await loadSamples(keelson);
   const chosen = isLongRun ? samples : samples.filter((_, i) => i % 6 === 0);
   const suites = sweep(chosen, 'test', isLongRun ? 10_000 : 500);
-  const results = await runSuites(suites, keelson, reference);
+  const results = await runSuites([...suites, ...(isLongRun ? SCENARIOS : [])], keelson, reference);
   t.same(describeGroups(results, isUnexplained), []);
   const rejected = results.filter(({ isRejected }) => isRejected).length / results.length;
   t.ok(rejected > 0.2 && rejected < 0.8, 'the cases are a mix of valid and invalid');

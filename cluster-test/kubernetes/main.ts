@@ -10,12 +10,13 @@ import { sweep } from './cases/sweep';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
 import { isUnexplained, runSuites, type Finding } from './run';
+import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
 import { referenceVersion } from './servers/reference';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
-  --cases N        number of cases (10000); lifecycles and verdicts always run
+  --cases N        number of cases (10000); lifecycles, verdicts and scenarios always run
   --seed S         selects the mutations and their verbs (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
@@ -78,9 +79,10 @@ async function main(): Promise<number> {
   const keelson = await startKeelson();
   try {
     const samples = select(await loadSamples(keelson), options.resource);
+    const scenarios = options.resource === undefined ? SCENARIOS : [];
     const suites =
       options.replay === undefined
-        ? sweep(samples, options.seed, Number(options.cases))
+        ? [...sweep(samples, options.seed, Number(options.cases)), ...scenarios]
         : readCases(options.replay);
     const matching = suites.map((suite) => ({
       ...suite,

@@ -9,6 +9,7 @@ export interface Outcome {
   readonly code: number;
   readonly warnings: readonly string[];
   readonly body: Json;
+  readonly calls: Json;
 }
 
 /** Masked unless the case itself sent the value. Times in samples lie before 2025. */
@@ -48,10 +49,11 @@ export function normalise(responses: readonly Response[], sent: string): readonl
         rest.replace(pattern, (hit) => (sent.includes(hit) ? hit : label)),
       text,
     );
-  return responses.map(({ code, warnings, text }) => ({
+  return responses.map(({ code, warnings, text, calls = '[]' }) => ({
     code,
     warnings: warnings.map(mask).sort(),
     body: maskFields(parseBody(mask(text)), '', sent),
+    calls: maskFields(parseBody(mask(calls)), '', sent),
   }));
 }
 

@@ -7,6 +7,7 @@ import type { Step, Suite } from './cases/case';
 import { mutate } from './cases/mutations';
 import { parseBody } from './normalise';
 import { isWatch, type Request, type Response, type Server } from './servers/server';
+import { SuiteWebhooks } from './suite-webhooks';
 
 const UNTIL_TIMEOUT_MS = 10_000;
 const UNTIL_INTERVAL_MS = 25;
@@ -23,10 +24,20 @@ export function namespaceOf(suite: Suite): string {
 
 /** The responses to each case's steps. If the setup fails, every step reports that failure. */
 export async function play(server: Server, suite: Suite): Promise<readonly Response[][]> {
-  const session = new Session(server, namespaceOf(suite));
+  const namespace = namespaceOf(suite);
+  const webhooks = await SuiteWebhooks.start(suite, namespace);
+  try {
+    const results = await playCases(new Session(server, namespace, webhooks), suite);
+    return results.map((responses) => responses.map((each) => webhooks?.mask(each) ?? each));
+  } finally {
+    await webhooks?.close();
+  }
+}
+
+async function playCases(session: Session, suite: Suite): Promise<readonly Response[][]> {
   await session.createNamespace();
   const setup = await session.run(suite.setup, []);
-  const failure = setup.find(({ code }) => code >= 400);
+  const failure = setup.find(({ code }, i) => code >= 400 && suite.setup[i]?.until === undefined);
   const results: Response[][] = [];
   for (const { steps } of suite.cases) {
     results.push(
@@ -45,11 +56,13 @@ export const SETUP_FAILED = 599;
 class Session {
   readonly #server: Server;
   readonly #namespace: string;
+  readonly #webhooks: SuiteWebhooks | undefined;
   readonly #createdPaths: string[] = [];
 
-  constructor(server: Server, namespace: string) {
+  constructor(server: Server, namespace: string, webhooks: SuiteWebhooks | undefined) {
     this.#server = server;
     this.#namespace = namespace;
+    this.#webhooks = webhooks;
   }
 
   async createNamespace(): Promise<void> {
@@ -89,10 +102,16 @@ class Session {
   }
 
   async #send(step: Step, earlier: readonly Response[] = []): Promise<Response> {
-    const request = requestOf(step, this.#namespace, earlier);
+    const template = JSON.stringify(step);
+    const request = requestOf(
+      this.#webhooks?.expand(template) ?? template,
+      this.#namespace,
+      earlier,
+    );
     const deadline = Date.now() + UNTIL_TIMEOUT_MS;
     for (;;) {
-      const response = await this.#server.send(request);
+      const received = await this.#server.send(request);
+      const response = this.#webhooks?.observe(received) ?? received;
       const isDone = request.until?.test(`${response.code} ${response.text}`) ?? true;
       if (isDone || isWatch(request) || Date.now() > deadline) return response;
       await sleep(UNTIL_INTERVAL_MS);
@@ -100,15 +119,13 @@ class Session {
   }
 }
 
-function requestOf(template: Step, namespace: string, earlier: readonly Response[]): Request {
+function requestOf(template: string, namespace: string, earlier: readonly Response[]): Request {
   const lookUp = (_: string, index: string, path: string): string => {
     let value: unknown = parseBody(earlier[Number(index)]?.text ?? '');
     for (const key of path.split('.')) value = (value as Record<string, unknown> | null)?.[key];
     return String(value);
   };
-  const expanded = JSON.stringify(template)
-    .replaceAll('$NS', namespace)
-    .replace(/\$\{(\d+)\.([\w.]+)\}/g, lookUp);
+  const expanded = template.replaceAll('$NS', namespace).replace(/\$\{(\d+)\.([\w.]+)\}/g, lookUp);
   const { method, path, headers = {}, body, edit, until } = JSON.parse(expanded) as Step;
   const content = edit ? mutate(JSON.parse(earlier.at(-1)?.text ?? '{}') as Json, edit) : body;
   return {

@@ -25,6 +25,10 @@ export class RecordedReference {
   /** The responses to each case's steps. */
   async play(suite: Suite): Promise<readonly (readonly Response[])[]> {
     const gates = featureGatesFor(this.version);
+    if (suite.webhooks !== undefined) {
+      // The responses depend on the handlers, which have no digest.
+      return play((this.#server ??= await startReference(gates)), suite);
+    }
     const name = `${digest([this.version, gates, suite.name, suite.setup])}.json`;
     const file = this.#directory === undefined ? undefined : join(this.#directory, name);
     const recording = file === undefined ? {} : read(file);

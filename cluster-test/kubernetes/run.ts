@@ -1,7 +1,7 @@
 /** Plays suites on both servers and collects the differences of each case. */
 import { allowanceFor } from './allowed-differences';
 import type { Suite } from './cases/case';
-import { compare, type Difference } from './compare';
+import { compare, compareCalls, type Difference } from './compare';
 import { normalise } from './normalise';
 import { namespaceOf, play } from './play';
 import type { RecordedReference } from './recorded-reference';
@@ -35,11 +35,13 @@ export async function runSuites(
       const sent = JSON.stringify([suite.setup, steps]).replaceAll('$NS', namespaceOf(suite));
       const actual = normalise(ours[index] ?? [], sent);
       const expected = normalise(theirs[index] ?? [], sent);
-      const findings = steps.flatMap(({ setup = false }, step) => {
+      const findings = steps.flatMap(({ setup = false, ignoreCalls = false }, step) => {
         const [our, their] = [actual[step], expected[step]];
         if (!our || !their) throw new Error(`${name}: no response to step ${step}`);
-        return compare(our, their)
+        const calls = ignoreCalls ? [] : compareCalls(our, their, suite.normaliseCalls);
+        return [...compare(our, their), ...calls]
           .filter(({ aspect }) => !setup || aspect === 'code')
+          .map((each) => (suite.exactWording === true ? asExact(each) : each))
           .map((each) => ({
             ...each,
             step,
@@ -50,6 +52,10 @@ export async function runSuites(
     }
   }
   return results;
+}
+
+function asExact(difference: Difference): Difference {
+  return difference.aspect === 'wording' ? { ...difference, aspect: 'body' } : difference;
 }
 
 /** Whether a finding fails the run. */

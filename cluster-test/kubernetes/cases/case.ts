@@ -1,5 +1,6 @@
 /** The requests that both servers get. A line of a cases file is one `Case` as JSON. */
 import type { Json } from '../../../apiserver/machinery/object';
+import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
 import type { Mutation } from './mutations';
 
 /**
@@ -18,6 +19,10 @@ export interface Step {
   readonly setup?: boolean;
   /** The request is repeated, or the watch is read, until `CODE BODY` matches this pattern. */
   readonly until?: string;
+  /** Does not compare what webhooks received, where the number or order of calls is open. */
+  readonly ignoreCalls?: boolean;
+  /** In a scenario: patterns for `CODE BODY WARNINGS CALLS`, checked without a real server. */
+  readonly expect?: readonly RegExp[];
 }
 
 /** The unit that is counted and reported. */
@@ -34,6 +39,16 @@ export interface Suite {
   readonly name: string;
   readonly setup: readonly Step[];
   readonly cases: readonly Case[];
+  /**
+   * Handlers by path, for an HTTPS server on loopback; what it receives is compared too. Steps name
+   * it by `$WEBHOOK` (its origin), `$WEBHOOK_PORT`, `$CA_BUNDLE` and `$LEAF_BUNDLE`. Both API
+   * servers use the same handlers at once, so these must keep no state.
+   */
+  readonly webhooks?: Readonly<Record<string, WebhookHandler>>;
+  /** Rewrites a step's list of `{ method, url, body }` before it is compared, to sort it, say. */
+  readonly normaliseCalls?: (calls: Json) => Json;
+  /** Whether a difference in an error message fails the run. */
+  readonly exactWording?: boolean;
 }
 
 /** The headers that select a patch type. */

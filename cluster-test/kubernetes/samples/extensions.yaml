@@ -28,6 +28,7 @@ mutatingwebhook:
       admissionReviewVersions: [v1beta1, v2]
       sideEffects: NoneOnDryRun
       reinvocationPolicy: IfNeeded
+      # Without rules it matches nothing, and its caBundle is unusable.
       clientConfig: { url: 'https://127.0.0.1/change', caBundle: YWJj }
 validatingpolicy:
   apiVersion: admissionregistration.k8s.io/v1
@@ -65,6 +66,27 @@ validatingbinding:
     validationActions: [Warn, Audit]
     paramRef: { name: a, namespace: b, parameterNotFoundAction: Deny }
     matchResources: { excludeResourceRules: [{ <<: *rule, resourceNames: [a] }] }
+mutatingpolicy:
+  apiVersion: admissionregistration.k8s.io/v1
+  kind: MutatingAdmissionPolicy
+  spec:
+    reinvocationPolicy: IfNeeded
+    paramKind: { apiVersion: v1, kind: ConfigMap }
+    matchConstraints: { resourceRules: [*rule] }
+    matchConditions: [{ name: may, expression: authorizer.requestResource.check('get').allowed() }]
+    variables: [{ name: size, expression: params.data.size }]
+    mutations:
+      - patchType: ApplyConfiguration
+        applyConfiguration: { expression: 'Object{spec: Object.spec{size: variables.size}}' }
+      - patchType: JSONPatch
+        jsonPatch: { expression: "[JSONPatch{op: 'remove', path: '/spec/old'}]" }
+mutatingbinding:
+  apiVersion: admissionregistration.k8s.io/v1
+  kind: MutatingAdmissionPolicyBinding
+  spec:
+    policyName: absent
+    paramRef: { name: a, namespace: b, parameterNotFoundAction: Deny }
+    matchResources: { resourceRules: [*rule] }
 apiservice:
   apiVersion: apiregistration.k8s.io/v1
   kind: APIService

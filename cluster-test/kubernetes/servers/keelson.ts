@@ -12,6 +12,7 @@ import type { ApiHandler } from '../../../apiserver/machinery/api-handler';
 import { requestEntityTooLarge } from '../../../apiserver/machinery/status';
 import { ModelKv } from '../../../apiserver/storage/testing/model-kv';
 import { allPlugins } from '../../../apiserver/testing/guarded-api';
+import { confinedHttpsClient } from '../../../apiserver/testing/webhook-server';
 import { createSigningKey, readApiFile, RealClock } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
@@ -44,6 +45,7 @@ export async function startKeelson(): Promise<Server> {
     authorizer: (parts) => unionAuthorizer(mastersAuthorizer, rbacAuthorizer(parts)),
     serviceAccountTokens: tokens,
     admissionPlugins: allPlugins,
+    https: confinedHttpsClient(),
   });
   await server.start();
   return { send: (request) => send(server.handle, request), close: () => server.close() };

@@ -13,6 +13,7 @@ import { headersOf, ISSUER, readText, USERS } from './server';
 import type { Request, Response, Server } from './server';
 
 const LOG_TAIL_LENGTH = 2000;
+const ADMISSION_V1 = 'admissionregistration.k8s.io/v1';
 
 /** Such as `1.34.3`; undefined if there is no kube-apiserver on PATH. */
 export function referenceVersion(): string | undefined {
@@ -25,6 +26,7 @@ export async function startReference(featureGates: readonly string[]): Promise<S
   const etcd = await startEtcd('etcd');
   const [port = 0] = await freePorts(1);
   const directory = mkdtempSync(join(tmpdir(), 'keelson-kube-apiserver-'));
+  const hasBetaPolicies = featureGates.includes('MutatingAdmissionPolicy');
   const flags = [
     `--etcd-servers=${etcd.url}`,
     `--secure-port=${port}`,
@@ -39,6 +41,7 @@ export async function startReference(featureGates: readonly string[]): Promise<S
     '--enable-aggregator-routing',
     // Its controller would write FlowSchema conditions between two steps.
     '--enable-priority-and-fairness=false',
+    ...(hasBetaPolicies ? [`--runtime-config=${ADMISSION_V1}beta1=true`] : []),
     ...writeCredentials(directory),
   ];
   const guard = spawn('sh', ['-c', GUARD, directory, 'kube-apiserver', ...flags], {
@@ -49,7 +52,10 @@ export async function startReference(featureGates: readonly string[]): Promise<S
   guard.stderr.on('data', (chunk) => (log = (log + String(chunk)).slice(-LOG_TAIL_LENGTH)));
   const agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
   const server: Server = {
-    send: (request) => send(agent, port, request).catch(asPanic),
+    send: (request) => {
+      const isBeta = hasBetaPolicies && request.path.includes('/mutatingadmissionpolic');
+      return (isBeta ? sendAsBeta : send)(agent, port, request).catch(asPanic);
+    },
     async close() {
       agent.destroy();
       guard.stdin.end();
@@ -91,6 +97,17 @@ function writeCredentials(directory: string): readonly string[] {
 function asPanic(error: unknown): Response {
   if (systemCode(error) !== 'ECONNRESET') throw error;
   return { code: 500, warnings: [], text: 'kube-apiserver closed the connection' };
+}
+
+/** Before 1.36, mutating policies have the same fields under v1beta1. */
+async function sendAsBeta(agent: Agent, port: number, request: Request): Promise<Response> {
+  const beta = `${ADMISSION_V1}beta1`;
+  const response = await send(agent, port, {
+    ...request,
+    path: request.path.replace(ADMISSION_V1, beta),
+    body: request.body.replaceAll(ADMISSION_V1, beta),
+  });
+  return { ...response, text: response.text.replaceAll(beta, ADMISSION_V1) };
 }
 
 async function send(agent: Agent, port: number, request: Request): Promise<Response> {

@@ -15,6 +15,8 @@ export interface Response {
   readonly code: number;
   readonly warnings: readonly string[];
   readonly text: string;
+  /** What the suite's webhooks received meanwhile: a JSON list of method, URL and body. */
+  readonly calls?: string;
 }
 
 /** A running server. Requests are the administrator's unless they bring another bearer token. */

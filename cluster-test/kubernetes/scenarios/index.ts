@@ -1,0 +1,14 @@
+/** Suites in which the API server calls out or evaluates policies. Their cases run in order. */
+import type { Suite } from '../cases/case';
+import { POLICY_SUITES } from './policies';
+import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
+import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
+import { WEBHOOK_WRITE_SUITES } from './webhook-writes';
+
+/** All scenarios. */
+export const SCENARIOS: readonly Suite[] = [
+  ...WEBHOOK_WRITE_SUITES,
+  ...WEBHOOK_MATCHING_SUITES,
+  ...WEBHOOK_RESPONSE_SUITES,
+  ...POLICY_SUITES,
+];

@@ -1,0 +1,218 @@
+/** Mutating and validating admission policies. Each case has a policy of its own. */
+import type { JsonObject } from '../../../apiserver/machinery/object';
+import { ADMISSION_API, ruleFor } from '../../../apiserver/testing/admission-webhooks';
+import type { Step, Suite } from '../cases/case';
+import {
+  CONFIG_MAPS,
+  labelled,
+  only,
+  OWN_NAMESPACE,
+  POD_SPEC,
+  PODS,
+  post,
+  thing,
+  THING_CRD,
+  things,
+  untilRejected,
+} from './steps';
+
+type PolicyType = 'mutating' | 'validating';
+
+/** A policy's spec, the outcome of creating an object, and fields of the binding. */
+type Rows = Readonly<Record<string, readonly [JsonObject, RegExp, JsonObject?]>>;
+
+function mutations(...expressions: string[]): JsonObject {
+  return {
+    mutations: expressions.map((expression) =>
+      expression.startsWith('Object')
+        ? { patchType: 'ApplyConfiguration', applyConfiguration: { expression } }
+        : { patchType: 'JSONPatch', jsonPatch: { expression } },
+    ),
+  };
+}
+
+const validation = (expression: string): JsonObject => ({ validations: [{ expression }] });
+const add = (path: string, value: string): string =>
+  `JSONPatch{op: 'add', path: '${path}', value: ${value}}`;
+const variable = (expression: string): JsonObject => ({ variables: [{ name: 'v', expression }] });
+const condition = (expression: string): JsonObject => ({
+  matchConditions: [{ name: 'c', expression }],
+});
+const paramRef = (name: string): JsonObject => ({
+  paramRef: { name, parameterNotFoundAction: 'Deny' },
+});
+const sidecar = (fields: string): string =>
+  `Object{spec: Object.spec{containers: [Object.spec.containers{name: 'side', ${fields}}]}}`;
+
+const APPEND = "Object{data: {'log': object.?data.log.orValue('') + 'x'}}";
+const BROKEN = 'Object{data: object.absent}';
+const PARAMS = { paramKind: { apiVersion: 'v1', kind: 'ConfigMap' } };
+const NO_KIND = { paramKind: { apiVersion: 'absent.example.com/v1', kind: 'Absent' } };
+const CHECK = "authorizer.group('apps').resource('deployments').check('delete').allowed()";
+
+/** The object is a ConfigMap, unless the case's name starts with `pod` or `thing`. */
+const MUTATING: Rows = {
+  sequence: [mutations(APPEND, APPEND), /"log":"xx"/],
+  reinvoked: [{ ...mutations(APPEND), reinvocationPolicy: 'IfNeeded' }, /"log":"xx"/],
+  'fresh-variables': [
+    {
+      ...mutations(...Array<string>(2).fill("Object{data: {'log': variables.v}}")),
+      ...variable("object.?data.log.orValue('') + 'x'"),
+    },
+    /"log":"xx"/,
+  ],
+  optional: [
+    mutations('Object{?data: object.?data, ?immutable: optional.of(true)}'),
+    /"immutable":true/,
+  ],
+  escaped: [
+    mutations(
+      "[JSONPatch{op: 'copy', from: '/kind', path: '/metadata/labels/' + jsonpatch.escapeKey('a.b/c')}]",
+    ),
+    /"a.b\/c":"ConfigMap"/,
+  ],
+  'failed-test': [
+    mutations(`[${add('/immutable', 'true')}, JSONPatch{op: 'test', path: '/kind', value: 'Pod'}]`),
+    /^201(?!.*immutable)/,
+  ],
+  'missing-path': [mutations(`[${add('/a/b', '1')}]`), /^403.*JSON Patch: add operation/],
+  'patch-type': [mutations(`[${add('/data', '1')}]`), /^500.*cannot unmarshal number/],
+  'patch-unknown': [mutations(`[${add('/surplus', '1')}]`), /^500.*unknown field "surplus"/],
+  'apply-unknown': [mutations('Object{surplus: 1}'), /^403.*field not declared in schema/],
+  'type-name': [mutations('Object{metadata: Object.spec{}}'), /^403.*unexpected type name/],
+  error: [mutations(BROKEN), /^403.*no such key: absent","reason":"Invalid"/],
+  ignored: [{ ...mutations(BROKEN, APPEND), failurePolicy: 'Ignore' }, /"log":"x"/],
+  unmet: [{ ...mutations(BROKEN), ...condition(`!${CHECK}`) }, /^201/],
+  'condition-error': [{ ...mutations(APPEND), ...condition('object.absent == 1') }, /^403/],
+  namespace: [mutations("Object{data: {'phase': namespaceObject.status.phase}}"), /"Active"/],
+  params: [
+    { ...mutations('Object{data: params.data}'), ...PARAMS },
+    /"from":"params"/,
+    paramRef('settings'),
+  ],
+  'no-params': [{ ...mutations(APPEND), ...PARAMS }, /^403.*no params found/, paramRef('absent')],
+  'no-kind': [{ ...mutations(APPEND), ...NO_KIND }, /^403.*failed to configure policy/],
+  'pod-merge': [mutations(sidecar("image: 'side'")), /"main:1".*"side".*kube-api-access.*"Always"/],
+  'pod-atomic': [mutations(sidecar("args: ['a']")), /^403.*structs: .spec.containers\[0\].args/],
+  'pod-patch': [
+    mutations(`[${add('/spec/tolerations/-', "Object.spec.tolerations{operator: 'Exists'}")}]`),
+    /\{"operator":"Exists"\}/,
+  ],
+  thing: [
+    mutations('Object{spec: Object.spec{part: Object.spec.part{size: 3}}}'),
+    /"colour":"red"/,
+  ],
+};
+
+const VALIDATING: Rows = {
+  authorized: [
+    { ...validation(`variables.v && ${CHECK} && ${CHECK}`), ...variable(CHECK) },
+    /^201/,
+  ],
+  unauthorized: [
+    validation("authorizer.serviceAccount('a', 'b').path('/x').check('get').allowed()"),
+    /^422/,
+  ],
+  'variable-error': [
+    { ...validation('variables.v == 1'), ...variable('object.absent') },
+    /^422.*composited variable "v"/,
+  ],
+  'no-params': [
+    { ...validation('true'), ...PARAMS },
+    /^422.*no params found/,
+    { ...paramRef('absent'), validationActions: ['Warn'] },
+  ],
+  'no-kind': [{ ...validation('true'), ...NO_KIND }, /^422.*failed to configure policy/],
+  'pod-empty-struct': [validation('has(object.spec.containers[0].resources)'), /^201/],
+  thing: [
+    validation("!object.apiVersion.endsWith('/v1') || request.requestKind.version != 'v2'"),
+    /^422/,
+  ],
+};
+
+function policyOf(type: PolicyType, name: string, spec: JsonObject): JsonObject {
+  const matchConstraints = {
+    resourceRules: [ruleFor('*', { operations: ['CREATE'], apiVersions: ['v1'] })],
+    namespaceSelector: OWN_NAMESPACE,
+    ...only(name),
+  };
+  const required = type === 'mutating' ? { reinvocationPolicy: 'Never' } : {};
+  return { metadata: { name }, spec: { matchConstraints, ...required, ...spec } };
+}
+
+function bind(type: PolicyType, name: string, spec: JsonObject, binding: JsonObject = {}): Step[] {
+  const required = type === 'validating' ? { validationActions: ['Deny'] } : {};
+  return [
+    post(`${ADMISSION_API}/${type}admissionpolicies`, policyOf(type, name, spec)),
+    post(`${ADMISSION_API}/${type}admissionpolicybindings`, {
+      metadata: { name },
+      spec: { policyName: name, ...required, ...binding },
+    }),
+  ];
+}
+
+function create(name: string, expected: RegExp): Step {
+  if (name.startsWith('pod')) return post(PODS, labelled(name, { spec: POD_SPEC }), expected);
+  if (name.startsWith('thing')) return post(things('v2'), thing('v2', name), expected);
+  return post(CONFIG_MAPS, labelled(name), expected);
+}
+
+function suiteOf(type: PolicyType, rows: Rows, rejecting: JsonObject): Suite {
+  const entries = Object.entries(rows);
+  return {
+    name: `admission ${type} policy`,
+    exactWording: true,
+    setup: [
+      ...THING_CRD,
+      post(CONFIG_MAPS, labelled('settings', { data: { from: 'params' } })),
+      ...entries.flatMap(([name, [spec, , binding]]) => bind(type, name, spec, binding)),
+      ...bind(type, 'probe', rejecting),
+      untilRejected('probe'),
+    ],
+    cases: entries.map(([name, [, expected]]) => ({
+      name: `admission ${type} policy: ${name}`,
+      // kube-apiserver responds with 503 until it has loaded the schema.
+      steps: [{ ...create(name, expected), until: '^(?!503)' }],
+    })),
+  };
+}
+
+const COMPILED: readonly (readonly [PolicyType, JsonObject, RegExp])[] = [
+  ['mutating', mutations('Object.spec{}'), /must evaluate to Object/],
+  ['mutating', mutations('[Object{}]'), /must evaluate to list\(JSONPatch\)/],
+  ['mutating', mutations("true ? [] : [JSONPatch{op: 'add',}]"), /^201/],
+  ['mutating', mutations("[JSONPatch{other: 'a'}]"), /undefined field 'other'/],
+  ['mutating', mutations('[JSONPatch{op: 1}]'), /expected type of field 'op'/],
+  ['mutating', mutations('Object{a: Other{}}'), /undeclared reference to 'Other'/],
+  ['mutating', mutations('Object{a: variables.absent}'), /undefined field 'absent'/],
+  ['mutating', { ...mutations(APPEND), ...variable('Object{}') }, /^422/],
+  ['mutating', { ...mutations(APPEND), ...variable("jsonpatch.escapeKey('a')") }, /^422/],
+  ['validating', validation('Object{} == Object{}'), /undeclared reference to 'Object'/],
+  ['validating', validation("authorizer.check('get').allowed()"), /no matching overload/],
+  [
+    'validating',
+    { validations: [{ expression: 'true', messageExpression: `string(${CHECK})` }] },
+    /undeclared reference to 'authorizer'/,
+  ],
+];
+
+const compilation: Suite = {
+  name: 'admission expressions',
+  setup: [],
+  cases: COMPILED.map(([type, spec, expected], index) => ({
+    name: `admission expressions: ${index}`,
+    steps: [
+      post(
+        `${ADMISSION_API}/${type}admissionpolicies?dryRun=All`,
+        policyOf(type, 'a', spec),
+        expected,
+      ),
+    ],
+  })),
+};
+
+export const POLICY_SUITES: readonly Suite[] = [
+  suiteOf('mutating', MUTATING, mutations(BROKEN)),
+  suiteOf('validating', VALIDATING, validation('false')),
+  compilation,
+];
