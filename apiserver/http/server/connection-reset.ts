@@ -14,11 +14,13 @@ export class ConnectionResets {
     });
   }
 
-  /** The client gets ECONNRESET. */
+  /**
+   * The client gets ECONNRESET. The TLS socket closes by itself: destroying it here would free
+   * Node's HTTP parser while that is running.
+   */
   reset(tls: Socket): void {
-    if (tls.destroyed) return;
+    if (!tls.writable) return;
     this.#tcpSockets.get(keyOf(tls))?.resetAndDestroy();
-    tls.destroy();
   }
 }
 

@@ -49,3 +49,22 @@ t.test('a 504 aborts the handler that may still be waiting', { timeout: 20_000 }
   t.equal((await get1(target)).text, 'late');
   t.equal((await Promise.all(aborts)).length, 2);
 });
+
+t.test(
+  'resetConnection sends a TCP reset on HTTP/1.1 and HTTP/2',
+  { timeout: 20_000 },
+  async (t) => {
+    const target = await startServer(t, (request) => {
+      if (request.path === '/') request.resetConnection?.();
+      return Promise.resolve({ status: 200, headers: {}, body: Buffer.from('too late') });
+    });
+    // An orderly close has the same code in Node, but no system call.
+    const reset = { code: 'ECONNRESET', syscall: /read|write/ };
+    await t.rejects(get1(target), reset);
+    const session = await session2(target);
+    // Node's client misses a reset that arrives while it writes its settings.
+    await textOf((await open2(session, '/warm-up')).stream);
+    await t.rejects(open2(session, '/'), reset);
+    await t.resolves(target.server.close());
+  },
+);
