@@ -1,6 +1,18 @@
 /** `keelson/testing`: a Kubernetes API inside a test. See docs/test-kit.md. */
+export type {
+  FailureClass,
+  FaultSpec,
+  FaultStatus,
+  LoggedRequest,
+  RbacObject,
+  RequestMatch,
+  WatchStatus,
+} from '../apiserver/control';
 export type { ApiAccess, TlsCredentials } from './client/api-access';
 export type { FetchInit } from './client/fetch';
+export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
+export type { Fault, Faults, Held } from './control/faults';
+export type { CollectionTarget, ObjectTarget, WaitOptions } from './control/wait-for';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';
 export { startKeelson } from './start-keelson';

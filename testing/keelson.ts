@@ -1,5 +1,6 @@
 /** The interface of a server that `startKeelson` started. */
 import type { ApiAccess } from './client/api-access';
+import type { ControlApi } from './control/control-api';
 import type { UserOptions } from './options';
 
 /** A saved state, for {@link Keelson.reset}. */
@@ -24,7 +25,7 @@ export interface WebhookServing {
 }
 
 /** A running Kubernetes API, accessed as the cluster administrator. */
-export interface Keelson extends ApiAccess {
+export interface Keelson extends ApiAccess, ControlApi {
   /** Set if the `webhooks` option was. */
   readonly webhooks: WebhookServing | undefined;
   /** Issues a client certificate. The user has no permissions until RBAC grants some. */

@@ -3,6 +3,7 @@ import { ControlClient } from '../runtime/control/client';
 import { isRecord } from './check-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
+import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
 import { checkUser, encodeOptions, type KeelsonOptions, type WebhookOptions } from './options';
 import { ServerThread } from './server-thread';
@@ -69,6 +70,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
   const stop = (): Promise<void> => (stopping ??= shutDown());
   return {
     ...clients.add('keelson-admin', info.admin),
+    ...controlApi(control, checkRunning),
     webhooks: withCertDir(info.webhooks, clients.folder),
     addUser: async (user) => {
       checkRunning('addUser');

@@ -44,15 +44,22 @@ export interface ControlApi {
   minimalRoles(user: string, options?: MinimalRolesOptions): Promise<RbacObject[]>;
 }
 
-/** Implements {@link ControlApi} for the server behind `client`. */
-export function controlApi(client: ControlCalls): ControlApi {
-  const items = async <Item>(path: string, query: Query): Promise<Item[]> =>
-    (await client.call<{ items: Item[] }>('GET', path, { query })).items;
+/** Implements {@link ControlApi}. `checkRunning` throws if the server was stopped. */
+export function controlApi(
+  client: ControlCalls,
+  checkRunning: (method: string) => void,
+): ControlApi {
+  const clientFor = (method: string): ControlCalls => {
+    checkRunning(method);
+    return client;
+  };
+  const items = async <Item>(method: string, path: string, query: Query): Promise<Item[]> =>
+    (await clientFor(method).call<{ items: Item[] }>('GET', path, { query })).items;
   return {
-    faults: faultsOf(client),
-    waitFor: waitForOn(client),
-    requests: (filter) => items('requests', { ...filter }),
-    watches: (match) => items('watches', { ...match }),
-    minimalRoles: (user, options) => items('rbac', { ...options, user }),
+    faults: faultsOf(clientFor),
+    waitFor: waitForOn(clientFor),
+    requests: (filter) => items('requests', 'requests', { ...filter }),
+    watches: (match) => items('watches', 'watches', { ...match }),
+    minimalRoles: (user, options) => items('minimalRoles', 'rbac', { ...options, user }),
   };
 }

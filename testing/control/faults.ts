@@ -1,7 +1,6 @@
 /** `k.faults`: fault injection through the `/keelson/v1/faults` routes. */
 import type { FaultSpec, FaultStatus, HeldRequest } from '../../apiserver/control';
-import type { ControlCalls } from '../../runtime/control/client';
-import { waitQuery, type WaitOptions } from './wait-for';
+import { waitQuery, type ClientFor, type WaitOptions } from './wait-for';
 
 /** A request that a `hold` fault is holding. */
 export interface Held extends HeldRequest {
@@ -34,44 +33,46 @@ export interface Faults {
   clear(): Promise<FaultStatus[]>;
 }
 
-/** Implements {@link Faults} for the server behind `client`. */
-export function faultsOf(client: ControlCalls): Faults {
-  const all = async (method: string): Promise<FaultStatus[]> =>
-    (await client.call<{ items: FaultStatus[] }>(method, 'faults')).items;
+interface FaultList {
+  readonly items: FaultStatus[];
+}
+
+/** Implements {@link Faults}. */
+export function faultsOf(clientFor: ClientFor): Faults {
   return {
-    add: async (spec) => {
-      const { id } = await client.call<FaultStatus>('POST', 'faults', { body: spec });
-      return faultOf(client, id);
+    add: async (body) => {
+      const { id } = await clientFor('faults.add').call<FaultStatus>('POST', 'faults', { body });
+      return faultOf(clientFor, id);
     },
-    list: () => all('GET'),
-    clear: () => all('DELETE'),
+    list: async () => (await clientFor('faults.list').call<FaultList>('GET', 'faults')).items,
+    clear: async () => (await clientFor('faults.clear').call<FaultList>('DELETE', 'faults')).items,
   };
 }
 
-function faultOf(client: ControlCalls, id: string): Fault {
+function faultOf(clientFor: ClientFor, id: string): Fault {
   const path = `faults/${id}`;
   let finalStatus: FaultStatus | undefined;
-  const status = async (): Promise<FaultStatus> => finalStatus ?? client.call('GET', path);
-  const wait = (until: Record<string, number>, options?: WaitOptions): Promise<FaultStatus> => {
-    const query = { ...waitQuery(options), ...until };
-    return client.call('GET', `${path}/wait`, { query, idleTimeoutMs: 0 });
-  };
-  const release = (request?: number): Promise<{ released: number }> =>
-    client.call('POST', `${path}/release`, { query: { request } });
+  const status = async (method: string): Promise<FaultStatus> =>
+    finalStatus ?? clientFor(method).call('GET', path);
+  const wait = (method: string, query: Record<string, number>): Promise<FaultStatus> =>
+    clientFor(method).call('GET', `${path}/wait`, { query, idleTimeoutMs: 0 });
+  const release = async (request?: number): Promise<{ released: number }> =>
+    clientFor('release').call('POST', `${path}/release`, { query: { request } });
   return {
     id,
-    status,
-    fired: async () => (await status()).fired,
+    status: () => status('status'),
+    fired: async () => (await status('fired')).fired,
     waitUntilFired: async (fired = 1, options) => {
-      await wait({ fired }, options);
+      await wait('waitUntilFired', { ...waitQuery(options), fired });
     },
     held: async (options) => {
-      const request = (await wait({ held: 1 }, options)).held[0] as HeldRequest;
+      const { held } = await wait('held', { ...waitQuery(options), held: 1 });
+      const request = held[0] as HeldRequest;
       return { ...request, release: () => release(request.id).then(() => undefined) };
     },
     release: async () => (await release()).released,
     remove: async () => {
-      finalStatus ??= await client.call<FaultStatus>('DELETE', path);
+      finalStatus ??= await clientFor('remove').call<FaultStatus>('DELETE', path);
     },
   };
 }

@@ -3,6 +3,9 @@ import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
 
+/** Returns the client for a call of `method`, or throws if the server was stopped. */
+export type ClientFor = (method: string) => ControlCalls;
+
 /** Options of a wait. */
 export interface WaitOptions {
   /** In real time, even under fake timers; 4000 by default. */
@@ -54,16 +57,20 @@ type State = Seen | Seen[] | undefined;
 
 const OBJECTS_SHOWN_MAX = 10;
 
-/** The options as query parameters, of which the server rejects unknown ones. */
+/** Validates the options, and returns them as query parameters. */
 export function waitQuery(options: WaitOptions = {}): { timeoutMs?: number } {
-  if (typeof options === 'object') return { ...options };
-  throw new TypeError('The options must be an object such as { timeoutMs: 1000 }.');
+  if (typeof options !== 'object') {
+    throw new TypeError('The options must be an object such as { timeoutMs: 1000 }.');
+  }
+  const unknown = Object.keys(options).find((name) => name !== 'timeoutMs');
+  if (unknown === undefined) return options;
+  throw new TypeError(`unknown option "${unknown}" (supported: timeoutMs)`);
 }
 
-/** Implements {@link WaitFor} for the server behind `client`. */
-export function waitForOn(client: ControlCalls): WaitFor {
-  return ((target: Target, condition?: unknown, options?: WaitOptions) =>
-    waitFor(client, target, condition, options)) as WaitFor;
+/** Implements {@link WaitFor}. */
+export function waitForOn(clientFor: ClientFor): WaitFor {
+  return (async (target: Target, condition?: unknown, options?: WaitOptions) =>
+    waitFor(clientFor('waitFor'), target, condition, options)) as WaitFor;
 }
 
 async function waitFor(

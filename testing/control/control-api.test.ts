@@ -1,0 +1,197 @@
+/** Faults and observation as a test uses them: through `startKeelson()` and real sockets. */
+import { execFile } from 'node:child_process';
+import { mock } from 'node:test';
+import { promisify } from 'node:util';
+import t from 'tap';
+import { builtPath } from '../../base/node/package-info';
+import { startKeelson, type ApiAccess, type Keelson } from '..';
+
+const MAPS = '/api/v1/namespaces/default/configmaps';
+const RBAC = '/apis/rbac.authorization.k8s.io/v1';
+const mapA = { resource: 'configmaps', name: 'a' };
+
+interface ConfigMap {
+  data: { state: string };
+}
+
+let k: Keelson;
+t.before(async () => {
+  k = await startKeelson();
+});
+t.afterEach(() => k.reset());
+t.teardown(() => k.stop());
+
+async function send(as: ApiAccess, method: string, path: string, body?: object, headers = {}) {
+  const response = await as.fetch(path, {
+    method,
+    headers,
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  await response.text();
+  return response.status;
+}
+
+const create = (name: string, as: ApiAccess = k) => send(as, 'POST', MAPS, { metadata: { name } });
+
+t.test('a fault fires, is counted and logged, and a reset clears both', async (t) => {
+  const fault = await k.faults.add({ match: mapA, action: 'error', code: 503, times: 1 });
+  t.same([await create('a'), await create('a')], [503, 201]);
+  await fault.waitUntilFired();
+  await t.rejects(fault.waitUntilFired(2, { timeoutMs: 1 }), /has fired 1 of 2 times/);
+  await t.rejects(fault.held(), /its action is "error", not "hold"/);
+  t.match(await k.requests({ verb: ['create', 'get'] }), [
+    { name: 'a', status: 503, failure: 'injected', faults: [fault.id] },
+    { user: 'kubernetes-admin', status: 201 },
+  ]);
+  await k.reset();
+  t.same([await k.faults.list(), await k.requests()], [[], []]);
+  await t.rejects(fault.fired(), /removed or reset/);
+  await t.rejects(k.faults.add({ action: 'hold', match: (() => true) as never }), /JSON data/);
+});
+
+t.test('resets reach requests and open watches, but not the control calls', async (t) => {
+  const watch = t.rejects((await k.fetch(`${MAPS}?watch=1`)).text());
+  const fault = await k.faults.add({
+    action: 'connection-reset',
+    match: { verb: ['watch', 'create'] },
+  });
+  await watch;
+  await t.rejects(create('a'));
+  await fault.remove();
+  t.equal(await fault.fired(), 2);
+  t.match(await k.requests({ verb: 'create' }), [{ status: 0, reason: 'ConnectionReset' }]);
+  t.same(await k.watches(), []);
+  t.equal(await create('a'), 201);
+});
+
+t.test('held requests are released one by one, and by reset and stop', async (t) => {
+  const fork = await k.fork();
+  const hold = await fork.faults.add({ action: 'hold' });
+  const first = create('a', fork);
+  const held = await hold.held();
+  const second = create('b', fork);
+  await hold.waitUntilFired(2);
+  await held.release();
+  t.equal(await first, 201);
+  t.match(await hold.held(), { verb: 'create', name: 'b' });
+  await fork.reset();
+  t.equal(await second, 503);
+  t.same(await fork.requests(), []);
+
+  const again = await fork.faults.add({ action: 'hold' });
+  const third = create('c', fork);
+  await again.held();
+  let waiting: Promise<unknown> | undefined;
+  await new Promise((isFollowing) => {
+    waiting = t.rejects(fork.waitFor({ resource: 'pods' }, isFollowing), /keelson stopped/);
+  });
+  await fork.stop();
+  await waiting;
+  t.equal(await third, 503);
+  await t.rejects(fork.faults.list(), /faults.list\(\) was called after stop/);
+});
+
+t.test("keelson's controllers and waitFor are exempt from faults", async (t) => {
+  const fault = await k.faults.add({ action: 'error', code: 500, after: 1 });
+  await k.faults.add({ action: 'watch-silence' });
+  const account = k.waitFor({ resource: 'sa', namespace: 'team', name: 'default' });
+  await send(k, 'POST', '/api/v1/namespaces', { metadata: { name: 'team' } });
+  t.match(await account, { kind: 'ServiceAccount' });
+  t.equal(await fault.fired(), 0);
+});
+
+t.test(
+  'waitFor follows changes, and times out with the last state under fake timers',
+  async (t) => {
+    mock.timers.enable();
+    t.teardown(() => mock.timers.reset());
+    const soon = { timeoutMs: 5 };
+    const isDone = (map: ConfigMap) => map.data.state === 'done';
+    await t.rejects(k.waitFor(mapA, isDone, soon), /after 5 ms.*does not exist/s);
+    const done = k.waitFor(mapA, isDone);
+    await create('a');
+    await t.rejects(k.waitFor(mapA, isDone, soon), /condition threw TypeError.*"name": "a"/s);
+    await send(k, 'PATCH', `${MAPS}/a`, {
+      metadata: { labels: { x: 'y' } },
+      data: { state: 'done' },
+    });
+    t.same((await done).data, { state: 'done' });
+    t.equal((await k.waitFor({ resource: 'cm', labelSelector: 'x=y' })).length, 1);
+    await t.rejects(k.waitFor(mapA, 'deleted', soon), /"state": "done"/);
+    await Promise.all([k.waitFor(mapA, 'deleted'), send(k, 'DELETE', `${MAPS}/a`)]);
+    await t.rejects(k.waitFor({ resource: 'widgets' }), /unknown resource "widgets"/);
+    await t.rejects(k.waitFor({ resource: 'cm', labelSelector: '=' }), /found '='|unable to parse/);
+    await t.rejects(k.waitFor(mapA, isDone, { timeout: 5 } as never), /unknown option "timeout"/);
+  },
+);
+
+t.test('the minimal roles allow a replay, and each of their verbs is needed', async (t) => {
+  const scenario = async (user: ApiAccess) => [
+    await send(user, 'GET', '/apis'),
+    await send(user, 'GET', '/logs'),
+    await send(user, 'GET', '/api/v1/pods'),
+    await send(user, 'GET', '/api/v1/namespaces/default/pods'),
+    await send(user, 'GET', '/api/v1/namespaces/default/status'),
+    await send(user, 'GET', '/version', undefined, { 'impersonate-user': 'guest' }),
+    await send(
+      user,
+      'PATCH',
+      `${MAPS}/a?fieldManager=test`,
+      { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } },
+      { 'content-type': 'application/apply-patch+yaml' },
+    ),
+  ];
+  const expected = await scenario(await k.addUser({ name: 'dev', groups: ['system:masters'] }));
+  const objects = await k.minimalRoles('dev');
+  const rules = objects.flatMap((object) => object.rules ?? []);
+  t.same(rules, [
+    { apiGroups: [''], resources: ['users'], resourceNames: ['guest'], verbs: ['impersonate'] },
+    { apiGroups: [''], resources: ['namespaces/status'], verbs: ['get'] },
+    { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
+    { nonResourceURLs: ['/logs'], verbs: ['get'] },
+    { apiGroups: [''], resources: ['configmaps'], verbs: ['create', 'patch'] },
+  ]);
+  t.equal((await k.minimalRoles('dev', { clusterWide: true })).length, 2);
+
+  await k.reset();
+  await t.rejects(k.minimalRoles('dev'), /"dev" has made no requests/);
+  t.same(await k.minimalRoles('dev', { acrossResets: true }), objects, 'without the log');
+  const dev = await k.addUser({ name: 'dev' });
+  await create('denied', dev);
+  t.same(await k.minimalRoles('dev'), []);
+  t.match(await k.minimalRoles('dev', { includeDenied: true }), [
+    { rules: [{ verbs: ['create'] }] },
+  ]);
+
+  const replay = async () => {
+    await k.reset();
+    for (const object of objects) {
+      const { namespace } = object.metadata;
+      const scope = namespace === undefined ? RBAC : `${RBAC}/namespaces/${namespace}`;
+      t.equal(await send(k, 'POST', `${scope}/${object.kind.toLowerCase()}s`, object), 201);
+    }
+    return scenario(dev);
+  };
+  t.same(await replay(), expected);
+  for (const { verbs } of rules) {
+    for (const [i, verb] of verbs.entries()) {
+      verbs[i] = 'none';
+      t.ok((await replay()).includes(403), `without ${verb}`);
+      verbs[i] = verb;
+    }
+  }
+});
+
+t.test('keelson fault adds, lists and releases', async (t) => {
+  const fault = async (line: string) => {
+    const args = ['fault', ...line.split(' '), '--kubeconfig', k.kubeconfigPath];
+    return (await promisify(execFile)(process.execPath, [builtPath('bin/keelson.js'), ...args]))
+      .stdout;
+  };
+  const id = (await fault('add hold --verb create,update --resource cm --times 1')).trim();
+  const response = create('a');
+  await send(k, 'GET', `/keelson/v1/faults/${id}/wait`);
+  t.match(await fault('list'), /hold +1 +1 +verb=create,update resource=cm +times=1/);
+  t.equal(await fault(`release ${id}`), 'Released 1 request.\n');
+  t.equal(await response, 201);
+});
