@@ -99,7 +99,8 @@ t.test('managers of different versions own the same fields', async (t) => {
   await api.apply(`${v1}/a`, 'one', widget('v1', 'a', { size: 1, color: 'red' }));
   const conflict = await api.apply(`${v2}/a`, 'two', widget('v2', 'a', { replicas: 2 }));
   t.match(conflict.json.message, 'conflict with "one": .spec.size');
-  await api.apply(`${v2}/a`, 'two', widget('v2', 'a', { replicas: 1 }));
+  const shared = await api.apply(`${v2}/a`, 'two', widget('v2', 'a', { replicas: 1 }));
+  t.equal(shared.json.metadata.generation, 1, 'a default of v2 is no change');
   const dropped = await api.apply(`${v1}/a`, 'one', widget('v1', 'a'));
   t.same(dropped.json.spec, { size: 1, v1: true }, 'what the other manager owns stays');
 
@@ -117,12 +118,9 @@ t.test('a list converts each revision once, in batches, and selects afterwards',
   );
   t.equal(names(await api.get(v1)).length, 600);
   t.same(batches(), []);
-  const lists = await Promise.all([api.get(v2), api.get(`${v2}?labelSelector=converted`)]);
-  t.same(
-    lists.map((list) => names(list).length),
-    [600, 600],
-  );
-  t.equal(batches().length, 2, 'concurrent readers share the calls');
+  t.equal(names(await api.get(v2)).length, 600);
+  t.equal(names(await api.get(`${v2}?labelSelector=converted`)).length, 600);
+  t.equal(batches().length, 2);
 
   const red = `${v2}?fieldSelector=spec.paint=red&limit=2`;
   const first = await api.get(red);

@@ -7,6 +7,7 @@
  */
 import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
+import { ApiError, isApiError } from '../machinery/status';
 import { compareObjects, type Changes } from './compare';
 import { fieldsOf } from './configuration';
 import { withoutDropped } from './dropped-fields';
@@ -132,13 +133,19 @@ export async function applyConfiguration(
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
   const result = sameJson(object, merged) ? unconverted : await form.fromHub(object);
   const changes = await changesFor(kind, others, await form.toHub(served), (each, apiVersion) =>
-    apiVersion === owner.apiVersion ? result : servedAs(each, object),
+    apiVersion === owner.apiVersion ? result : servedAs(each, object).catch(asNewObjectError),
   );
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
   const time = sameJson(served, result) ? previous?.time : write.now;
   const owners = [...withoutChanges(others, changes), { ...own, time }];
   return { kind: 'applied', object, entries: owners };
+}
+
+function asNewObjectError(cause: unknown): never {
+  if (!isApiError(cause) || cause.code !== 500) throw cause;
+  const message = `failed to convert new object: ${cause.message}`;
+  throw new ApiError({ code: 500, reason: '', message, cause });
 }
 
 function conflictsOf(

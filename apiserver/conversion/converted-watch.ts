@@ -90,7 +90,7 @@ async function convertBatch(
     if (predicate.isEverything || event.previous === undefined) return [eventSource(event)];
     return [eventSource(event), sourceOf(event.previous)];
   });
-  const objects = await reader.readAll(sources, signal);
+  const objects = await reader.readShared(sources, signal);
   const converted = new Map(sources.map(({ stored }, index) => [stored, objects[index]]));
   return events.flatMap((event) => {
     if (event.kind === 'bookmark') return event;

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import t from 'tap';
 import type { KubernetesObject } from '../machinery/object';
 import { objectAtRevision, untypedFormat } from '../storage';
@@ -42,23 +43,18 @@ t.test('a DELETED event does not share the cache entry of its revision', async (
   t.equal((await reader.read(sourceOf(stored('a', 'after')))).object['padding'], 'after');
 });
 
-t.test('readers that share a call are cancelled independently', async (t) => {
-  const reader = readerWith(1e6, (_, signal) => {
-    signal?.throwIfAborted();
-    return (
-      signal &&
-      new Promise((_, reject) =>
-        signal.addEventListener('abort', () => reject(new Error('aborted'))),
-      )
-    );
-  });
+t.test('watchers that share a call are cancelled independently', async (t) => {
   const [caller, waiter] = [new AbortController(), new AbortController()];
-  const [calling, waiting, staying] = [caller.signal, waiter.signal, undefined].map((signal) =>
-    reader.read(sourceOf(stored('a')), signal),
+  const reader = readerWith(1e6, async (_, signal) => {
+    if (signal === caller.signal) await once(signal, 'abort');
+    signal?.throwIfAborted();
+  });
+  const [calling, waiting, staying] = [caller, waiter, new AbortController()].map(({ signal }) =>
+    reader.readShared([sourceOf(stored('a'))], signal),
   );
   waiter.abort();
   await t.rejects(waiting!);
   caller.abort();
   await t.rejects(calling!);
-  t.equal((await staying!).object.apiVersion, 'v2');
+  t.equal((await staying!)[0]?.object.apiVersion, 'v2');
 });

@@ -1,7 +1,7 @@
 /**
  * Turns stored objects into those of one served version. Each revision is converted once for as
- * long as the cache keeps it, concurrent readers share a webhook call, and many objects go into
- * one call. An object that needs no change is returned itself and takes no space in the cache.
+ * long as the cache keeps it, watchers share a webhook call, and many objects go into one call.
+ * An object that needs no change is returned itself and takes no space in the cache.
  */
 import { assert } from '../../base/assert';
 import { childSignal } from '../../base/async/child-signal';
@@ -76,6 +76,20 @@ export class VersionReader {
     });
   }
 
+  /**
+   * The same for watchers, which all get an event at once: waits for calls that already cover the
+   * objects. Other requests do not, because only a call of their own frees their in-flight seat.
+   */
+  async readShared(
+    sources: readonly Source[],
+    signal: AbortSignal,
+  ): Promise<readonly StoredObject[]> {
+    // Such a call may fail for its own reasons, so its result is only taken from the cache.
+    const calls = new Set(sources.flatMap(({ key = '' }) => this.#inFlight.get(key) ?? []));
+    if (calls.size > 0) await settledOrAborted(calls, signal);
+    return this.readAll(sources, signal);
+  }
+
   /** Converts an object of a resource without a webhook. */
   readLocally(source: Source): StoredObject {
     return (
@@ -99,9 +113,6 @@ export class VersionReader {
     results: Results,
     signal?: AbortSignal,
   ): Promise<void> {
-    // Another reader's call may fail for its own reasons, so this only waits for the cache to fill.
-    const calls = new Set(batch.flatMap(({ key = '' }) => this.#inFlight.get(key) ?? []));
-    if (calls.size > 0) await settledOrAborted(calls, signal);
     const unconverted = new Map<Source, KubernetesObject>();
     for (const source of this.#takeCached(batch, results)) {
       const object = this.conversion.fromStorage(source.stored.object);
@@ -180,11 +191,11 @@ function* batchesOf(sources: readonly Source[]): Generator<readonly Source[]> {
 
 async function settledOrAborted(
   calls: Iterable<Promise<unknown>>,
-  signal?: AbortSignal,
+  signal: AbortSignal,
 ): Promise<void> {
-  if (signal?.aborted === true) return;
-  const child = signal && childSignal(signal);
-  const aborted = new Promise((resolve) => child?.signal.addEventListener('abort', resolve));
+  if (signal.aborted) return;
+  const child = childSignal(signal);
+  const aborted = new Promise((resolve) => child.signal.addEventListener('abort', resolve));
   await Promise.race([Promise.allSettled(calls), aborted]);
-  child?.end();
+  child.end();
 }

@@ -1,9 +1,11 @@
 /** Server-side apply (K55): an update that is computed from owners, and creates what is absent. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
 import { objectAt } from '../machinery/fields';
+import { sameJson } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { ApiError, conflict } from '../machinery/status';
 import type { UpdateTarget } from './before-update';
+import { withMetadata } from './object-meta';
 import { entryTime, ownedKind, ownerOf, versionForm } from './ownership';
 import { applyScale, scaleOf, withoutZeroReplicas } from './scale';
 import type { StoreParts, WriteContext } from './store-parts';
@@ -54,7 +56,9 @@ export async function applyObject(
       const why = `the provided object specified uid ${uid}, and no existing object was found`;
       throw conflict(definition, name, `uid mismatch: ${why}`);
     }
-    return object;
+    // k8s defaults only if the merge changed something. A converted object may lack defaults.
+    const isUnchanged = definition.custom !== undefined && isSameContent(served, live);
+    return isUnchanged ? { ...live, metadata: object.metadata } : object;
   };
   // A part of an object can be applied only where there is one (K46).
   const mayCreate = context.subresource === '';
@@ -64,6 +68,11 @@ export async function applyObject(
     { target, mayCreate, hasOwners: true, isPatch: true, apply },
     context,
   );
+}
+
+function isSameContent(a: KubernetesObject, b: KubernetesObject): boolean {
+  const unmanaged = { managedFields: undefined };
+  return sameJson(withMetadata(a, unmanaged), withMetadata(b, unmanaged));
 }
 
 /** A Scale omits zero replicas, so replicas that lose their last manager are 0, not the default. */
