@@ -6,12 +6,15 @@ import { renderTable } from '../../base/table';
 import { writeAssets } from '../../runtime/envtest/assets';
 import { printControlPlaneVersions, startControlPlane } from '../harness/control-plane';
 import { percentile } from '../harness/workload';
+import { coldConvertedList, repeatedConvertedList } from './converted-list';
 import type { OperatorRow, Sample } from './row';
 import { envtestStart } from './start';
 
 /** The rows, by their names for `--only`. */
 export const OPERATOR_PARTS = {
   start: envtestStart,
+  'cold-list': coldConvertedList,
+  'repeated-list': repeatedConvertedList,
 } as const satisfies Readonly<Record<string, OperatorRow>>;
 
 const ROUNDS = 3;
