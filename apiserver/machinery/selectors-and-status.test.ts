@@ -286,7 +286,7 @@ t.test('K39: every failure as its Status', (t) => {
       500,
       'InternalError',
       'Internal error occurred: x',
-      { causes: [{ reason: 'InternalError', message: 'x' }] },
+      { causes: [{ message: 'x' }] },
     ],
     [notImplemented('not here'), 501, 'NotImplemented', 'not here', undefined],
     [serviceUnavailable('gone'), 503, 'ServiceUnavailable', 'gone', undefined],

@@ -319,7 +319,7 @@ export function internalError(message: string, cause?: unknown): ApiError {
     code: 500,
     reason: 'InternalError',
     message: `Internal error occurred: ${message}`,
-    details: { causes: [{ reason: 'InternalError', message }] },
+    details: { causes: [{ message }] },
     ...(cause === undefined ? {} : { cause }),
   });
 }

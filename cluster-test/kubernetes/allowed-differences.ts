@@ -139,6 +139,17 @@ const ALLOWED: readonly AllowedDifference[] = [
     keelson: ABSENT,
     reference: /accessor error: <nil>/,
   },
+  {
+    reason: 'the error for a Service without an address names the flag that gives it one',
+    caseName: /^admission matching: service-/,
+    aspects: ['body'],
+    keelson: /--service-address/,
+  },
+  {
+    reason: 'a patch that changes the kind is a 500 on both; kube-apiserver names its Go types',
+    caseName: /^admission verdicts: other-kind/,
+    aspects: ['body', 'causes'],
+  },
 
   // Changed between 1.34 and 1.36.
   {
