@@ -37,7 +37,7 @@ export function stopSignal(): AbortSignal {
 /** Adds what to do to a failure of the store. */
 function withHint(error: unknown): unknown {
   const hints = [
-    ['STORE_UNREACHABLE', 'Is `keelson up` running?'],
+    ['STORE_UNREACHABLE', 'Is `keelson up` or `keelson serve` running?'],
     ['STORE_COMPACTED', 'Omit --revision, or use a later one.'],
     ['STORE_CONNECTION_LOST', 'The write may have been applied: check with `keelson kv get`.'],
     ['STORE_LEASE_NOT_FOUND', 'See `keelson lease list`.'],

@@ -63,7 +63,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   if (!isServed(responses)) {
     throw new CommandError(
       `No leader, and ${lost.length} of ${rows.length} members are unreachable: the cluster ` +
-        'has lost quorum or is holding an election. Is `keelson up` running?',
+        'has lost quorum or is holding an election. Is `keelson up` or `keelson serve` running?',
     );
   }
 }
