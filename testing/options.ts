@@ -1,7 +1,7 @@
 /** The options of `startKeelson` and `addUser`. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkFields, isRecord, oneOf, PORT, STRING, STRINGS } from './check-fields';
+import { checkFields, isRecord, oneOf, PORT, STRING, STRINGS, type Rule } from './check-fields';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {
@@ -41,6 +41,21 @@ export interface UserOptions {
   readonly groups?: readonly string[];
 }
 
+/** The options that `startKeelson` and `startCluster` share. */
+export const API_OPTION_RULES = {
+  controllers: {
+    expected: 'a boolean or an array of names',
+    accepts: (value) => typeof value === 'boolean' || STRINGS.accepts(value),
+  },
+  enableAdmissionPlugins: STRINGS,
+  disableAdmissionPlugins: STRINGS,
+  authorizationMode: oneOf('RBAC', 'AlwaysAllow'),
+  anonymousAuth: oneOf(true, false),
+  serviceClusterIpRange: STRING,
+  serviceAddress: STRINGS,
+  port: PORT,
+} satisfies Record<string, Rule>;
+
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(options: KeelsonOptions): string {
   checkFields('startKeelson', options, {
@@ -53,17 +68,7 @@ export function encodeOptions(options: KeelsonOptions): string {
       expected: 'a boolean or { host, port }',
       accepts: (value) => typeof value === 'boolean' || isRecord(value),
     },
-    controllers: {
-      expected: 'a boolean or an array of names',
-      accepts: (value) => typeof value === 'boolean' || STRINGS.accepts(value),
-    },
-    enableAdmissionPlugins: STRINGS,
-    disableAdmissionPlugins: STRINGS,
-    authorizationMode: oneOf('RBAC', 'AlwaysAllow'),
-    anonymousAuth: oneOf(true, false),
-    serviceClusterIpRange: STRING,
-    serviceAddress: STRINGS,
-    port: PORT,
+    ...API_OPTION_RULES,
     log: { expected: 'a function', accepts: (value) => typeof value === 'function' },
   });
   if (typeof options.webhooks === 'object') {
@@ -76,6 +81,14 @@ export function encodeOptions(options: KeelsonOptions): string {
 /** Throws a `TypeError` for invalid options. */
 export function checkUser(user: UserOptions): void {
   checkFields('addUser', user, { name: { ...STRING, isRequired: true }, groups: STRINGS });
+}
+
+/** The `controllers` option in the form of the `--controllers` flag. */
+export function controllerTerms({
+  controllers = true,
+}: Pick<KeelsonOptions, 'controllers'>): readonly string[] {
+  if (typeof controllers !== 'boolean') return controllers;
+  return controllers ? ['*'] : [];
 }
 
 function pathOrObject(source: string | URL | object): string | object {

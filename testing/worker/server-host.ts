@@ -8,7 +8,7 @@ import { startMemoryServer, type MemoryServer } from '../../runtime/memory/start
 import type { ServiceContext } from '../../runtime/service';
 import type { TlsCredentials } from '../client/api-access';
 import type { Snapshot } from '../keelson';
-import type { KeelsonOptions, UserOptions } from '../options';
+import { controllerTerms, type KeelsonOptions, type UserOptions } from '../options';
 import type { ServerCalls, ServerInfo } from './protocol';
 import { webhookServing } from './webhook-serving';
 
@@ -103,11 +103,6 @@ export class ServerHost implements ServerCalls {
     });
     return { clock, logger, random: systemRandom().random };
   }
-}
-
-function controllerTerms({ controllers = true }: DecodedOptions): readonly string[] {
-  if (typeof controllers !== 'boolean') return controllers;
-  return controllers ? ['*'] : [];
 }
 
 function credentialsOf(ca: CertifiedKey, { certificate, key }: CertifiedKey): TlsCredentials {
