@@ -7,8 +7,11 @@ import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 
-/** By the name of their bundle in `dist/bin`. */
-const ENTRY_POINTS = { main: 'dist/cli/main.js', worker: 'dist/testing/worker/main.js' };
+/**
+ * By the name of their bundle in `dist/bin`. From the sources, unlike from CommonJS, esbuild can
+ * put all modules in one scope, and drop unused ones (`sideEffects` in package.json).
+ */
+const ENTRY_POINTS = { main: 'cli/main.ts', worker: 'testing/worker/main.ts' };
 
 /** Packages with native code, which cannot be bundled. */
 const EXTERNAL_PACKAGES = [
