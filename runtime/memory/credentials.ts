@@ -1,20 +1,9 @@
 /** The certificates of an in-memory server: generated at each start and never written to disk. */
-import { isIP } from 'node:net';
 import { createAuthority, issueCertificate, type CertifiedKey } from '../../base/node';
 import type { FrontProxyPki } from '../apiserver/front-proxy';
-import { FRONT_PROXY_PROFILE } from '../pki/profiles';
+import { ADMIN_PROFILE, FRONT_PROXY_PROFILE, servingProfile } from '../pki/profiles';
 
 const VALID_DAYS = 365;
-
-const API_SERVER_HOSTS = [
-  'localhost',
-  'kubernetes',
-  'kubernetes.default',
-  'kubernetes.default.svc',
-  'kubernetes.default.svc.cluster.local',
-  '127.0.0.1',
-  '::1',
-];
 
 /** A CA, and the two certificates that every server needs from it. */
 export interface MemoryPki {
@@ -28,8 +17,8 @@ export interface MemoryPki {
 export async function createMemoryPki(hosts: readonly string[], nowMs: number): Promise<MemoryPki> {
   const ca = await createAuthority({ commonName: 'keelson CA', validDays: VALID_DAYS, nowMs });
   const [serving, admin] = await Promise.all([
-    issueServingCertificate(ca, [...API_SERVER_HOSTS, ...hosts], nowMs),
-    issueUserCertificate(ca, { name: 'kubernetes-admin', groups: ['system:masters'] }, nowMs),
+    issueServingCertificate(ca, hosts, nowMs),
+    issueCertificate(ca, { ...ADMIN_PROFILE, validDays: VALID_DAYS, nowMs }),
   ]);
   return { ca, serving, admin };
 }
@@ -46,22 +35,13 @@ export async function createFrontProxyPki(nowMs: number): Promise<FrontProxyPki>
   };
 }
 
-/** Issues a server certificate for DNS names and IP addresses. */
+/** Issues a server certificate for loopback and for `hosts`. */
 export function issueServingCertificate(
   ca: CertifiedKey,
   hosts: readonly string[],
   nowMs: number,
 ): Promise<CertifiedKey> {
-  const unique = [...new Set(hosts)];
-  return issueCertificate(ca, {
-    commonName: 'keelson',
-    organizations: [],
-    dnsNames: unique.filter((host) => isIP(host) === 0),
-    ipAddresses: unique.filter((host) => isIP(host) !== 0),
-    usages: ['server'],
-    validDays: VALID_DAYS,
-    nowMs,
-  });
+  return issueCertificate(ca, { ...servingProfile(hosts), validDays: VALID_DAYS, nowMs });
 }
 
 /** Issues the client certificate of a Kubernetes user. */

@@ -1,5 +1,6 @@
 /** The MVCC store of an in-memory server, with bulk access that bypasses the API. */
-import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
+import type { WhenPopulated } from '../../apiserver/controllers';
+import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { MemoryEngine } from '../../store/engine';
@@ -92,6 +93,24 @@ export class MemoryStore {
     );
     return results.at(-1)?.revision ?? this.revision;
   }
+
+  /** Watches the keys of a resource until the first one appears. */
+  readonly whenPopulated: WhenPopulated = async ({ keySegment }, { onEmpty, signal }) => {
+    const start = utf8(`/registry/${keySegment}/`);
+    const range = { start, end: prefixRangeEnd(start) };
+    const found = await this.kv.list(range, { limit: 1, keysOnly: true, serializable: true });
+    if (found.keyValues.length > 0) return;
+    onEmpty();
+    const startRevision = (found.revision + 1) as Revision;
+    try {
+      for await (const batch of this.kv.watch(range, { startRevision, signal })) {
+        if (batch.kind === 'events') return;
+      }
+    } catch (error) {
+      // Returning early is harmless: the caller lists and watches for itself.
+      if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+    }
+  };
 
   /** Compacts by count. Five minutes of a fast test suite are hundreds of megabytes. */
   async trimHistory(): Promise<void> {

@@ -4,11 +4,14 @@
  */
 import type { ApiServer } from '../../apiserver/api-server';
 import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../apiserver/auth';
+import type { BootstrapStep } from '../../apiserver/bootstrap';
 import type { ControlParts, ControlRoute } from '../../apiserver/control';
+import { selectControllers } from '../../apiserver/controllers';
 import type { ApiServerLimits } from '../../apiserver/limits';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, parseAddress, type HostPort } from '../../base/node';
+import { checkApiFeatures } from '../apiserver/check-options';
 import {
   serveApi,
   type ApiBackend,
@@ -18,6 +21,7 @@ import {
 import { installManifests } from '../manifests/install-manifests';
 import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import { loadBootstrapImage } from './bootstrap-image';
 import { createFrontProxyPki, createMemoryPki, type MemoryPki } from './credentials';
 import { MemoryStore } from './memory-store';
 import { resetRoutes } from './reset/routes';
@@ -84,6 +88,7 @@ export async function startMemoryServer(
   context: ServiceContext,
 ): Promise<MemoryServer> {
   const options = { ...DEFAULTS, ...given };
+  checkApiFeatures(options);
   const credentials = await credentialsOf(options, context.clock.wallMs());
   return startService(context.logger, (defer) =>
     assemble({ options, credentials }, context, defer),
@@ -114,6 +119,8 @@ async function assemble(
       limits: { ...LIMITS, ...options.limits },
       cacheLimits: CACHE_LIMITS,
       leadership: leader,
+      whenPopulated: store.whenPopulated,
+      bootstrap: parent === undefined ? await preload(store, options, context) : [],
       control: { faults: true, routes },
     },
   };
@@ -139,6 +146,21 @@ async function assemble(
     ended: Promise.race([api.run(), store.failed]),
     renewCertificates: () => undefined,
   };
+}
+
+/** Fills a new store from the image, and returns the bootstrap steps that remain. */
+async function preload(
+  store: MemoryStore,
+  options: Recipe['options'],
+  context: ServiceContext,
+): Promise<readonly BootstrapStep[]> {
+  // The image is not encrypted.
+  if (options.encryptionProviderConfig !== undefined) return ['defaults', 'keptObjects'];
+  await store.write(
+    [],
+    loadBootstrapImage(selectControllers(options.controllers ?? ['*']), context),
+  );
+  return ['keptObjects'];
 }
 
 async function credentialsOf(options: Recipe['options'], nowMs: number): Promise<Credentials> {

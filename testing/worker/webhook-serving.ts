@@ -15,7 +15,7 @@ export async function webhookServing(
   if (option === undefined || option === false) return undefined;
   const { host = '127.0.0.1', port: wanted = 0 } = option === true ? {} : option;
   const port = wanted === 0 ? await freePort(host) : wanted;
-  const pair = await issueServingCertificate(ca, [host, 'localhost', '127.0.0.1', '::1'], nowMs);
+  const pair = await issueServingCertificate(ca, [host], nowMs);
   return {
     host,
     port,

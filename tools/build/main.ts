@@ -29,6 +29,11 @@ const apiInputs = [...importedFiles(apiGenerator), 'tools/generate-api/kubernete
 runIfChanged('api', apiInputs, () => runNode(apiGenerator));
 
 const productSources = sources.filter((path) => !path.endsWith('.test.ts'));
+// Only the code that decides the stored bytes. A test compares the image with a real bootstrap.
+const imageSource = /bootstrap|role-aggregation|generate-image|^apiserver\/(apply|registry|schema)/;
+const imageInputs = [...apiInputs, ...productSources.filter((path) => imageSource.test(path))];
+runIfChanged('image', imageInputs, () => runNode('dist/tools/generate-image/main.js'));
+
 runIfChanged('bundle', productSources, bundleCommand);
 if (values['no-declarations'] !== true) {
   runIfChanged('declarations', [...productSources, 'tsconfig.build.json'], () =>

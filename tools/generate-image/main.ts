@@ -1,0 +1,60 @@
+/** Bootstraps an API server, and records what it stored as the in-memory server's image. */
+import { writeFileSync } from 'node:fs';
+import { createApiServer } from '../../apiserver/api-server';
+import { allowAllAuthorizer, ServiceAccountTokens } from '../../apiserver/auth';
+import type { ControllerName } from '../../apiserver/controllers';
+import { fromUtf8 } from '../../base/encoding/bytes';
+import { createSigningKey, readApiFile, RealClock } from '../../base/node';
+import { builtPath } from '../../base/node/package-info';
+import { nullLogger } from '../../base/ports/logger';
+import { SeededRandom } from '../../base/ports/random';
+import { IMAGE_FILE, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
+import { MemoryStore } from '../../runtime/memory/memory-store';
+import { settle } from '../../runtime/memory/settle';
+import { SoleLeader } from '../../runtime/memory/sole-leader';
+
+const TIME = '2001-01-01T00:00:00Z';
+
+/** A fixed date and seed make the build reproducible. */
+const context = {
+  clock: Object.assign(new RealClock(), { wallMs: () => Date.parse(TIME) }),
+  random: new SeededRandom('bootstrap-image'),
+  logger: nullLogger,
+};
+
+async function record(
+  store: MemoryStore,
+  controllers: readonly ControllerName[],
+): Promise<BootstrapImage['values']> {
+  const keys = { issuer: 'https://unused', signingKey: createSigningKey(), acceptedKeys: [] };
+  const api = createApiServer({
+    ...context,
+    kv: store.kv,
+    readApiFile,
+    authenticators: () => [],
+    authorizer: () => allowAllAuthorizer,
+    admissionPlugins: () => [],
+    serviceAccountTokens: new ServiceAccountTokens(keys),
+    bootstrap: ['defaults'],
+    controllers,
+    leadership: new SoleLeader(),
+  });
+  await api.start();
+  await settle(context.clock);
+  const { state } = await store.read();
+  return Object.fromEntries([...state].map(([key, { value }]) => [key, fromUtf8(value)]));
+}
+
+async function main(): Promise<void> {
+  const store = await MemoryStore.open(context);
+  const values = await record(store, []);
+  const after = await record(store, ['cluster-role-aggregation']);
+  const changed = Object.entries(after).filter(([key, value]) => value !== values[key]);
+  const image: BootstrapImage = { time: TIME, values, aggregated: Object.fromEntries(changed) };
+  writeFileSync(builtPath(`api/${IMAGE_FILE}`), JSON.stringify(image));
+  // A graceful shutdown would only make the build slower.
+  process.exit();
+}
+
+// A rejection ends the process, and so fails the build.
+void main();
