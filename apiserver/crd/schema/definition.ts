@@ -54,7 +54,7 @@ export interface DefinitionVersion {
 export interface CustomResourceDefinition {
   readonly name: string;
   readonly uid: string;
-  readonly generation: number;
+  readonly resourceVersion: string;
   readonly group: string;
   readonly isNamespaced: boolean;
   readonly names: ResourceNames;
@@ -70,13 +70,13 @@ export interface CustomResourceDefinition {
 /** Reads a definition. */
 export function readDefinition(object: KubernetesObject): CustomResourceDefinition {
   const spec = objectAt(object, 'spec');
-  const { name = '', uid = '', generation = 0 } = object.metadata;
+  const { name = '', uid = '', resourceVersion = '' } = object.metadata;
   const versions = objectsAt(spec, 'versions').map(readVersion);
   const hasWebhook = textAt(spec, 'conversion', 'strategy') === 'Webhook' && versions.length > 1;
   return {
     name,
     uid,
-    generation,
+    resourceVersion,
     group: textAt(spec, 'group'),
     isNamespaced: textAt(spec, 'scope') === 'Namespaced',
     names: readNames(objectAt(object, 'status', 'acceptedNames')),

@@ -40,8 +40,9 @@ function documentOf(
   { kubernetesVersion, schemas }: SharedSchemas,
 ): CustomOpenapiDocument {
   const facts = members.map(({ resource: { definition } }) => {
-    const { uid, generation, names } = definition;
-    return `${uid} ${String(generation)} ${names.kind} ${names.listKind} ${names.plural}`;
+    // Clients cache by the hash, and after a reset a generation can recur with another schema.
+    const { uid, resourceVersion } = definition;
+    return `${uid} ${resourceVersion}`;
   });
   const make = (): JsonObject => {
     const resources = members.map(({ version }) => documented(version.definition));
