@@ -22,6 +22,8 @@ export class ServerThread extends CallThread<ServerCalls> {
 
   private constructor() {
     super(builtPath('testing/worker/entry.ts'), (id, line) => this.#servers.get(id)?.(line));
+    // Node loads its fetch classes on first access, which takes 30 ms. This thread is idle now.
+    Reflect.get(globalThis, 'Response');
   }
 
   /** Returns the id for a new server. The thread runs until that is released. */

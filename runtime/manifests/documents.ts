@@ -53,9 +53,11 @@ function lineOfField(text: string, field: string): number {
         ? { name: String(item.key.toJSON()), start: item.key, value: item.value }
         : { name: String(index), start: item as Node, value: item as Node },
     );
-    const child = children.findLast(({ name }) => rest.startsWith(`${name}.`));
+    const named = children.findLast(({ name }) => rest.startsWith(`${name}.`));
+    // Type errors name no index, which leaves no doubt in a list of one.
+    const child = named ?? (yaml.isSeq(node) && children.length === 1 ? children[0] : undefined);
     if (child === undefined) break;
-    rest = rest.slice(child.name.length + 1);
+    if (child === named) rest = rest.slice(child.name.length + 1);
     offset = child.start.range?.[0] ?? offset;
     node = child.value;
   }
