@@ -1,7 +1,7 @@
 /** Finds an API server and its credentials from a data directory or a kubeconfig. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parse } from 'yaml';
+import { parseDocument } from 'yaml';
 import { isTrueAt, objectAt, objectsAt, textAt } from '../../apiserver/machinery/fields';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
 import { CommandError } from '../../base/failure';
@@ -28,10 +28,17 @@ export interface FoundTarget extends ControlTarget {
 export function findControlTarget(options: TargetOptions): FoundTarget {
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {
-    // A pretty error would quote the line, which may hold a private key.
-    const config = parse(text, { prettyErrors: false, merge: true }) as Json;
+    const config = parseKubeconfig(text);
     return targetOf(config, options.context ?? textAt(config, 'current-context'), dirname(file));
   });
+}
+
+function parseKubeconfig(text: string): Json {
+  // A pretty error would quote the line, which may hold a private key.
+  const document = parseDocument(text, { prettyErrors: false, merge: true });
+  const [error] = document.errors;
+  if (error === undefined) return document.toJS() as Json;
+  throw new Error(`line ${text.slice(0, error.pos[0]).split('\n').length}: ${error.message}`);
 }
 
 function kubeconfigOf(dataDir: string): string {
