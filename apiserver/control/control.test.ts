@@ -1,11 +1,13 @@
 /** The route table and the request log, on a server without fault injection. */
 import t from 'tap';
 import { ManualClock } from '../../base/testing/manual-clock';
+import { allowAllAuthorizer, ANONYMOUS } from '../auth';
 import { requestInfoOf, type RequestContext } from '../http';
 import { newRequestRecord } from '../http/filters/request-record';
 import { ApiError } from '../machinery/status';
 import { as, grant, startGuarded } from '../testing/guarded-api';
 import { MASTER, type TestApi } from '../testing/test-api';
+import { PermissionUsage } from './observation/permission-usage';
 import { REQUEST_LOG_ENTRIES_MAX, RequestLog, type RequestPage } from './observation/request-log';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
@@ -106,7 +108,26 @@ t.test('the log is bounded, and reports what it dropped', (t) => {
   log.add(contextOf(`/${'x'.repeat(100_000)}`), 200, 0);
   t.match(log.read(), { items: [{ id: total + 1, path: /^\/x{255}\.\.\.$/ }], dropped: 0 });
   t.equal(log.read(10 * total).items.length, 1, 'a cursor from before a restart');
+  log.add(contextOf(`${MAPS}/a%00b`), 200, 0);
+  t.match(log.read(total + 1).items, [{ resource: 'configmaps', name: 'a\ufffdb' }]);
   t.end();
+});
+
+t.test('recorded permissions outnumber the log, and an overflow is an error', async (t) => {
+  const usage = new PermissionUsage();
+  const authorizer = usage.observe(allowAllAuthorizer, 'request');
+  const get = (path: string) =>
+    authorizer.authorize({ user: ANONYMOUS, verb: 'get', target: { kind: 'nonResource', path } });
+  const count = (acrossResets: boolean) =>
+    usage.permissionsOf({ user: ANONYMOUS.name, includeDenied: false, acrossResets }).length;
+  for (let i = 0; i <= REQUEST_LOG_ENTRIES_MAX; i++) await get(`/${i}`);
+  t.equal(count(false), REQUEST_LOG_ENTRIES_MAX + 1);
+  await get('/'.repeat(3_000_000));
+  t.throws(() => count(false), /too many distinct permissions/);
+  usage.reset();
+  await get('/0');
+  t.equal(count(false), 1);
+  t.throws(() => count(true), /too many distinct permissions/);
 });
 
 t.test('open watches are listed with their client and position', async (t) => {

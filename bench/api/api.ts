@@ -11,6 +11,7 @@ import { benchIdle } from './idle';
 import { benchList } from './lists';
 import type { ApiBenchOptions } from './options';
 import { benchNamespace } from './namespaces';
+import { benchRequestLog } from './request-log';
 import { benchCreate, benchGet } from './requests';
 import { benchStart } from './start';
 import { benchWatch, benchWatchSelectors } from './watches';
@@ -29,6 +30,7 @@ export const API_PARTS = {
   fairness: benchFairness,
   custom: benchCustom,
   definitions: benchDefinitions,
+  'request-log': benchRequestLog,
 } as const satisfies Record<string, (options: ApiBenchOptions) => Promise<void>>;
 
 /** Runs parts, one after the other. */

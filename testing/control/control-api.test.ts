@@ -125,6 +125,14 @@ t.test(
   },
 );
 
+t.test('a streaming route is not buffered for compression', { timeout: 20_000 }, async (t) => {
+  const headers = { 'accept-encoding': 'gzip' };
+  const response = await k.fetch('/keelson/v1/follow?resource=pods&timeoutMs=50000', { headers });
+  const reader = (response.body as ReadableStream<Uint8Array>).getReader();
+  t.equal(new TextDecoder().decode((await reader.read()).value), '{"type":"SYNC","items":[]}\n');
+  await reader.cancel();
+});
+
 t.test('the minimal roles allow a replay, and each of their verbs is needed', async (t) => {
   const scenario = async (user: ApiAccess) => [
     await send(user, 'GET', '/apis'),

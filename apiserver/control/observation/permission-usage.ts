@@ -25,17 +25,22 @@ export interface UsageQuery {
   readonly acrossResets: boolean;
 }
 
-type Use = readonly [user: string, isAllowed: boolean, permission: Permission];
+interface Use {
+  readonly user: string;
+  readonly isAllowed: boolean;
+  readonly permission: Permission;
+  /** The last one in which it occurred. */
+  generation: number;
+}
 
 const LOOPBACK_USER = 'system:apiserver';
 
 /** Room for about 30,000 distinct uses. */
-const KEY_LENGTH_TOTAL_MAX = 4 * 1024 * 1024;
+const KEY_LENGTH_TOTAL_MAX = 2 * 1024 * 1024;
 
 /** Records authorization decisions. */
 export class PermissionUsage {
-  /** From a JSON-encoded {@link Use} to the last generation in which it occurred. */
-  readonly #uses = new Map<string, number>();
+  readonly #uses = new Map<string, Use>();
   #generation = 0;
   #keyLengthTotal = 0;
   /** The last generation of which a use was lost. */
@@ -71,31 +76,33 @@ export class PermissionUsage {
         'too many distinct permissions were used to record all: use fewer namespaces',
       );
     }
-    const uses = [...this.#uses]
-      .filter(([, generation]) => generation >= since)
-      .map(([key]) => JSON.parse(key) as Use);
-    const users = [...new Set(uses.map(([name]) => name))];
+    const uses = [...this.#uses.values()].filter((use) => use.generation >= since);
+    const users = [...new Set(uses.map((use) => use.user))];
     if (!users.includes(user)) {
       throw badRequest(`user "${user}" has made no requests (seen: ${users.join(', ') || 'none'})`);
     }
     return uses
-      .filter(([name, isAllowed]) => name === user && (isAllowed || includeDenied))
-      .map(([, , permission]) => permission);
+      .filter((use) => use.user === user && (use.isAllowed || includeDenied))
+      .map((use) => use.permission);
   }
 
   #add(attributes: AuthorizationAttributes, isAllowed: boolean): void {
-    if (attributes.user.name === LOOPBACK_USER) return;
+    const user = attributes.user.name;
     const permission = permissionOf(attributes);
-    if (isControlPath(permission.url)) return;
-    const key = JSON.stringify([attributes.user.name, isAllowed, permission] satisfies Use);
-    if (!this.#uses.has(key)) {
-      if (this.#keyLengthTotal + key.length > KEY_LENGTH_TOTAL_MAX) {
-        this.#incompleteGeneration = this.#generation;
-        return;
-      }
+    const { verb, group, resource, namespace, name, url } = permission;
+    if (user === LOOPBACK_USER || isControlPath(url)) return;
+    const key = [user, isAllowed, verb, group, resource, namespace, name, url].join('\0');
+    const generation = this.#generation;
+    const known = this.#uses.get(key);
+    if (known !== undefined) {
+      known.generation = generation;
+    } else if (this.#keyLengthTotal + key.length > KEY_LENGTH_TOTAL_MAX) {
+      this.#incompleteGeneration = generation;
+    } else {
       this.#keyLengthTotal += key.length;
+      // A copy, because substrings would keep the request's URL alive.
+      this.#uses.set(key, structuredClone({ user, isAllowed, permission, generation }));
     }
-    this.#uses.set(key, this.#generation);
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * The most recent requests of one API server. An entry is stored as one JSON string: an object
- * would keep the request's URL and body alive through substrings, and burden the garbage collector.
- */
+/** The most recent requests of one API server. Always on, so adding an entry must be cheap. */
 import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
 import { subjectOf, type RequestSubject } from '../subject';
@@ -37,12 +34,36 @@ export interface RequestPage {
 
 /** About 1.5 MB with typical entries. */
 export const REQUEST_LOG_ENTRIES_MAX = 5000;
-const ENTRY_LENGTH_MAX = 2048;
+const FIELD_LENGTH_MAX = 256;
+const MESSAGE_LENGTH_MAX = 1024;
+const SEPARATOR = '\0';
+
+/** The fields in {@link Entry.text}, in order. The optional ones are empty if absent. */
+const SUBJECT_FIELDS = [
+  'user',
+  'userAgent',
+  'verb',
+  'path',
+  'group',
+  'resource',
+  'subresource',
+  'namespace',
+  'name',
+] as const;
+const OPTIONAL_FIELDS = ['resourceVersion', 'impersonator', 'failure', 'reason', 'message'];
+
+interface Entry extends Pick<
+  LoggedRequest,
+  'timeMs' | 'latencyMs' | 'status' | 'servedFrom' | 'faults'
+> {
+  /** All strings, copied into one: a substring would keep the request's URL or body alive. */
+  readonly text: string;
+}
 
 /** A ring of entries. */
 export class RequestLog {
   readonly #clock: Clock;
-  #entries: string[] = [];
+  #entries: Entry[] = [];
   #lastId = 0;
   /** The last id before the log was cleared. */
   #baseId = 0;
@@ -54,16 +75,21 @@ export class RequestLog {
   add(context: RequestContext, status: number, latencyMs: number): void {
     const { record, request } = context;
     const failure = failureOf(context, status);
-    const outcome = {
+    const subject = subjectOf(context);
+    const texts = SUBJECT_FIELDS.map((field) => clip(subject[field]));
+    texts.push(clip(request.query.get('resourceVersion') ?? ''));
+    texts.push(clip((record.impersonatedUser && record.user?.name) ?? ''));
+    if (failure !== undefined) {
+      texts.push(failure.failure, clip(failure.reason), clip(failure.message, MESSAGE_LENGTH_MAX));
+    }
+    this.#entries[this.#slotOf(++this.#lastId)] = {
+      text: texts.join(SEPARATOR),
       timeMs: this.#clock.wallMs(),
       latencyMs: Math.round(latencyMs * 100) / 100,
       status: failure?.reason === CONNECTION_RESET ? 0 : status,
-      resourceVersion: request.query.get('resourceVersion') ?? undefined,
       servedFrom: record.servedFrom,
-      impersonator: record.impersonatedUser && record.user?.name,
       faults: record.faults,
     };
-    this.#entries[this.#slotOf(++this.#lastId)] = encode([subjectOf(context), outcome, failure]);
   }
 
   /** The retained entries whose id is above `after`. */
@@ -73,8 +99,7 @@ export class RequestLog {
     const start = Math.max(wanted, this.#lastId - REQUEST_LOG_ENTRIES_MAX);
     const items: LoggedRequest[] = [];
     for (let id = start + 1; id <= this.#lastId; id++) {
-      const parts = JSON.parse(this.#entries[this.#slotOf(id)] as string) as object[];
-      items.push(Object.assign({ id }, ...parts) as LoggedRequest);
+      items.push(decode(id, this.#entries[this.#slotOf(id)] as Entry));
     }
     return { items, cursor: this.#lastId, dropped: start - wanted };
   }
@@ -89,13 +114,17 @@ export class RequestLog {
   }
 }
 
-/** Clients choose most of the strings, so those of an oversized entry are truncated. */
-function encode(parts: readonly unknown[]): string {
-  const whole = JSON.stringify(parts);
-  if (whole.length <= ENTRY_LENGTH_MAX) return whole;
-  return JSON.stringify(parts, (key, value: unknown) => {
-    const lengthMax = key === 'message' ? 1024 : 256;
-    const isLong = typeof value === 'string' && value.length > lengthMax;
-    return isLong ? `${value.slice(0, lengthMax)}...` : value;
-  });
+/** Clients choose these strings. */
+function clip(value: string, lengthMax = FIELD_LENGTH_MAX): string {
+  const short = value.length > lengthMax ? `${value.slice(0, lengthMax)}...` : value;
+  return short.includes(SEPARATOR) ? short.replaceAll(SEPARATOR, '\ufffd') : short;
+}
+
+function decode(id: number, { text, ...outcome }: Entry): LoggedRequest {
+  const values = text.split(SEPARATOR);
+  const fields = [
+    ...SUBJECT_FIELDS.map((field) => [field, values.shift()]),
+    ...OPTIONAL_FIELDS.map((field) => [field, values.shift() || undefined]),
+  ];
+  return { id, ...(Object.fromEntries(fields) as RequestSubject), ...outcome };
 }
