@@ -9,10 +9,12 @@ import { percentile } from '../harness/workload';
 import { coldConvertedList, repeatedConvertedList } from './converted-list';
 import type { OperatorRow, Sample } from './row';
 import { envtestStart } from './start';
+import { webhookCreate } from './webhook-create';
 
 /** The rows, by their names for `--only`. */
 export const OPERATOR_PARTS = {
   start: envtestStart,
+  webhook: webhookCreate,
   'cold-list': coldConvertedList,
   'repeated-list': repeatedConvertedList,
 } as const satisfies Readonly<Record<string, OperatorRow>>;
