@@ -10,6 +10,9 @@ export type {
 } from '../apiserver/control';
 export type { ApiAccess, TlsCredentials } from './client/api-access';
 export type { FetchInit } from './client/fetch';
+export type { Cluster } from './cluster/cluster';
+export type { ClusterOptions } from './cluster/options';
+export { startCluster } from './cluster/start-cluster';
 export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
 export type { CollectionTarget, ObjectTarget, WaitOptions } from './control/wait-for';

@@ -1,0 +1,134 @@
+/** The cluster as its worker thread holds it: options become processes, calls become faults. */
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { assert } from '../../base/assert';
+import { RealClock, type CertifiedKey } from '../../base/node';
+import { delay } from '../../base/ports/clock';
+import { apiUrl, LOOPBACK } from '../../runtime/cluster/options';
+import { dataPaths } from '../../runtime/data-dir/data-directory';
+import { FaultyCluster } from '../../runtime/faults/faulty-cluster';
+import { Guard } from '../../runtime/faults/guard';
+import { issueUserCertificate } from '../../runtime/memory/credentials';
+import type { CertificatePaths } from '../../runtime/pki/authority';
+import { pkiPaths, readPem } from '../../runtime/pki/pki';
+import type { TlsCredentials } from '../client/api-access';
+import { controllerTerms, type UserOptions } from '../options';
+import type { ClusterOptions } from './options';
+import { readinessProblem } from './readiness';
+
+/** A cluster that is ready. */
+export interface ClusterInfo {
+  readonly url: string;
+  readonly apiServerUrls: readonly string[];
+  readonly admin: TlsCredentials;
+  readonly dataDir: string;
+  readonly replicas: readonly string[];
+  readonly apiservers: readonly string[];
+}
+
+const RECOVERY_TIMEOUT_MS = 30_000;
+const READY_POLL_MS = 50;
+
+const DEFAULTS = {
+  apiservers: 1,
+  port: 0,
+  bindAddress: LOOPBACK,
+  authorizationMode: 'RBAC',
+  anonymousAuth: true,
+  auditLogMaxsize: 100,
+  auditLogMaxbackup: 0,
+  logLevel: 'info',
+  logFormat: 'human',
+} as const;
+
+/** One cluster. `stop` must be called, also after a failed `start`. */
+export class ClusterHost {
+  readonly #guard = new Guard();
+  readonly #clock = new RealClock();
+  #cluster: FaultyCluster | undefined;
+  #info: ClusterInfo | undefined;
+
+  async start(optionsJson: string): Promise<ClusterInfo> {
+    const options = JSON.parse(optionsJson) as ClusterOptions;
+    const dataDir = options.dataDir ?? this.#temporaryFolder();
+    const controllers = controllerTerms(options);
+    const settings = { ...DEFAULTS, ...options, dataDir, controllers };
+    this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
+    const started = await this.#cluster.start();
+    assert(started?.api !== undefined, 'a started cluster has an API server');
+    const { apiAuthority, admin } = pkiPaths(dataPaths(dataDir).pki);
+    const { certificate: cert, key } = readPair(admin);
+    this.#info = {
+      url: started.api.url,
+      apiServerUrls: started.processes
+        .filter(({ role }) => role === 'apiserver')
+        .flatMap(({ addresses }) => addresses.map(apiUrl)),
+      admin: { ca: readPem(apiAuthority.certificate), cert, key },
+      dataDir: started.dataDir,
+      replicas: this.#cluster.replicas,
+      apiservers: this.#cluster.apiServers,
+    };
+    return this.#info;
+  }
+
+  async addUser({ name, groups = [] }: UserOptions): Promise<TlsCredentials> {
+    const ca = readPair(pkiPaths(dataPaths(this.#started.info.dataDir).pki).apiAuthority);
+    const issued = await issueUserCertificate(ca, { name, groups }, this.#clock.wallMs());
+    return { ca: ca.certificate, cert: issued.certificate, key: issued.key };
+  }
+
+  leader(timeoutMs: number = RECOVERY_TIMEOUT_MS): Promise<string> {
+    return this.#started.cluster.leader(timeoutMs);
+  }
+
+  async act(action: 'kill' | 'restart' | 'pause' | 'resume', member: string): Promise<void> {
+    await this.#started.cluster[action](member);
+  }
+
+  partition(members: readonly string[]): void {
+    this.#started.cluster.partition(members);
+  }
+
+  async heal(): Promise<void> {
+    const { cluster, info } = this.#started;
+    await cluster.heal();
+    await this.leader();
+    for (const url of info.apiServerUrls) await this.#whenReady(url, info.admin);
+  }
+
+  async stop(): Promise<void> {
+    try {
+      await this.#cluster?.close();
+    } finally {
+      await this.#guard.release();
+    }
+  }
+
+  get #started(): { readonly cluster: FaultyCluster; readonly info: ClusterInfo } {
+    assert(this.#cluster !== undefined && this.#info !== undefined, 'the cluster has started');
+    return { cluster: this.#cluster, info: this.#info };
+  }
+
+  #temporaryFolder(): string {
+    const folder = mkdtempSync(join(tmpdir(), 'keelson-cluster-'));
+    this.#guard.temporary(folder);
+    return folder;
+  }
+
+  async #whenReady(url: string, tls: TlsCredentials): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + RECOVERY_TIMEOUT_MS;
+    for (;;) {
+      const problem = await readinessProblem(url, tls);
+      if (problem === undefined) return;
+      if (this.#clock.monotonicMs() >= deadlineMs) {
+        throw new Error(`${url} is not ready ${RECOVERY_TIMEOUT_MS} ms after heal(): ${problem}`);
+      }
+      await delay(this.#clock, READY_POLL_MS);
+    }
+  }
+}
+
+function readPair({ certificate, key }: CertificatePaths): CertifiedKey {
+  return { certificate: readPem(certificate), key: readPem(key) };
+}

@@ -1,0 +1,91 @@
+/** `startCluster` and `connectStore`, on real processes. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { isLongRun } from '../../base/testing/run-size';
+import { connectStore } from '../../runtime/store-entry';
+import { startCluster, type Cluster } from '../index';
+
+const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
+
+/** A write that overlaps a failover may time out with an unknown outcome, so it is retried. */
+async function create(cluster: Cluster, name: string) {
+  const body = JSON.stringify({ metadata: { name } });
+  for (;;) {
+    const response = await cluster.fetch(CONFIG_MAPS, { method: 'POST', body });
+    const text = await response.text();
+    if ([201, 409].includes(response.status)) return;
+    if (response.status < 429) throw new Error(text);
+  }
+}
+
+function pidsOf({ dataDir }: Cluster) {
+  const text = readFileSync(join(dataDir, 'up.json'), 'utf8');
+  return (JSON.parse(text) as { processes: { pid: number }[] }).processes.map(({ pid }) => pid);
+}
+
+t.test('a cluster keeps its writes through kills, pauses and partitions', async (t) => {
+  const cluster = await startCluster({ replicas: 3 });
+  t.teardown(() => cluster.stop());
+  const store = connectStore({ dataDir: cluster.dataDir });
+  t.teardown(() => store.close());
+
+  const faults = ['kill', 'pause', 'partition'] as const;
+  for (const fault of faults) {
+    const leader = await cluster.leader();
+    await cluster[fault](leader);
+    t.not(await cluster.leader(), leader, `another member leads after ${fault}`);
+    await create(cluster, fault);
+    await cluster.heal();
+  }
+  for (const name of faults) {
+    const { keyValue } = await store.get(Buffer.from(`/registry/configmaps/default/${name}`));
+    t.ok(keyValue, `the store has ${name}`);
+  }
+
+  await cluster.kill('apiserver-1');
+  await t.rejects(cluster.fetch('/readyz'));
+  await cluster.heal();
+  t.equal((await cluster.fetch(`${CONFIG_MAPS}/kill`)).status, 200, 'it keeps its URL');
+  const dev = await cluster.addUser({ name: 'dev' });
+  t.equal((await dev.fetch(CONFIG_MAPS)).status, 403);
+
+  await t.rejects(cluster.kill('replica-4'), /Unknown member "replica-4". Members: replica-1/);
+  await t.rejects(cluster.pause(1 as never), /expected a member's name/);
+  await t.rejects(cluster.partition([]), /at least one member on each side/);
+  await cluster.pause('replica-1');
+  await cluster.partition(['replica-2']);
+  await t.rejects(cluster.leader({ timeoutMs: 0 }), /No leader has a quorum .*replica-1: down/);
+
+  const pids = pidsOf(cluster);
+  t.equal(pids.length, 4);
+  await cluster.stop();
+  for (const pid of pids) t.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
+  t.notOk(existsSync(cluster.dataDir) || existsSync(cluster.kubeconfigPath));
+  await t.rejects(cluster.heal(), /heal\(\) was called after stop\(\)/);
+});
+
+t.test('bad options are rejected, and leave no file', async (t) => {
+  const folder = t.testdir();
+  t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });
+  await t.rejects(startCluster({ replicas: 2 as never }), /"replicas" must be 1 or 3/);
+  await t.rejects(startCluster({ replica: 3 } as never), /unknown option "replica"/);
+  await t.rejects(startCluster({ apiservers: 2, enableFaults: true }), /single API server/);
+  await t.rejects(startCluster({ controllers: ['nonsense'] }), /nonsense/);
+  t.strictSame(readdirSync(folder), []);
+});
+
+if (isLongRun) {
+  t.test('a given data directory is kept, and opens with other options', async (t) => {
+    const dataDir = t.testdir();
+    await using first = await startCluster({ replicas: 1, dataDir, enableFaults: true });
+    await create(first, 'kept');
+    await first.faults.add({ match: { verb: 'get' }, action: 'error', code: 503 });
+    t.equal((await first.fetch(`${CONFIG_MAPS}/kept`)).status, 503);
+    await first.stop();
+
+    await using second = await startCluster({ dataDir, apiservers: 2, controllers: false });
+    await second.kill('apiserver-1');
+    t.equal((await second.fetch(`${CONFIG_MAPS}/kept`)).status, 200);
+  });
+}

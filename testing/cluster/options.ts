@@ -1,0 +1,35 @@
+/** The options of `startCluster`. */
+import { checkFields, oneOf, STRING } from '../check-fields';
+import { API_OPTION_RULES, type KeelsonOptions } from '../options';
+
+/** Options of `startCluster`. Those of the API are the same as for `startKeelson`. */
+export interface ClusterOptions extends Pick<KeelsonOptions, keyof typeof API_OPTION_RULES> {
+  /** 3 by default. */
+  readonly replicas?: 1 | 3 | 5 | 7;
+  /** 1 by default. With more, `url` is that of a load balancer. */
+  readonly apiservers?: number;
+  /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
+  readonly dataDir?: string;
+  /** Allows `faults`. Requires a single API server. */
+  readonly enableFaults?: boolean;
+}
+
+const API_SERVERS_MAX = 16;
+
+/** Throws a `TypeError` for invalid options. */
+export function checkClusterOptions(options: ClusterOptions): void {
+  checkFields('startCluster', options, {
+    replicas: oneOf(1, 3, 5, 7),
+    apiservers: {
+      expected: `an integer from 1 to ${API_SERVERS_MAX}`,
+      accepts: (value) =>
+        Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
+    },
+    dataDir: STRING,
+    enableFaults: oneOf(true, false),
+    ...API_OPTION_RULES,
+  });
+  if (options.enableFaults === true && (options.apiservers ?? 1) > 1) {
+    throw new TypeError('startCluster: "enableFaults" requires a single API server');
+  }
+}

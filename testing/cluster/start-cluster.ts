@@ -1,0 +1,97 @@
+/** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
+import { builtPath } from '../../base/node/package-info';
+import { ControlClient } from '../../runtime/control/client';
+import { checkFields, type Rule } from '../check-fields';
+import { ApiClients } from '../client/api-access';
+import { controlApi } from '../control/control-api';
+import { checkUser } from '../options';
+import { CallThread } from '../thread/call-thread';
+import type { Cluster } from './cluster';
+import type { ClusterHost, ClusterInfo } from './cluster-host';
+import { checkClusterOptions, type ClusterOptions } from './options';
+
+type Thread = CallThread<ClusterHost>;
+
+const DURATION: Rule = {
+  expected: 'a number of milliseconds',
+  accepts: (value) => typeof value === 'number' && value >= 0,
+};
+
+/**
+ * Starts what `keelson up` does, on free loopback ports, and resolves when it is ready. If it
+ * rejects, no process, thread or temporary file is left.
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  checkClusterOptions(options);
+  if (process.platform === 'win32') {
+    throw new Error('startCluster needs Linux or macOS. On Windows, use startKeelson.');
+  }
+  const thread: Thread = new CallThread(builtPath('testing/cluster/worker.ts'));
+  try {
+    return handleOf(thread, await thread.call('start', JSON.stringify(options)));
+  } catch (error) {
+    await stopThread(thread);
+    throw error;
+  }
+}
+
+function stopThread(thread: Thread): Promise<void> {
+  return thread.call('stop').finally(() => thread.exit());
+}
+
+function handleOf(thread: Thread, info: ClusterInfo): Cluster {
+  let stopping: Promise<void> | undefined;
+  const checkRunning = (method: string): void => {
+    if (stopping === undefined) return;
+    throw new Error(`${method}() was called after stop(): this keelson cluster is stopped`);
+  };
+  const clients = new ApiClients(info.url, checkRunning);
+  const control = new ControlClient({ url: info.apiServerUrls[0] ?? info.url, tls: info.admin });
+  const stop = (): Promise<void> =>
+    (stopping ??= stopThread(thread).finally(() => {
+      control.close();
+      clients.close();
+    }));
+  const action = (name: Parameters<ClusterHost['act']>[0]) => async (member: string) => {
+    checkRunning(name);
+    await thread.call('act', name, memberName(name, member));
+  };
+  return {
+    ...clients.add('keelson-admin', info.admin),
+    ...controlApi(control, checkRunning),
+    dataDir: info.dataDir,
+    replicas: info.replicas,
+    apiservers: info.apiservers,
+    addUser: async (user) => {
+      checkRunning('addUser');
+      checkUser(user);
+      return clients.add(user.name, await thread.call('addUser', user));
+    },
+    leader: async (options = {}) => {
+      checkRunning('leader');
+      checkFields('leader', options, { timeoutMs: DURATION });
+      return thread.call('leader', options.timeoutMs);
+    },
+    kill: action('kill'),
+    restart: action('restart'),
+    pause: action('pause'),
+    resume: action('resume'),
+    partition: async (...given) => {
+      checkRunning('partition');
+      if (given.length > 1) throw new TypeError('partition: expected one name or one array');
+      const members = given.flat().map((member) => memberName('partition', member));
+      await thread.call('partition', members);
+    },
+    heal: async () => {
+      checkRunning('heal');
+      await thread.call('heal');
+    },
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+function memberName(method: string, member: unknown): string {
+  if (typeof member === 'string') return member;
+  throw new TypeError(`${method}: expected a member's name, such as \`await cluster.leader()\``);
+}
