@@ -5,7 +5,7 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 /** The secret, and what is authenticated beside the text. */
-interface Key {
+export interface Key {
   readonly secret: Uint8Array;
   readonly authenticated: Uint8Array;
 }
