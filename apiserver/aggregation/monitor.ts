@@ -11,7 +11,7 @@ import type { Loopback } from '../loopback';
 import { sameJson } from '../machinery/json';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
-import { followObjects, type ObjectSink } from '../auth';
+import { followObjects, type ObjectSink } from '../storage';
 import { availableCondition, backendOf, type Backend } from './api-service';
 import { LOCAL, withAvailability } from './availability';
 import type { BackendClient } from './backend-client';

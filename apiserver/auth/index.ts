@@ -42,5 +42,4 @@ export { WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';
 export { keyPairProblem } from './tls-key-pair';
-export { followObjects, type ObjectSink } from './follow-objects';
 export { requestHeaderData, type RequestHeaderConfig } from './request-header';

@@ -5,8 +5,7 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { GroupResource } from '../machinery/object';
-import type { Storage } from '../storage';
-import { followObjects, type ObjectSink } from './follow-objects';
+import { followObjects, type ObjectSink, type Storage } from '../storage';
 import { RbacAuthorizer } from './rbac';
 import { RbacPolicy } from './rbac-policy';
 import { RBAC_GROUP } from './rbac-rules';

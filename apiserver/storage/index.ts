@@ -37,3 +37,4 @@ export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version
 export { SharedParts } from './shared-bytes';
 export { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
+export { followObjects, type ObjectSink } from './follow-objects';

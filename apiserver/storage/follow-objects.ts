@@ -2,7 +2,8 @@
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { KubernetesObject } from '../machinery/object';
-import { everything, type Storage } from '../storage';
+import { everything } from './selection-predicate';
+import type { Storage } from './storage';
 
 /** How long after a failure the watch begins again. */
 const RETRY_MS = 1_000;
