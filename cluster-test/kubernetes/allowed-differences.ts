@@ -45,9 +45,15 @@ const ALLOWED: readonly AllowedDifference[] = [
   // Against every version: deliberate differences and known gaps.
   {
     reason: 'keelson warns that it stores these kinds without acting on them',
-    caseName: /^apiservice|^flowschema|^prioritylevel|flow control/,
+    caseName: /^flowschema|^prioritylevel|flow control/,
     aspects: ['warnings'],
     at: /are stored but have no effect in keelson/,
+  },
+  {
+    reason: 'the condition of an APIService without an address also names the flag that sets one',
+    caseName: /^aggregation/,
+    aspects: ['body'],
+    keelson: /start keelson with --service-address/,
   },
   {
     reason: 'kube-apiserver panics on selectableFields without a usable schema; keelson sends 422',

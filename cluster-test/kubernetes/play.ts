@@ -1,7 +1,7 @@
 /** Runs a suite on one server, in a namespace of its own, and deletes what it created. */
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listAt, textAt } from '../../apiserver/machinery/fields';
+import { listAt, textAt, valueAt } from '../../apiserver/machinery/fields';
 import type { Json } from '../../apiserver/machinery/object';
 import type { Step, Suite } from './cases/case';
 import { mutate } from './cases/mutations';
@@ -76,7 +76,7 @@ class Session {
     const responses = [...setup];
     for (const step of steps) {
       const response = await this.#send(step, responses);
-      responses.push(response);
+      responses.push(selected(response, step));
       if (response.code === 201 && !step.path.includes('dryRun')) this.#record(step, response);
     }
     return responses.slice(setup.length);
@@ -117,6 +117,16 @@ class Session {
       await sleep(UNTIL_INTERVAL_MS);
     }
   }
+}
+
+function selected(response: Response, { select }: Step): Response {
+  if (select === undefined || response.code !== 200) return response;
+  const [field, name] = select;
+  const value = valueAt(parseBody(response.text), field);
+  const isNamed = (item: Json): boolean =>
+    textAt(valueAt(item, 'metadata') ?? item, 'name') === name;
+  const part = name === undefined ? value : listAt(value).find(isNamed);
+  return { ...response, text: JSON.stringify(part ?? null) };
 }
 
 function requestOf(template: string, namespace: string, earlier: readonly Response[]): Request {

@@ -3,6 +3,7 @@ import { stringifyJson } from '../../apiserver/machinery/json';
 import { WebhookServer } from '../../apiserver/testing/webhook-server';
 import type { Suite } from './cases/case';
 import { parseBody } from './normalise';
+import { frontProxyPki } from './servers/front-proxy';
 import type { Response } from './servers/server';
 
 /** Each API server gets its own, so that calls can be attributed. */
@@ -16,7 +17,10 @@ export class SuiteWebhooks {
   /** Undefined for a suite without webhooks. */
   static async start({ webhooks }: Suite, namespace: string): Promise<SuiteWebhooks | undefined> {
     if (webhooks === undefined) return undefined;
-    const server = await WebhookServer.start({ dnsNames: [`webhook.${namespace}.svc`] });
+    const server = await WebhookServer.start({
+      dnsNames: [`webhook.${namespace}.svc`],
+      clientCa: (await frontProxyPki()).ca,
+    });
     for (const [path, handler] of Object.entries(webhooks)) server.handle(path, handler);
     return new SuiteWebhooks(server);
   }

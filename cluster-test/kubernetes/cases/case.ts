@@ -19,6 +19,8 @@ export interface Step {
   readonly setup?: boolean;
   /** The request is repeated, or the watch is read, until `CODE BODY` matches this pattern. */
   readonly until?: string;
+  /** Compares only this field of the response, or the item with this name in that field. */
+  readonly select?: readonly [field: string, name?: string];
   /** Does not compare what webhooks received, where the number or order of calls is open. */
   readonly ignoreCalls?: boolean;
   /** In a scenario: patterns for `CODE BODY WARNINGS CALLS`, checked without a real server. */

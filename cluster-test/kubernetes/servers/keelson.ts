@@ -16,6 +16,7 @@ import { confinedHttpsClient } from '../../../apiserver/testing/webhook-server';
 import { createSigningKey, readApiFile, RealClock } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
+import { frontProxyPki } from './front-proxy';
 import { headersOf, ISSUER, readText, USERS } from './server';
 import type { Request, Response, Server } from './server';
 
@@ -46,6 +47,7 @@ export async function startKeelson(): Promise<Server> {
     serviceAccountTokens: tokens,
     admissionPlugins: allPlugins,
     https: confinedHttpsClient(),
+    frontProxy: await frontProxyPki(),
   });
   await server.start();
   return { send: (request) => send(server.handle, request), close: () => server.close() };

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { createSigningKey, publicKeyOf, systemCode } from '../../../base/node';
 import { GUARD, startEtcd } from '../../etcd/etcd-process';
 import { freePorts, waitFor } from '../../harness/processes';
+import { writeFrontProxy } from './front-proxy';
 import { headersOf, ISSUER, readText, USERS } from './server';
 import type { Request, Response, Server } from './server';
 
@@ -43,6 +44,7 @@ export async function startReference(featureGates: readonly string[]): Promise<S
     '--enable-priority-and-fairness=false',
     ...(hasBetaPolicies ? [`--runtime-config=${ADMISSION_V1}beta1=true`] : []),
     ...writeCredentials(directory),
+    ...(await writeFrontProxy(directory)),
   ];
   const guard = spawn('sh', ['-c', GUARD, directory, 'kube-apiserver', ...flags], {
     stdio: ['pipe', 'ignore', 'pipe'],
