@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import t from 'tap';
-import { createAuthority, issueCertificate, NodeHttpsClient, RealClock } from '../../base/node';
+import { createAuthority, issueCertificate, RealClock } from '../../base/node';
 import { aggregatedContentType } from '../http';
 import { objectsAt, textAt } from '../machinery/fields';
 import type { JsonObject } from '../machinery/object';
 import { startTestApi, type TestApi } from '../testing/test-api';
-import { WebhookServer } from '../testing/webhook-server';
+import { confinedHttpsClient, WebhookServer } from '../testing/webhook-server';
 
 const API_SERVICES = '/apis/apiregistration.k8s.io/v1/apiservices';
 const API_SERVICE = `${API_SERVICES}/v1.birds.io`;
@@ -38,8 +38,8 @@ t.before(async () => {
   backend.handle('/openapi/v3', () => ({ paths: { 'apis/birds.io/v1': {}, 'apis/apps/v1': {} } }));
   t.teardown(() => backend.close());
   api = await startTestApi(t, {
-    https: new NodeHttpsClient(),
-    limits: { readRequestsInFlightMax: 2, shutdownWatchSpreadMs: 0 },
+    https: confinedHttpsClient(),
+    limits: { readRequestsInFlightMax: 1, shutdownWatchSpreadMs: 0 },
     authorizer: () => ({
       authorize: ({ user }) => Promise.resolve({ isAllowed: user.name !== 'eve', reason: '' }),
     }),
@@ -193,9 +193,9 @@ t.test('a redirect, a reset and a truncated body are errors', async (t) => {
   backend.handle(OWLS, (_, out) => out.writeHead(302, { location: '/' }).end());
   t.match(await api.get(OWLS), { status: 502, text: /attempted to redirect/ });
   backend.handle(OWLS, (_, out) => out.destroy());
-  t.match((await api.get(OWLS)).json, { code: 503, message: /^error trying to reach service: / });
+  t.match(await api.get(OWLS), { status: 503, text: /^error trying to reach service: / });
   backend.handle(OWLS, (_, out) => out.write('{', () => out.destroy()));
-  await t.rejects(api.get(OWLS), /error trying to reach service/);
+  await t.rejects(api.get(OWLS), /EOF/);
 });
 
 t.test('a backend that hangs delays neither discovery, readiness nor other requests', async (t) => {
@@ -205,6 +205,7 @@ t.test('a backend that hangs delays neither discovery, readiness nor other reque
   const probed = nextRequest(ROOT);
   await api.patch(API_SERVICE, 'merge', { spec: { versionPriority: 2 } });
   await probed;
+  api.clock.advance(100);
   for (const path of ['/apis', '/openapi/v3', '/readyz', SERVICES]) {
     t.equal((await api.get(path)).status, 200, path);
   }

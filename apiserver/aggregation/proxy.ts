@@ -11,8 +11,8 @@ import {
 } from '../http';
 import type { ApiServerLimits } from '../limits';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
-import { badRequest, notImplemented, serviceUnavailable, timeout } from '../machinery/status';
-import type { ServiceResolver } from '../webhook';
+import { badRequest, notImplemented, timeout } from '../machinery/status';
+import { serviceHostName, type ServiceResolver, type SlowCalls } from '../webhook';
 import type { Backend } from './api-service';
 import { authorityOf, type BackendClient, type FrontProxy } from './backend-client';
 import { forwardedHeaders, returnedHeaders } from './headers';
@@ -20,6 +20,7 @@ import { forwardedHeaders, returnedHeaders } from './headers';
 /** Dependencies of {@link BackendProxy}. */
 export interface BackendProxyOptions {
   readonly services: ServiceResolver;
+  readonly webhooks: { readonly slowCalls: SlowCalls };
   readonly frontProxy: FrontProxy | undefined;
   readonly watches: OpenWatches;
   readonly limits: ApiServerLimits;
@@ -32,8 +33,6 @@ const REDIRECTED = 'the backend attempted to redirect this request, which is not
 export class BackendProxy {
   readonly #client: BackendClient;
   readonly #options: BackendProxyOptions;
-  /** Requests that hold a flow-control seat while they wait for response headers. */
-  readonly #waiting = new WeakMap<Backend, number>();
 
   constructor(client: BackendClient, options: BackendProxyOptions) {
     this.#client = client;
@@ -44,23 +43,9 @@ export class BackendProxy {
     if (/^(websocket|spdy)/i.test(context.request.headers['upgrade'] ?? '')) {
       throw notImplemented('keelson does not proxy protocol upgrades to aggregated API servers');
     }
-    if (isLongRunning(context.info)) return this.#forward(backend, context);
-    const waiting = (): number => this.#waiting.get(backend) ?? 0;
-    // A backend that hangs must leave seats for the rest of the API.
-    const { readRequestsInFlightMax, writeRequestsInFlightMax } = this.#options.limits;
-    if (waiting() >= Math.min(readRequestsInFlightMax, writeRequestsInFlightMax) / 2) {
-      const text = 'Too many requests, please try again later.\n';
-      return textResponse(429, text, { 'retry-after': '1' });
-    }
-    this.#waiting.set(backend, waiting() + 1);
-    try {
-      return await this.#forward(backend, context);
-    } finally {
-      this.#waiting.set(backend, waiting() - 1);
-    }
-  }
-
-  async #forward(backend: Backend, context: RequestContext): Promise<ApiResponse> {
+    // A backend that hangs must leave the flow-control seats to the rest of the API.
+    const { slowCalls } = this.#options.webhooks;
+    const responded = slowCalls.begin(serviceHostName(backend.service), context.signal);
     const { signal, end } = this.#lifetime(context);
     try {
       const response = await this.#send(backend, context, signal);
@@ -70,7 +55,7 @@ export class BackendProxy {
         end();
         return textResponse(502, REDIRECTED);
       }
-      const chunks = relay(response, context, signal);
+      const chunks = relay(response, context);
       return {
         status,
         headers,
@@ -78,9 +63,13 @@ export class BackendProxy {
         body: observedBody(chunks, { onChunk: () => undefined, onEnd: end }),
       };
     } catch (error) {
-      const failure = proxyError(error, signal);
+      const isLate = signal.aborted;
       end();
-      throw failure;
+      if (!(error instanceof HttpsError)) throw error;
+      if (isLate) throw timeout();
+      return textResponse(503, `error trying to reach service: ${error.message}\n`);
+    } finally {
+      responded();
     }
   }
 
@@ -132,18 +121,11 @@ function forwardedUrl({ path, query }: ApiRequest): string {
 async function* relay(
   response: HttpsResponse,
   { info, request }: RequestContext,
-  signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* response.body;
   } catch (error) {
     // A watch may end at any time. Any other truncated body must not look complete.
-    if (info.verb !== 'watch' && !request.signal.aborted) throw proxyError(error, signal);
+    if (info.verb !== 'watch' && !request.signal.aborted) throw error;
   }
-}
-
-function proxyError(error: unknown, signal: AbortSignal): unknown {
-  if (!(error instanceof HttpsError)) return error;
-  if (signal.aborted) return timeout();
-  return serviceUnavailable(`error trying to reach service: ${error.message}`);
 }
