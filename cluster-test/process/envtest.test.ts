@@ -92,6 +92,8 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   t.match(server.log, 'flags without effect: --event-ttl\n');
   t.equal(await send('POST', `${DEFAULT}/serviceaccounts`, { metadata: { name: 'default' } }), 201);
   t.equal(await send('GET', `${DEFAULT}/services/kubernetes`), 200);
+  t.equal(await send('POST', '/keelson/v1/reset', {}), 200);
+  t.equal(await send('GET', `${DEFAULT}/serviceaccounts/default`), 404);
 
   const range = await request(etcdUrl, { ':method': 'POST', ':path': '/etcdserverpb.KV/Range' });
   t.match(range, { 'grpc-status': '9', 'grpc-message': /--persistent/ });

@@ -36,7 +36,7 @@ import {
 } from '../../base/node';
 import type { Kv } from '../../store';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
-import { CertificateReloader } from '../pki/certificate-reloader';
+import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
@@ -75,6 +75,8 @@ export interface ApiBackend {
   readonly tokens: ServiceAccountTokens;
   /** Used unless the options name front-proxy files. */
   readonly frontProxy?: FrontProxyPki | undefined;
+  /** Reads the front-proxy files; by default only once. */
+  readonly certificates?: CertificateLoader;
   /** Rejects if the store does not accept this server's credentials. */
   readonly checkAccess?: () => Promise<void> | undefined;
   /** Settings that only this kind of backend has. */
@@ -123,7 +125,7 @@ export async function serveApi(
 
 function apiServerOptions(
   options: ServeApiOptions,
-  { kv, serving, tokens, frontProxy }: ApiBackend,
+  { kv, serving, tokens, frontProxy, certificates = loadOnce }: ApiBackend,
   context: ServiceContext,
   defer: Defer,
 ): ApiServerOptions {
@@ -137,8 +139,6 @@ function apiServerOptions(
   defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
   defer(() => https.close());
-  const reloader = new CertificateReloader(context);
-  defer(() => reloader.close());
   return {
     name: options.name,
     authorities: {
@@ -168,7 +168,7 @@ function apiServerOptions(
     https,
     apiserverCount: options.apiserverCount,
     serviceAddress: options.serviceAddress,
-    frontProxy: openFrontProxy(options, frontProxy, reloader),
+    frontProxy: openFrontProxy(options, frontProxy, certificates),
     emptyNamespaces: options.emptyNamespaces,
     control: { faults: options.enableFaults },
     withoutCache: !options.cache,

@@ -45,6 +45,7 @@ async function assemble(
     kv: storage.kv,
     serving: serving.initial,
     tokens,
+    certificates,
     checkAccess: () => storage.checkAccess?.(),
   };
   const { api, http, address } = await serveApi(withFrontProxy(options), backend, context, defer);

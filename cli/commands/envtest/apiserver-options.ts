@@ -36,6 +36,7 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
     ...frontProxyOf(flags),
     ...defined({
       advertiseAddress: ipAddress(flags, 'advertise-address'),
+      apiserverCount: nonZero(flags.count('apiserver-count')),
       tlsCertFile: flags.text('tls-cert-file'),
       tlsPrivateKeyFile: flags.text('tls-private-key-file'),
       clientCaFile: flags.text('client-ca-file'),
