@@ -1,7 +1,6 @@
 /** Conversion webhooks through the whole API. `diff:kubernetes` compares them with upstream. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
-import { NodeHttpsClient } from '../base/node';
 import { objectAt, objectsAt, textAt } from './machinery/fields';
 import { BROKEN_CONVERTERS, withObjects } from './testing/broken-converters';
 import {
@@ -10,13 +9,13 @@ import {
   type WidgetOptions,
 } from './testing/converted-widgets';
 import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
-import { WebhookServer, type WebhookHandler } from './testing/webhook-server';
+import { confinedHttpsClient, WebhookServer, type WebhookHandler } from './testing/webhook-server';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const working: WebhookHandler = ({ json }) => convertWidgets(json);
 const names = ({ json }: TestAnswer) => json.items.map(({ metadata }) => metadata.name);
-const https = new NodeHttpsClient();
+const https = confinedHttpsClient();
 
 let api: TestApi;
 let server: WebhookServer;
@@ -101,6 +100,8 @@ t.test('managers of different versions own the same fields', async (t) => {
   t.match(conflict.json.message, 'conflict with "one": .spec.size');
   const shared = await api.apply(`${v2}/a`, 'two', widget('v2', 'a', { replicas: 1 }));
   t.equal(shared.json.metadata.generation, 1, 'a default of v2 is no change');
+  const nameless = { ...widget('v1', 'a'), metadata: null };
+  t.equal((await api.apply(`${v1}/a`, 'one', nameless)).status, 200);
   const dropped = await api.apply(`${v1}/a`, 'one', widget('v1', 'a'));
   t.same(dropped.json.spec, { size: 1, v1: true }, 'what the other manager owns stays');
 

@@ -66,6 +66,7 @@ t.test('a create is mutated after field management, and before name and uid are 
   ]);
   const map = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'applied' } };
   const applied = await admitted(() => api.apply(`${MAPS}/applied`, 'm&force=true', map));
+  t.equal(applied.calls[0]?.object?.metadata.namespace, 'default');
   t.same(
     applied.calls.map((call) => call.options),
     [options, options],
@@ -128,6 +129,21 @@ t.test('a deletion is admitted once for each write that it makes', async (t) => 
     await api.get(`${CORE}/${path}`);
     const { calls } = await admitted(() => api.delete(`${CORE}/${path}`));
     t.has([calls.length, calls[0] ?? {}], [count, first], path);
+  }
+});
+
+t.test('what is posted and not stored is admitted once, and its effect is not', async (t) => {
+  const metadata = { name: 'p' };
+  await api.post(`${CORE}/pods`, { metadata, spec: podSpec });
+  await api.post(`${CORE}/serviceaccounts`, { metadata });
+  for (const [url, kind, fields] of [
+    [`${CORE}/pods/p/binding`, 'Binding', { target: { name: 'n' } }],
+    [`${CORE}/pods/p/eviction`, 'Eviction', {}],
+    [`${CORE}/serviceaccounts/p/token`, 'TokenRequest', {}],
+    ['/apis/authentication.k8s.io/v1/tokenreviews', 'TokenReview', { spec: { token: 't' } }],
+  ] as const) {
+    const response = await admitted(() => api.post(url, { metadata, ...fields }));
+    t.has(response, { status: 201, phases: 'mutate,validate', calls: [{ object: { kind } }] });
   }
 });
 

@@ -11,11 +11,8 @@ export interface ReviewRequest {
   readonly namespace: string;
   /** Of the URL; empty unless the review is a subresource. */
   readonly name: string;
-  /**
-   * Asks admission, for a review that gives something away; the others are never asked about, as in
-   * Kubernetes. Answers the object to go on with.
-   */
-  readonly admit: (object: KubernetesObject) => Promise<KubernetesObject>;
+  /** Runs validating admission, for a token request: it completes the object first. */
+  readonly admit: (object: KubernetesObject) => Promise<void>;
 }
 
 /** Answers the object that was sent, filled in. Refuses by throwing an `ApiError`. */

@@ -50,9 +50,9 @@ export function tokenRequest(parts: TokenRequestParts): Review {
     const account = await find(parts, 'serviceaccounts', { namespace, name });
     checkAccountUid(request, account);
     const { audiences } = parts.tokens;
-    const completed = completeRequest(request, account, { audiences, nowMs });
-    reject('', lifetimeProblems(lifetimeOf(completed)));
-    const object = await request.admit(completed);
+    const object = completeRequest(request, account, { audiences, nowMs });
+    reject('', lifetimeProblems(lifetimeOf(object)));
+    await request.admit(object);
     const expirationSeconds = lifetimeOf(object);
     const bound = await boundObjects(parts, request, valueAt(object, 'spec', 'boundObjectRef'));
     const now = Math.floor(nowMs / 1000);

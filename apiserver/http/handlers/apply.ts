@@ -16,7 +16,7 @@ import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-re
 import { isForced, parseWriteOptions, type FieldValidation } from '../encoding/write-options';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
-import { writeContext } from './write-context';
+import { withNamespace, writeContext } from './write-context';
 
 /** Applies the configuration of the body; an absent object is created. */
 export async function handleApply(
@@ -54,7 +54,7 @@ export async function handleApply(
           { ...type, types: parts.types, fieldValidation: 'Ignore', source: 'apply' },
         );
         checkUrlMatch(context, resource, decoded);
-        return decoded;
+        return withNamespace(definition, decoded, info.namespace);
       },
     },
     writeContext(context, options),

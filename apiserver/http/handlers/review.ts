@@ -36,14 +36,11 @@ export async function handleReview(
   const sent = info.subresource === '' ? withoutSystemFields(body) : body;
   const posted = { kind, object: withDefaults(withNamespace(scope, sent, namespace)), options };
   // The tokens that this server fills Secrets with are nobody's request, as in Kubernetes.
-  const isAdmitted = kind.kind === 'TokenRequest' && !parts.isOwn(context.request);
-  const admitting = isAdmitted ? parts : { ...parts, admission: NO_ADMISSION };
+  const admitting = parts.isOwn(context.request) ? { ...parts, admission: NO_ADMISSION } : parts;
   const { object, validate } = await admitPosted(context, posted, admitting);
-  const admit = async (completed: KubernetesObject): Promise<KubernetesObject> => {
-    await validate(completed);
-    return completed;
-  };
-  const result = await review({ object, user, namespace, name, admit });
+  const result = await review({ object, user, namespace, name, admit: validate });
+  // A token request has asked before signing. The others have no effect but their response.
+  if (kind.kind !== 'TokenRequest') await validate(object);
   const managedFields = NEW_OBJECTS.has(kind.kind) ? undefined : object.metadata['managedFields'];
   const metadata = { ...objectAt(result, 'metadata'), managedFields };
   const document = new KindCodec(parts.types, kind).marshal({ ...result, metadata });
