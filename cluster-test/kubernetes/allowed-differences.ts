@@ -90,12 +90,6 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /\.(default (Type)?Invalid|x-kubernetes-validations InternalError)/,
   },
   {
-    reason: 'keelson calls no conversion webhook, so it rejects a CRD that would need one',
-    caseName: /^(webhook-crd|crd-converted)/,
-    aspects: ['causes'],
-    keelson: /does not call conversion webhooks/,
-  },
-  {
     reason: 'keelson checks admin access to devices only once the claim is otherwise valid',
     caseName: /^resourceclaim/,
     aspects: ['causes'],

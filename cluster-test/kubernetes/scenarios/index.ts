@@ -1,6 +1,7 @@
 /** Suites in which the API server calls out or evaluates policies. Their cases run in order. */
 import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
+import { CONVERSION_SUITES } from './conversion';
 import { POLICY_SUITES } from './policies';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
 import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
@@ -12,5 +13,6 @@ export const SCENARIOS: readonly Suite[] = [
   ...WEBHOOK_MATCHING_SUITES,
   ...WEBHOOK_RESPONSE_SUITES,
   ...POLICY_SUITES,
+  ...CONVERSION_SUITES,
   AGGREGATION_SUITE,
 ];
