@@ -26,7 +26,10 @@ export async function runFaultAdd(action: string, flags: FaultFlags): Promise<vo
 /** `keelson fault list`. */
 export async function runFaultList(flags: FaultFlags): Promise<void> {
   const list = await connect(flags).call<FaultList>('GET', 'faults');
-  if (flags.output === 'json' || list.items.length === 0) return report(flags, list, 'No faults.');
+  if (flags.output === 'json' || list.items.length === 0) {
+    report(flags, list, 'No faults.');
+    return;
+  }
   const rows = list.items.map(({ id, fired, held, spec: { action, match = {}, ...options } }) => ({
     ID: id,
     ACTION: action,
