@@ -101,6 +101,8 @@ export type AppendResult =
 export interface AppendEntriesResponse extends MessageHeader {
   readonly kind: 'appendEntriesResponse';
   readonly result: AppendResult;
+  /** The sender has no clients, and can wait to learn of a commit (R16). */
+  readonly isPassive?: boolean;
 }
 
 /** Keeps followers from campaigning, and carries the newest read batch (R81). */

@@ -55,6 +55,8 @@ export interface Progress {
   isRecentlyActive: boolean;
   /** Answered anything between the last two quorum checks. */
   wasRecentlyActive: boolean;
+  /** As of its last response to an append (R16). */
+  isPassive: boolean;
   flow: Probe | Replicate | Snapshotting;
 }
 
@@ -68,6 +70,7 @@ export function newProgress(next: Index): Progress {
     sentCommit: 0 as Index,
     isRecentlyActive: false,
     wasRecentlyActive: false,
+    isPassive: false,
     flow: { kind: 'probe', isPaused: false },
   };
 }

@@ -41,6 +41,8 @@ export interface RawNodeOptions {
   readonly appliedIndex?: Index;
   /** Whether a member of this id was removed, by the table that the state machine keeps (R56). */
   readonly isRemovedMember?: (id: MemberId) => boolean;
+  /** Whether this member has no clients now, and can wait to learn of commits (R16). */
+  readonly isPassive?: () => boolean;
 }
 
 /** What became of a proposal: a value, since every case is expected. */
@@ -208,6 +210,12 @@ export class RawNode {
   /** Ticks until the next heartbeat or campaign: a driver must not sleep longer. */
   get ticksUntilDue(): number {
     return ticksUntilDue(this.#state);
+  }
+
+  /** Whether this member follows a leader and has no clients: applying can wait (R16). */
+  get isPassive(): boolean {
+    const { role, leaderId, isPassive } = this.#state;
+    return role === 'follower' && leaderId !== undefined && isPassive();
   }
 
   /** Calls of `tick` so far. */

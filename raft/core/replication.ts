@@ -155,6 +155,7 @@ export function handleAppendEntriesResponse(
   if (state.role !== 'leader' || progress === undefined) return;
   assert(message.from !== state.config.id, 'the own match moves by storage acknowledgements');
   progress.isRecentlyActive = true;
+  progress.isPassive = message.isPassive === true;
   const { result } = message;
   switch (result.kind) {
     case 'accepted':
@@ -209,14 +210,22 @@ export function respondStale(state: RaftState, to: MemberId): void {
 function sendAppend(state: RaftState, id: MemberId, progress: Progress): boolean {
   if (progress.flow.kind === 'snapshotting') return false;
   const { log } = state;
-  const isNewsDue = Math.min(log.commitIndex, progress.next - 1) > progress.sentCommit;
   const mayTake = mayTakeEntries(progress);
   if (progress.flow.kind === 'probe' && !mayTake) return false;
   const hasEntries = mayTake && progress.next <= log.lastIndex;
-  if (!hasEntries && !isNewsDue) return false;
+  if (!hasEntries && !isCommitDue(state, progress)) return false;
   if (!isReachable(state, id, progress)) return false;
   emitAppend(state, id, progress, hasEntries ? takeEntries(state, progress) : []);
   return hasEntries && progress.next <= log.lastIndex;
+}
+
+/**
+ * Whether the commit index is worth a message of its own. A passive member gets it with the next
+ * append or heartbeat, unless it may cover a membership change, new or inherited (R16).
+ */
+function isCommitDue(state: RaftState, { next, sentCommit, isPassive }: Progress): boolean {
+  if (Math.min(state.log.commitIndex, next - 1) <= sentCommit) return false;
+  return !isPassive || sentCommit < Math.max(state.confChangeIndex, state.termStartIndex);
 }
 
 /** Takes an acceptance; whether it says anything new. */
@@ -289,5 +298,6 @@ function respond(state: RaftState, to: MemberId, result: AppendResult): void {
     to,
     term: state.term,
     result,
+    ...(state.isPassive() && { isPassive: true }),
   });
 }

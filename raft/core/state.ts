@@ -74,6 +74,8 @@ export interface RaftState extends Patience {
   readonly tracker: Tracker;
   /** Whether a member of this id was removed: it is never used again (R56). */
   readonly isRemovedMember: (id: MemberId) => boolean;
+  /** Whether this member has no clients (R16). */
+  readonly isPassive: () => boolean;
 
   term: Term;
   /** The term of its earlier life, in which it may have said what it does not remember. */
@@ -136,6 +138,7 @@ export interface StateOptions {
   readonly random: Random;
   readonly appliedIndex: Index;
   readonly isRemovedMember?: ((id: MemberId) => boolean) | undefined;
+  readonly isPassive?: (() => boolean) | undefined;
 }
 
 const EMPTY_HARD_STATE: HardState = { term: 0 as Term, vote: undefined, commitIndex: 0 as Index };
@@ -159,6 +162,7 @@ export function createState(options: StateOptions): RaftState {
       bytesMax: config.maxInflightBytes,
     }),
     isRemovedMember: options.isRemovedMember ?? (() => false),
+    isPassive: options.isPassive ?? (() => false),
     term,
     startTerm: term,
     vote: term === hardState.term ? hardState.vote : undefined,

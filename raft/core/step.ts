@@ -254,7 +254,8 @@ function followLeader(
   message: AppendEntries | Heartbeat | InstallSnapshot | TimeoutNow,
 ): void {
   assert(state.role !== 'leader', 'a term has one leader (R13)', {
-    ...describe(state),
+    id: state.config.id,
+    term: state.term,
     from: message.from,
     kind: message.kind,
   });
@@ -264,12 +265,6 @@ function followLeader(
   state.electionElapsed = 0;
   promiseNoVote(state);
   endQuiet(state);
-}
-
-function describe(state: RaftState): Readonly<Record<string, unknown>> {
-  const { config, term, vote, role, leaderId, log } = state;
-  const { commitIndex, lastIndex, appliedIndex } = log;
-  return { id: config.id, term, vote, role, leaderId, commitIndex, lastIndex, appliedIndex };
 }
 
 /** Forwarded proposals: a member that does not lead drops them, their sender must ask again. */

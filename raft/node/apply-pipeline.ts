@@ -30,6 +30,8 @@ const CALL_LIMITS = { entries: 256, bytes: 128 * 1024 } as const;
 export interface ApplyPipelineOptions {
   readonly stateMachine: StateMachine;
   readonly confState: ConfState;
+  /** Whether entries may wait for `flush`, to share one call (R16). */
+  readonly mayDefer: () => boolean;
   /** Makes durable what this member knows to be committed. */
   readonly syncCommit: () => Promise<void>;
   /** Everything up to this index is applied. */
@@ -77,7 +79,12 @@ export class ApplyPipeline {
       this.#lastIndex = entry.index;
       this.#waiting.push(entry);
     }
-    if (this.#isRunning) return;
+    if (!this.#options.mayDefer() || isUrgent(this.#waiting)) this.flush();
+  }
+
+  /** Starts to apply deferred entries. */
+  flush(): void {
+    if (this.#isRunning || this.#waiting.length === 0) return;
     this.#isRunning = true;
     this.#run = this.#applyAll();
   }
@@ -148,6 +155,15 @@ export class ApplyPipeline {
     }
     return this.#waiting.splice(0, count);
   }
+}
+
+/** Whether the entries fill a call or change the membership. */
+function isUrgent(entries: readonly Entry[]): boolean {
+  return (
+    entries.length >= CALL_LIMITS.entries ||
+    entries.some(({ kind }) => kind === 'confChange') ||
+    entries.reduce((bytes, { data }) => bytes + data.length, 0) >= CALL_LIMITS.bytes
+  );
 }
 
 /** A change that does not fit, on whatever way it came into the log, is an entry without effect. */

@@ -16,5 +16,6 @@ export function createCore(options: RaftNodeOptions): RawNode {
     random,
     appliedIndex: stateMachine.applied().index,
     ...(isRemovedMember && { isRemovedMember }),
+    ...(options.isPassive && { isPassive: options.isPassive }),
   });
 }

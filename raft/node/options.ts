@@ -33,6 +33,11 @@ export interface RaftNodeOptions {
   readonly snapshotsAtOnceMax?: number;
   /** Whether a member was removed once: its id is not used again (R56). */
   readonly isRemovedMember?: (id: MemberId) => boolean;
+  /**
+   * Whether this member has no clients now. Such a follower learns of commits later and applies
+   * them in batches, which saves CPU (R16). Default: never.
+   */
+  readonly isPassive?: () => boolean;
   /** Told the log id of a member when it is seen first or anew, for the members table (R66). */
   readonly onFirstContact?: (id: MemberId, logId: string, incarnation: number) => void;
   /** Called with `raftBeforeTurn`; must not wait. */

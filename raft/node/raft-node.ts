@@ -84,6 +84,7 @@ export class RaftNode {
     this.#apply = new ApplyPipeline({
       stateMachine,
       confState,
+      mayDefer: () => this.#core.isPassive,
       syncCommit: () => this.#append.syncCommit(),
       onApplied: (index) => this.#onApplied(index),
       onConfChange: (next, entry) => this.#onConfChange(next, entry),
@@ -289,6 +290,7 @@ export class RaftNode {
       while (this.#core.hasReady) this.#carryOut(this.#core.ready());
       this.#snapshots.endTurn();
       this.#flushOutbox();
+      if (!this.#core.isPassive) this.#apply.flush();
       this.#transfers.check(this.#leadership.current, this.#core.transferTargetId);
       this.#ticker?.adjust();
     } catch (error) {
@@ -359,6 +361,7 @@ export class RaftNode {
       if (!this.#proposals.isEmpty) this.#flushProposals();
       this.#reads.tick(() => this.#core.readIndex());
       this.#transfers.tick();
+      this.#apply.flush();
       if (this.#disk.tick(this.#leadership.current.isLeader)) void this.transferLeadership();
       if (this.#core.hasReady || !this.#transfers.isEmpty) this.#scheduleTurn();
     } catch (error) {

@@ -15,7 +15,7 @@ function bodyToProto(message: Message): Given<proto.Message['body']> {
   const { kind } = message;
   switch (kind) {
     case 'appendEntriesResponse':
-      return { result: message.result.kind, ...message.result, kind };
+      return { result: message.result.kind, isPassive: message.isPassive, ...message.result, kind };
     case 'installSnapshot':
       return { kind, ...snapshotMetaToProto(message.meta) };
     case 'readIndex':
@@ -35,7 +35,14 @@ export function messageFromProto(message: proto.Message, from: MemberId, to: Mem
     case 'appendEntries':
       return { from, to, term, ...body, entries: entriesFromProto(body) };
     case 'appendEntriesResponse':
-      return { kind, from, to, term, result: appendResultFromProto(body) };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        result: appendResultFromProto(body),
+        ...(body.isPassive && { isPassive: true }),
+      };
     case 'installSnapshot':
       return { kind, from, to, term, meta: snapshotMetaFromProto(body) };
     case 'readIndex':

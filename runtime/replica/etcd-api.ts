@@ -40,6 +40,11 @@ export class EtcdFace implements WebHandler {
     this.#options = options;
   }
 
+  /** Whether a client has ever connected. */
+  get isUsed(): boolean {
+    return this.#server !== undefined;
+  }
+
   /** What clients were answered so far. */
   get answers(): readonly RequestCount[] {
     return this.#server?.answers ?? [];

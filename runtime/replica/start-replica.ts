@@ -106,6 +106,7 @@ async function assemble(
     random,
     disk,
     network,
+    hasDirectClients: () => etcd.isUsed,
     engines: new LevelHome({ disk, root: directory, onWrite: metrics.onWrite }),
     logger,
   });

@@ -86,6 +86,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     settings,
     transport,
     onFirstContact: (id, logId, starts) => memberPeers.contact(id, logId, starts),
+    isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
   });
   const proposer = new RaftProposer(node);
   const link = new LeaderLink({
@@ -266,9 +267,10 @@ function makeNode(parts: {
   readonly settings: RaftSettings;
   readonly transport: PeerTransport;
   readonly onFirstContact: NonNullable<RaftNodeOptions['onFirstContact']>;
+  readonly isPassive: () => boolean;
 }): RaftNode {
   const { config, clock, random, logger = nullLogger, faults } = parts.options;
-  const { opened, applier, settings, transport, onFirstContact } = parts;
+  const { opened, applier, settings, transport, onFirstContact, isPassive } = parts;
   const { wal, state } = opened;
   return new RaftNode({
     memberId: config.memberId as MemberId,
@@ -276,6 +278,7 @@ function makeNode(parts: {
       config.isJoining === true ? [] : config.peers.map(({ memberId }) => memberId as MemberId),
     isRemovedMember: (id) => state.members().removed.has(id),
     onFirstContact,
+    isPassive,
     settings,
     wal,
     transport,

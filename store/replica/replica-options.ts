@@ -68,6 +68,11 @@ export interface ReplicaOptions {
   readonly network: Network;
   /** Where the state lies; opened and closed by the replica. */
   readonly engines: EngineHome;
+  /**
+   * Whether `Replica.kv` is in use, as by the etcd API. A follower without any client applies
+   * entries later, in batches (R16). Default: always.
+   */
+  readonly hasDirectClients?: () => boolean;
   readonly logger?: Logger;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;

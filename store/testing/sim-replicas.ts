@@ -29,6 +29,8 @@ export class SimReplicas {
   readonly members: readonly SimMember[];
   /** What ended a replica that should have lived. */
   readonly failures: unknown[] = [];
+  /** False if the test uses wire clients only. */
+  hasDirectClients = true;
   readonly #config: Partial<ReplicaConfig>;
   readonly #initial: number;
   #clients = 0;
@@ -86,6 +88,7 @@ export class SimReplicas {
       disk: member.disk.of(process),
       network: network.of(process),
       engines: member.engines,
+      hasDirectClients: () => this.hasDirectClients,
       logger: nullLogger,
     });
     const replica = await simulator.runUntilSettled(opening);
@@ -134,7 +137,10 @@ export class SimReplicas {
   }
 
   /** A client in a process of its own. */
-  client(endpoints: readonly string[] = this.endpoints): { kv: KvClient; process: SimProcess } {
+  client(
+    endpoints: readonly string[] = this.endpoints,
+    options: { readonly prefersLeader?: boolean } = {},
+  ): { kv: KvClient; process: SimProcess } {
     const name = `client${++this.#clients}`;
     const process = this.simulator.process(name);
     const kv = createKvClient({
@@ -142,6 +148,7 @@ export class SimReplicas {
       clock: process.clock,
       random: this.simulator.random.fork(name),
       endpoints,
+      ...options,
     });
     return { kv, process };
   }

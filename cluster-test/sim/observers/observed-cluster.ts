@@ -148,6 +148,7 @@ export class ObservedCluster implements TapSink {
       if (process.isAlive) this.#failed(member, error);
     };
     Replica.open({
+      hasDirectClients: () => false,
       config: {
         clusterId: CLUSTER_ID,
         memberId: member.memberId,
@@ -248,6 +249,7 @@ export class ObservedCluster implements TapSink {
       endpoints,
       requestTimeoutMs: this.swarm.requestTimeoutMs,
       followsMembers: this.swarm.churnEveryMs > 0,
+      prefersLeader: this.simulator.random.fork(`${name} affinity`).unit() < 0.3,
     });
     return { kv, process };
   }

@@ -117,6 +117,12 @@ export class ClientSession implements ClientConnectionOwner {
     this.#dialAgain();
   }
 
+  /** Switches to `address` once it is connected, and stays if that fails. */
+  moveTo(address: string): void {
+    if (this.#current === undefined || this.#current.address === address) return;
+    if (this.#dialling === undefined && this.#cancelDial === undefined) this.#dial(address);
+  }
+
   /** A draining connection may have nothing left to answer. */
   settle(connection: ClientConnection): void {
     if (this.#draining.has(connection) && !this.#owner.isUsing(connection)) {
@@ -205,10 +211,10 @@ export class ClientSession implements ClientConnectionOwner {
     this.#draining.add(connection);
   }
 
-  #dial(): void {
+  #dial(wanted?: string): void {
     const { network, clock } = this.#options;
     const endpoints = this.#endpoints;
-    const address = endpoints[this.#next++ % endpoints.length];
+    const address = wanted ?? endpoints[this.#next++ % endpoints.length];
     if (address === undefined || this.#isClosed) return;
     const connection = new ClientConnection(network, address, this);
     this.#dialling = connection;

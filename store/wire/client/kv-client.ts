@@ -38,6 +38,7 @@ import { ClientRequests } from './client-requests';
 import { ClientSession } from './client-session';
 import { WatchTable } from './client-watch-table';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
+import { LeaderAffinity } from './leader-affinity';
 import { WireLeases } from '../lease-calls';
 import type { ClientBody, ServerBody, ServerMessage, WireRead } from '../messages';
 import type { ClientConnection } from './client-connection';
@@ -56,6 +57,8 @@ export interface KvClientOptions {
    * were. Default false.
    */
   readonly followsMembers?: boolean;
+  /** Moves to the leader under sustained writes. Default false. */
+  readonly prefersLeader?: boolean;
   readonly logger?: Logger;
   /** How long a request may take, fail-over included. Default 10 s. */
   readonly requestTimeoutMs?: number;
@@ -90,6 +93,7 @@ class WireClient implements KvClient {
   readonly #session: ClientSession;
   readonly #requests: ClientRequests;
   readonly #watches: WatchTable;
+  readonly #affinity: LeaderAffinity;
   readonly #leases = new WireLeases((...asked) => this.#ask(...asked), false);
   readonly atLeader = new WireLeases((...asked) => this.#ask(...asked), true);
   #lastId = 0;
@@ -111,6 +115,7 @@ class WireClient implements KvClient {
         isUsing: (connection) => this.#requests.isUsing(connection),
       },
     );
+    this.#affinity = new LeaderAffinity(clock, this, this.#session);
     const nextId = (): number => ++this.#lastId;
     const current = (): ClientConnection | undefined => this.#session.current;
     const want = (): void => this.#session.want();
@@ -318,7 +323,9 @@ class WireClient implements KvClient {
     body: ClientBody,
     kind: Kind,
   ): Promise<Answer<Kind>> {
-    return expectAnswer(await this.#requests.request(body, true), kind);
+    const response = await this.#requests.request(body, true);
+    if (this.#options.prefersLeader === true) this.#affinity.noteWrite();
+    return expectAnswer(response, kind);
   }
 
   #onCurrent(connection: ClientConnection): void {

@@ -1,0 +1,82 @@
+/** Shortcuts on the way of a write: followers without clients, and clients at the leader. */
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import type { Revision } from '../kv';
+import { SimReplicas } from '../testing/sim-replicas';
+import type { KvClient } from '../wire';
+
+async function start() {
+  const cluster = new SimReplicas('commit path', 3);
+  cluster.hasDirectClients = false;
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  const { simulator } = cluster;
+  await simulator.runFor(1_000);
+  const follower = cluster.members.find((member) => member !== leader)!;
+  let keys = 0;
+  const put = async (kv: KvClient): Promise<number> => {
+    const written = kv.optimisticPut(utf8(`k${++keys}`), utf8('v'), 0 as Revision);
+    return (await simulator.runUntilSettled(written)).revision;
+  };
+  return { cluster, simulator, leader, follower, put };
+}
+
+t.test('a follower applies in batches until it has a client (R16)', async (t) => {
+  const { cluster, simulator, leader, follower, put } = await start();
+  const writer = cluster.client([leader.address]).kv;
+  const applied = (): number => follower.replica!.kv.localRevision();
+  const steps = new Set<number>();
+  let revision = 0;
+  for (let i = 0; i < 50; i++) {
+    revision = await put(writer);
+    steps.add(applied());
+  }
+  t.ok(steps.size < 15, `${steps.size} batches`);
+  await simulator.runFor(100);
+  t.equal(applied(), revision, 'the last write needs no successor');
+
+  revision = await put(writer);
+  const reader = cluster.client([follower.address]).kv;
+  const startMs = simulator.nowMs;
+  t.equal(await simulator.runUntilSettled(reader.currentRevision()), revision);
+  t.ok(simulator.nowMs - startMs < 10, 'a linearizable read waits for no timer');
+  for (let i = 0; i < 5; i++) {
+    revision = await put(writer);
+    await simulator.runFor(5);
+    t.equal(applied(), revision);
+  }
+});
+
+t.test('only sustained writes move a client to the leader, with its watches', async (t) => {
+  const { cluster, simulator, leader, follower, put } = await start();
+  const { kv } = cluster.client([follower.address], { prefersLeader: true });
+  const servedBy = async () => (await simulator.runUntilSettled(kv.status())).memberId;
+  const watch = kv.watch({ start: utf8('k'), end: undefined });
+  const seen: number[] = [];
+  void (async () => {
+    for await (const batch of watch) {
+      if (batch.kind === 'events')
+        seen.push(...batch.events.map((each) => each.keyValue.modRevision));
+    }
+  })();
+  const written: number[] = [];
+  for (let i = 0; i < 25; i++) {
+    written.push(await put(kv));
+    await simulator.runFor(200);
+  }
+  t.equal(await servedBy(), follower.memberId);
+  for (let i = 0; i < 50; i++) written.push(await put(kv));
+  t.equal(await servedBy(), leader.memberId);
+  t.same(seen, written);
+});
+
+t.test('a client that cannot reach the leader keeps writing through a follower', async (t) => {
+  const { cluster, simulator, leader, follower, put } = await start();
+  const { kv, process } = cluster.client([follower.address], { prefersLeader: true });
+  cluster.network.partition([process.name], [leader.name]);
+  for (let i = 0; i < 100; i++) {
+    await put(kv);
+    await simulator.runFor(50);
+  }
+  t.equal((await simulator.runUntilSettled(kv.status())).memberId, follower.memberId);
+});

@@ -1,0 +1,57 @@
+/**
+ * Moves a client that writes a lot to the leader, which saves two hops per write. A client that
+ * writes little stays where it is: a follower retries its writes across a leader crash, whereas
+ * those in flight at the leader end with an unknown outcome.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import { isStoreError } from '../../errors';
+import type { MemberStatus } from '../../kv';
+import type { Membership } from '../../membership';
+import type { ClientSession } from './client-session';
+
+/** This many writes within one window trigger a check. There is at most one per window. */
+const WRITES_MIN = 20;
+const WINDOW_MS = 2_000;
+
+interface Client extends Pick<Membership, 'memberList'> {
+  status(): Promise<MemberStatus>;
+}
+
+/** Counts a client's writes. */
+export class LeaderAffinity {
+  readonly #clock: Clock;
+  readonly #client: Client;
+  readonly #session: ClientSession;
+  #windowEndMs = 0;
+  #writes = 0;
+
+  constructor(clock: Clock, client: Client, session: ClientSession) {
+    this.#clock = clock;
+    this.#client = client;
+    this.#session = session;
+  }
+
+  /** Called after each successful write. */
+  noteWrite(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#windowEndMs) {
+      this.#windowEndMs = nowMs + WINDOW_MS;
+      this.#writes = 0;
+    }
+    this.#writes += 1;
+    if (this.#writes === WRITES_MIN) void this.#moveToLeader();
+  }
+
+  async #moveToLeader(): Promise<void> {
+    try {
+      const { memberId, leaderId } = await this.#client.status();
+      if (leaderId === memberId) return;
+      const { members } = await this.#client.memberList();
+      const leader = members.find((member) => member.memberId === leaderId);
+      if (leader !== undefined && leader.address !== '') this.#session.moveTo(leader.address);
+    } catch (error) {
+      // The next window tries again.
+      if (!isStoreError(error)) throw error;
+    }
+  }
+}
