@@ -13,27 +13,10 @@
 import { mark } from '../../base/mark';
 import type { RaftConfig } from './config';
 import type { RaftState } from './state';
-import type { Index, MemberId } from './types';
-
-/** Reset at each change of role or term. */
-export interface Pacing {
-  /** A leader's phase, as of its last periodic heartbeat. */
-  phase: 'active' | 'offering' | 'quiet';
-  /** The end of the leader's log at that heartbeat. */
-  lastIndex: Index | undefined;
-  /** The members that have echoed `isQuiet` since. */
-  readonly echoes: Set<MemberId>;
-  /** A follower's remaining ticks before its election timeout starts to run. */
-  graceTicks: number;
-}
+import type { MemberId } from './types';
 
 /** The length of the grace period, in quiet heartbeat intervals. */
 const GRACE_HEARTBEATS = 4;
-
-/** The pacing of a member that has just entered its role. */
-export function newPacing(): Pacing {
-  return { phase: 'active', lastIndex: undefined, echoes: new Set(), graceTicks: 0 };
-}
 
 /** Undefined if pacing is off. A read lease needs every heartbeat and every tick (R84). */
 function quietTicksOf(config: RaftConfig): number | undefined {

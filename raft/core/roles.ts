@@ -7,9 +7,8 @@
  */
 import { assert } from '../../base/assert';
 import { Inflights } from './inflights';
-import { newPacing } from './pacing';
 import { endAskedReads } from './read-index';
-import { drawElectionTimeout, type RaftState } from './state';
+import { drawElectionTimeout, newPacing, type RaftState } from './state';
 import type { Entry, Index, MemberId, Term } from './types';
 
 /** Follows `leaderId` in `term`; undefined while nobody is known to lead. */

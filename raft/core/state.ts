@@ -8,7 +8,6 @@ import type { RaftConfig } from './config';
 import { Inflights } from './inflights';
 import type { LogReader } from './log-reader';
 import type { Message, Proposal, ReadKey } from './message';
-import { newPacing, type Pacing } from './pacing';
 import { electionTimeoutOf, type Patience } from './patience';
 import { RaftLog } from './raft-log';
 import type { ReadState } from './ready';
@@ -44,6 +43,23 @@ export interface LeaseState {
   isGivenUp: boolean;
   /** Heartbeats without a quorum's answer, by the number they carry (R81), in order. */
   rounds: { readonly number: number; readonly sentTick: number }[];
+}
+
+/** The state of `pacing.ts`; reset at each change of role or term. */
+export interface Pacing {
+  /** A leader's phase, as of its last periodic heartbeat. */
+  phase: 'active' | 'offering' | 'quiet';
+  /** The end of the leader's log at that heartbeat. */
+  lastIndex: Index | undefined;
+  /** The members that have echoed `isQuiet` since. */
+  readonly echoes: Set<MemberId>;
+  /** A follower's remaining ticks before its election timeout starts to run. */
+  graceTicks: number;
+}
+
+/** The pacing of a member that has just entered its role. */
+export function newPacing(): Pacing {
+  return { phase: 'active', lastIndex: undefined, echoes: new Set(), graceTicks: 0 };
 }
 
 /** Reads that this member asked for and that have not ended. All were asked of `leaderId`. */
