@@ -23,6 +23,7 @@ import {
   versionEndpoint,
   type ApiMetrics,
   type NonResourceEndpoint,
+  type PipelineParts,
 } from './http';
 import { customResourcesOf } from './crd/serving';
 import type { ApiServerLimits } from './limits';
@@ -110,30 +111,42 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     assembly.control.endpoint(authorizer),
     ...endpoints,
   ]);
+  const isKnown = router.isKnown.bind(router);
   const run = pipeline(
-    {
-      clock,
-      random,
-      logger,
-      limits,
-      authenticators,
-      authorizer: assembly.control.observed(authorizer, 'request'),
-      slowCalls: parts.webhooks.slowCalls,
-      interceptor: assembly.control,
-      metrics: requestMetrics,
-      types: assembly.types,
-      allowAnonymous: options.allowAnonymous ?? true,
-      storeSilentMs: assembly.storeSilentMs,
-      auditLog: options.auditLog,
-      // The controllers hand over while the others are turned away already.
-      isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
-      isKnown: (info) => router.isKnown(info),
-    },
+    pipelineParts(options, assembly, { authenticators, authorizer, isKnown }),
     aggregator(options, assembly, { discovery, openapi }).before(
       enforcingConfigurations(router.handle),
     ),
   );
   return (request) => shutdown.during(() => run(request));
+}
+
+function pipelineParts(
+  options: ApiServerOptions,
+  assembly: Assembly,
+  built: Pick<PipelineParts, 'authenticators' | 'authorizer' | 'isKnown'>,
+): PipelineParts {
+  const { clock, random, logger } = options;
+  const { limits, parts, shutdown, requestMetrics } = assembly;
+  const { authenticators, authorizer, isKnown } = built;
+  return {
+    clock,
+    random,
+    logger,
+    limits,
+    authenticators,
+    authorizer: assembly.control.observed(authorizer, 'request'),
+    slowCalls: parts.webhooks.slowCalls,
+    interceptor: assembly.control,
+    metrics: requestMetrics,
+    types: assembly.types,
+    allowAnonymous: options.allowAnonymous ?? true,
+    storeSilentMs: assembly.storeSilentMs,
+    auditLog: options.auditLog,
+    // The controllers hand over while the others are turned away already.
+    isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
+    isKnown,
+  };
 }
 
 function aggregator(
