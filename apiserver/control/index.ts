@@ -11,3 +11,4 @@ export type { FollowEvent } from './observation/follow';
 export type { RbacObject } from './observation/minimal-roles';
 export type { LoggedRequest, RequestPage } from './observation/request-log';
 export type { WatchStatus } from './observation/tracked-watch';
+export type * from './inspection/contract';

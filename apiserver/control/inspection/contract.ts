@@ -1,0 +1,362 @@
+/**
+ * The read-only routes behind the inspection page. This file has no imports, so that browser code
+ * can share it. docs/inspect.md is the manual.
+ *
+ * `keelson ui` prints `http://127.0.0.1:PORT/#token=TOKEN`. It serves `/`, `/app.js` and `/app.css`
+ * without a token, and `GET /keelson/v1/ROUTE` with `Authorization: Bearer TOKEN`. Its CSP allows
+ * same-origin scripts, styles and fetches and `data:` images; nothing inline.
+ */
+
+/** Each route's query parameters and response. An unknown parameter is a 400. */
+export interface InspectionRoutes {
+  /** Served by `keelson ui` itself, also while the API server is down. */
+  session: { query: object; response: UiSession };
+  /** JSON lines, until the client or the server leaves. */
+  changes: { query: ChangesQuery; response: ChangeLine };
+  history: { query: HistoryQuery; response: ObjectHistory };
+  compare: { query: CompareQuery; response: ObjectPair };
+  tree: { query: TreeQuery; response: TreePage };
+  object: { query: ObjectQuery; response: ObjectDetail };
+  requests: { query: RequestsQuery; response: RequestPage };
+  watches: { query: SubjectQuery; response: { readonly items: readonly WatchStatus[] } };
+  cluster: { query: ServerQuery; response: ClusterReport };
+}
+
+/**
+ * The body of a failure, or the last line of a failed stream. From `keelson ui`, 401 means a wrong
+ * token and 502 an unreachable API server.
+ */
+export interface FailureStatus {
+  readonly kind: 'Status';
+  readonly code: number;
+  readonly message: string;
+}
+
+/** What the page is connected to. */
+export interface UiSession {
+  /** The API server's URL. */
+  readonly url: string;
+  /** The values for {@link ServerQuery.server}; empty if there is only one API server. */
+  readonly servers: readonly string[];
+}
+
+/** Requests, watches and write statistics are kept per API server. */
+export interface ServerQuery {
+  /** Read by `keelson ui` only; the first server by default. */
+  readonly server?: string;
+}
+
+/** An object in the version in which it is stored, with its `managedFields`. */
+export type InspectedObject = Readonly<Record<string, unknown>>;
+
+/** Identifies an object. */
+export interface ObjectRef {
+  /** The plural with its group, as the queries accept it: `pods`, `deployments.apps`. */
+  readonly resource: string;
+  readonly kind: string;
+  /** Empty for cluster scope. */
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** Selects one object. */
+export interface ObjectQuery {
+  /** A plural, singular, short name or kind, optionally with its group. */
+  readonly resource: string;
+  /** `default` if absent or empty; ignored for cluster scope. */
+  readonly namespace?: string;
+  readonly name: string;
+  /** Returns the values of a Secret. */
+  readonly reveal?: boolean;
+}
+
+/**
+ * Two states of an object, each absent if it did not exist. A Secret's values read `***`, or
+ * `*** (before)` and `*** (after)` where the two differ. So never diff across pairs: use `compare`.
+ */
+export interface ObjectPair {
+  readonly previous?: InspectedObject | undefined;
+  readonly object?: InspectedObject | undefined;
+  readonly masked: boolean;
+  /** Why both states are missing: undecodable, or too large for a stream (`compare` has those). */
+  readonly problem?: string | undefined;
+}
+
+/** One write. Several changes may share a revision. */
+export interface Change extends ObjectRef, ObjectPair {
+  /** `BASELINE` occurs only in a history: the oldest retained state, with no `previous`. */
+  readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BASELINE';
+  readonly revision: number;
+  /** Inferred from `managedFields`; absent if they do not tell, as for a deletion. */
+  readonly manager?: FieldManager | undefined;
+  /** Since 1970: when a live change was seen, else from the object's timestamps if they tell. */
+  readonly timeMs?: number | undefined;
+}
+
+/** The identity of a `managedFields` entry. */
+export interface FieldManager {
+  readonly name: string;
+  /** `Apply` or `Update`. */
+  readonly operation: string;
+  readonly subresource: string;
+}
+
+/** Filters the change stream. Secrets are always masked in it. */
+export interface ChangesQuery {
+  /** Names as in {@link ObjectQuery}; repeat the parameter for a list. */
+  readonly resource?: string | readonly string[];
+  /** Resources to leave out, such as `leases`, which controllers renew constantly. */
+  readonly exclude?: string | readonly string[];
+  readonly namespace?: string;
+  /** Matches if the previous or the new object does. */
+  readonly labelSelector?: string;
+  /** Resumes after the `revision` of the last `PROGRESS` line. */
+  readonly after?: number;
+  /** Without `after`, starts with up to this many past changes: 100 by default, 200 at most. */
+  readonly recent?: number;
+}
+
+/** The stream has up to four batches a second, oldest first: `SKIPPED`?, changes, `PROGRESS`. */
+export type ChangeLine = Change | SkippedLine | ProgressLine;
+
+/** A gap in the stream. */
+export interface SkippedLine {
+  readonly type: 'SKIPPED';
+  /** `overflow`: too many changes for the reader. `expired`: the position is too old. */
+  readonly reason: 'overflow' | 'expired';
+  /** The matching changes that were dropped; unknown for `expired`. */
+  readonly count?: number;
+}
+
+/** Ends each batch, also an empty first one, and repeats every 5 s on an idle stream. */
+export interface ProgressLine {
+  readonly type: 'PROGRESS';
+  readonly revision: number;
+}
+
+/** Selects a page of an object's history. */
+export interface HistoryQuery extends ObjectQuery {
+  /** Only revisions below this one. */
+  readonly before?: number;
+  /** The newest 100 by default; fewer if they are large. */
+  readonly limit?: number;
+}
+
+/** The retained revisions of a name, across deletion and re-creation. Empty for an unknown name. */
+export interface ObjectHistory extends ObjectRef {
+  /** Oldest first. */
+  readonly items: readonly Change[];
+  /** How many older revisions are retained. Pass the first item's revision as `before`. */
+  readonly older: number;
+  /** Changes before this revision are gone; 0 if the store was never compacted. */
+  readonly compactRevision: number;
+}
+
+/** The states at two store revisions; 410 if one is compacted. For a change, `from` is `to - 1`. */
+export interface CompareQuery extends ObjectQuery {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Selects a level of the tree: the resources, a resource's namespaces, or objects. */
+export interface TreeQuery {
+  readonly resource?: string;
+  readonly namespace?: string;
+  /** Only children whose name contains this text. */
+  readonly search?: string;
+  /** The `next` of the previous page. */
+  readonly after?: string;
+  /** 200 by default, 1,000 at most. */
+  readonly limit?: number;
+}
+
+/** A resource, namespace or object. The fields of levels below it are empty. */
+export interface TreeNode extends ObjectRef {
+  readonly type: 'resource' | 'namespace' | 'object';
+  /** The store key or key prefix, such as `/registry/pods/default`. */
+  readonly key: string;
+  readonly count: number;
+  /** The size as JSON. */
+  readonly bytes: number;
+}
+
+/** The children of a node, in key order. The root also lists resources without objects. */
+export interface TreePage {
+  readonly key: string;
+  /** Of all matching children, not only this page. */
+  readonly count: number;
+  readonly bytes: number;
+  readonly items: readonly TreeNode[];
+  readonly next?: string | undefined;
+}
+
+/** An existing object and its relations. A deleted one is a 404, but has a history. */
+export interface ObjectDetail extends ObjectRef {
+  readonly key: string;
+  readonly revision: number;
+  readonly bytes: number;
+  readonly object: InspectedObject;
+  readonly masked: boolean;
+  readonly owners: readonly Owner[];
+  /** The first 100 of `dependentCount` objects that name it as an owner. */
+  readonly dependents: readonly ObjectRef[];
+  readonly dependentCount: number;
+  /** Set while it is terminating. */
+  readonly deletionTimestamp?: string | undefined;
+  /** What its deletion waits for, or would wait for. */
+  readonly blockers: readonly Blocker[];
+}
+
+/** An owner reference. `resource` is empty if the kind is not stored here. */
+export interface Owner extends ObjectRef {
+  readonly controller: boolean;
+  /** `missing` also if the name now has another uid. */
+  readonly state: 'exists' | 'terminating' | 'missing' | 'unknown';
+}
+
+/** One reason why a deletion does not complete. */
+export interface Blocker {
+  readonly type: 'finalizer' | 'dependents' | 'content' | 'gracePeriod';
+  /** A sentence for display. */
+  readonly message: string;
+  /** The first few objects in question. */
+  readonly objects: readonly ObjectRef[];
+}
+
+/** Filters requests and watches, as described under "Matching" in docs/faults.md. */
+export interface SubjectQuery extends ServerQuery {
+  readonly verb?: string;
+  readonly resource?: string;
+  readonly namespace?: string;
+  readonly name?: string;
+  readonly user?: string;
+  readonly userAgent?: string;
+}
+
+/** Selects a part of the request log. */
+export interface RequestsQuery extends SubjectQuery {
+  readonly status?: number;
+  readonly failure?: FailureClass;
+  readonly after?: number;
+  /** Only the newest. */
+  readonly limit?: number;
+}
+
+/** A request's client and target. Fields that do not apply are empty. */
+export interface RequestSubject {
+  /** After impersonation; empty if authentication failed. */
+  readonly user: string;
+  readonly userAgent: string;
+  readonly verb: string;
+  readonly path: string;
+  readonly group: string;
+  readonly resource: string;
+  readonly subresource: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** What rejected a request. */
+export type FailureClass =
+  'injected' | 'authentication' | 'rbac' | 'webhook' | 'admission' | 'validation' | 'other';
+
+/** Why a request failed. */
+export interface Failure {
+  readonly failure: FailureClass;
+  /** Of the Status, for example `NotFound`. */
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** A completed request. The fields of {@link Failure} are present if it failed. */
+export interface LoggedRequest extends RequestSubject, Partial<Failure> {
+  /** Increases by one per entry, and is never reused by this server process. */
+  readonly id: number;
+  /** When the response started, in milliseconds since 1970. */
+  readonly timeMs: number;
+  /** Until the response started. */
+  readonly latencyMs: number;
+  /** The HTTP status code; 0 if a fault reset the connection. */
+  readonly status: number;
+  /** As the query asked for it. */
+  readonly resourceVersion?: string | undefined;
+  readonly servedFrom?: 'cache' | 'store' | undefined;
+  /** The authenticated user, if that impersonated `user`. */
+  readonly impersonator?: string | undefined;
+  /** The ids of the faults that fired on it. */
+  readonly faults?: readonly string[] | undefined;
+}
+
+/** A part of the log, oldest first. */
+export interface RequestPage {
+  readonly items: readonly LoggedRequest[];
+  /** Pass this as `after` to get only newer entries. */
+  readonly cursor: number;
+  /** How many of the entries asked for have been overwritten. */
+  readonly dropped: number;
+}
+
+/** An open watch as the routes report it. */
+export interface WatchStatus extends RequestSubject {
+  readonly id: number;
+  readonly remoteAddress: string;
+  /** In milliseconds since 1970. */
+  readonly openedMs: number;
+  readonly labelSelector: string;
+  readonly fieldSelector: string;
+  /** As the query asked for it. */
+  readonly resourceVersion: string;
+  /** Of the last event or bookmark; empty before the first. */
+  readonly lastSentResourceVersion: string;
+  readonly eventsSent: number;
+  /** False while a slow client or a fault holds events back. */
+  readonly caughtUp: boolean;
+  /** Store revisions since the oldest undelivered event, including it; 0 if caught up. */
+  readonly lagRevisions: number;
+  readonly faults: readonly string[];
+}
+
+/** The store's members and this API server's writes. Needs no quorum; poll it once a second. */
+export interface ClusterReport {
+  /** `memory` has no members. */
+  readonly storage: 'keelson' | 'etcd' | 'memory';
+  readonly timeMs: number;
+  readonly members: readonly Member[];
+  /** The changes of term that polls of this route noticed, within the span of `writes`. */
+  readonly elections: readonly Election[];
+  /** One per completed second, for up to five minutes, oldest first. */
+  readonly writes: readonly WriteSample[];
+}
+
+/** A member of the store. */
+export type Member = { readonly name: string; readonly address: string } & (
+  | {
+      readonly reachable: true;
+      /** `leader`, `follower`, `preCandidate`, `candidate`, `learner` or `rebuilding`. */
+      readonly role: string;
+      readonly term: number;
+      readonly commitIndex: number;
+      readonly appliedIndex: number;
+      readonly revision: number;
+      readonly databaseBytes: number;
+    }
+  | { readonly reachable: false; readonly reason: string }
+);
+
+/** A new leader. */
+export interface Election {
+  readonly timeMs: number;
+  readonly term: number;
+  readonly leader: string;
+}
+
+/** The write requests that ended in one second, including those of keelson's controllers. */
+export interface WriteSample {
+  readonly timeMs: number;
+  readonly succeeded: number;
+  /** With a 5xx status. */
+  readonly failed: number;
+  /** Null without a write. */
+  readonly latencyMeanMs: number | null;
+  readonly latencyMaxMs: number | null;
+}
