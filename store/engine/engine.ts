@@ -37,6 +37,8 @@ export interface EngineIterateOptions extends EngineReadOptions {
   readonly reverse?: boolean;
   /** Leave the values out: they come as empty byte strings. */
   readonly keysOnly?: boolean;
+  /** A hint that the keys are probably UTF-8. It affects only speed. */
+  readonly expectsTextKeys?: boolean;
 }
 
 /** Walks a range, in chunks because each call may cross into another thread. */

@@ -12,11 +12,9 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { damagedState, storeError, type StoreError } from '../errors';
 import type {
   EngineBatch,
-  EngineEntry,
   EngineIterateOptions,
   EngineIterator,
   EngineRange,
@@ -26,6 +24,7 @@ import type {
 } from './engine';
 import type { LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
+import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
 type Database = Level<Uint8Array, Uint8Array> & {
@@ -186,18 +185,11 @@ class LevelEngine implements KvEngine {
   }
 
   iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
-    const { reverse = false, keysOnly = false } = options;
-    const bounds = range.end === undefined ? {} : { lt: range.end };
-    const all = {
-      gte: range.start,
-      ...bounds,
-      reverse,
-      highWaterMarkBytes: ITERATOR_BYTES,
-      ...readOptions(options),
-    };
-    const next = this.#unlessClosed(() =>
-      keysOnly ? this.#iterateKeys(all) : this.#iterateEntries(all),
-    );
+    const { reverse = false, keysOnly = false, expectsTextKeys = false, snapshot } = options;
+    const isTextKeyed = expectsTextKeys && !reverse && snapshot !== undefined;
+    const iterate = keysOnly ? iterateKeys : isTextKeyed ? iterateTextKeyed : iterateEntries;
+    const all = { reverse, highWaterMarkBytes: ITERATOR_BYTES, ...readOptions(options) };
+    const next = this.#unlessClosed(() => iterate(this.#database, range, all));
     let position = range.start;
     return {
       next: async (count) => {
@@ -315,28 +307,6 @@ class LevelEngine implements KvEngine {
 
   async close(): Promise<void> {
     await Promise.all([this.#database.close(), this.#guard?.close()]);
-  }
-
-  #iterateEntries(options: object): EngineIterator {
-    const iterator = this.#database.iterator(options);
-    return {
-      next: async (count): Promise<readonly EngineEntry[]> => {
-        const pairs = await iterator.nextv(count);
-        return pairs.map(([key, value]) => ({ key, value }));
-      },
-      close: () => iterator.close(),
-    };
-  }
-
-  #iterateKeys(options: object): EngineIterator {
-    const iterator = this.#database.keys(options);
-    return {
-      next: async (count): Promise<readonly EngineEntry[]> => {
-        const keys = await iterator.nextv(count);
-        return keys.map((key) => ({ key, value: EMPTY_BYTES }));
-      },
-      close: () => iterator.close(),
-    };
   }
 
   #unlessClosed<T>(begin: () => T): T {

@@ -252,6 +252,39 @@ t.test('open tables are released when descriptors run out, and at close', async 
   t.equal(openFiles, 0);
 });
 
+t.test('the hint of text keys changes no result, whatever the keys are', async (t) => {
+  const engine = await open('text');
+  const suffixes = [
+    '',
+    '00',
+    '61',
+    '61c3a4',
+    '62efbbbf',
+    '63eda080',
+    '64efbfbd',
+    '65c0',
+    '66',
+    'ff',
+  ];
+  const batch = engine.batch();
+  for (const suffix of suffixes) batch.put(Buffer.from(`10${suffix}`, 'hex'), utf8(suffix));
+  await batch.write();
+  const snapshot = engine.snapshot();
+  await write(engine, [['\x10z', utf8('too late')]]);
+  for (const [from, suffix] of suffixes.entries()) {
+    const range = { start: Buffer.from(`10${suffix}`, 'hex'), end: Uint8Array.of(0x11) };
+    const iterator = engine.iterate(range, { snapshot, expectsTextKeys: true });
+    const found = [];
+    for (let chunk = await iterator.next(2); chunk.length > 0; chunk = await iterator.next(2)) {
+      found.push(...chunk.map(({ key }) => Buffer.from(key).toString('hex', 1)));
+    }
+    await iterator.close();
+    t.strictSame(found, suffixes.slice(from));
+  }
+  snapshot.close();
+  await engine.close();
+});
+
 t.test('Snappy: literals and copies of every kind', (t) => {
   const long = 'x'.repeat(70);
   const bytes = Buffer.from([

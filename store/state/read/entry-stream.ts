@@ -22,9 +22,10 @@ export class EntryStream<T> {
     readonly decode: (entry: EngineEntry) => T | undefined;
     readonly chunkSize?: number;
     readonly keysOnly?: boolean;
+    readonly expectsTextKeys?: boolean;
   }) {
-    const { engine, bounds, snapshot, keysOnly = false } = options;
-    this.#iterator = engine.iterate(bounds, { snapshot, keysOnly });
+    const { engine, bounds, snapshot, keysOnly = false, expectsTextKeys = false } = options;
+    this.#iterator = engine.iterate(bounds, { snapshot, keysOnly, expectsTextKeys });
     this.#decode = options.decode;
     this.#chunkSize = options.chunkSize ?? 500;
     this.#isReadingAhead = options.chunkSize === undefined;

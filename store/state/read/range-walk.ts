@@ -55,6 +55,7 @@ function currentStream({ engine, view, range, revision, chunkSize }: Walk): Entr
   return new EntryStream({
     engine,
     bounds: currentBounds(range),
+    expectsTextKeys: true,
     snapshot: view.snapshot,
     ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
     decode: ({ key, value }) => {

@@ -1,0 +1,92 @@
+/** LevelDB's iterators as {@link EngineIterator}s. */
+import { bytesId, EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
+import type { EngineIterator, EngineRange } from './engine';
+
+interface LevelIterator<Item> {
+  nextv(count: number): Promise<Item[]>;
+  close(): Promise<void>;
+}
+
+/** The part of a database that is needed here. */
+export interface LevelIterable {
+  iterator<Key, Value>(options: object): LevelIterator<[Key, Value]>;
+  keys<Key>(options: object): LevelIterator<Key>;
+}
+
+/** What decoding puts in place of invalid UTF-8. */
+const REPLACEMENT_CHARACTER = '\ufffd';
+
+/** Iterates over keys and values. */
+export function iterateEntries(
+  database: LevelIterable,
+  range: EngineRange,
+  options: object,
+): EngineIterator {
+  const iterator = database.iterator<Uint8Array, Uint8Array>({ ...options, ...boundsOf(range) });
+  return {
+    next: async (count) => (await iterator.nextv(count)).map(([key, value]) => ({ key, value })),
+    close: () => iterator.close(),
+  };
+}
+
+/** Iterates over keys, with empty values. */
+export function iterateKeys(
+  database: LevelIterable,
+  range: EngineRange,
+  options: object,
+): EngineIterator {
+  const iterator = database.keys<Uint8Array>({ ...options, ...boundsOf(range) });
+  return {
+    next: async (count) =>
+      (await iterator.nextv(count)).map((key) => ({ key, value: EMPTY_BYTES })),
+    close: () => iterator.close(),
+  };
+}
+
+/**
+ * Like {@link iterateEntries}, forward on a snapshot. Keys arrive as strings, which saves a native
+ * allocation each. From the first chunk with a key that is not UTF-8, it reads bytes instead.
+ */
+export function iterateTextKeyed(
+  database: LevelIterable,
+  range: EngineRange,
+  options: object,
+): EngineIterator {
+  const { start, end } = range;
+  if (end === undefined || !isAscii(start) || !isAscii(end)) {
+    return iterateEntries(database, range, options);
+  }
+  const asText = { keyEncoding: 'utf8', gte: bytesId(start), lt: bytesId(end) };
+  const iterator = database.iterator<string, Uint8Array>({ ...options, ...asText });
+  let fallback: EngineIterator | undefined;
+  let isClosed = false;
+  let lastKey: Uint8Array | undefined;
+  return {
+    async next(count) {
+      if (fallback !== undefined) return fallback.next(count);
+      const pairs = await iterator.nextv(count);
+      if (isClosed) return [];
+      if (pairs.some(([key]) => key.includes(REPLACEMENT_CHARACTER))) {
+        const rest = { start: lastKey === undefined ? start : keyAfter(lastKey), end };
+        fallback = iterateEntries(database, rest, options);
+        return fallback.next(count);
+      }
+      const entries = pairs.map(([key, value]) => ({ key: Buffer.from(key), value }));
+      lastKey = entries.at(-1)?.key;
+      return entries;
+    },
+    async close() {
+      isClosed = true;
+      await iterator.close();
+      await fallback?.close();
+    },
+  };
+}
+
+function boundsOf({ start, end }: EngineRange): object {
+  return end === undefined ? { gte: start } : { gte: start, lt: end };
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  return bytes.every((byte) => byte < 0x80);
+}
