@@ -18,6 +18,8 @@ export interface DecodeOptions {
   readonly start?: number;
   /** Copies `bytes` fields. By default they are views on the input (R94). */
   readonly copiesBytes?: boolean;
+  /** With `copiesBytes`, the direct children of these types share one copy of the input. */
+  readonly sharesBytesIn?: readonly MessageDescriptor[];
   /** How many messages any one message may directly contain. */
   readonly childrenMax?: number;
   /** Whether an unknown field in a message of this type is an error. By default it is skipped. */
@@ -35,6 +37,7 @@ interface OpenMessage {
 export class CheckedReader extends Reader {
   readonly #options: DecodeOptions;
   #current: OpenMessage | undefined;
+  #sharedCopy: Uint8Array | undefined;
   #lastTag = 0;
 
   constructor(bytes: Uint8Array, options: DecodeOptions) {
@@ -70,7 +73,13 @@ export class CheckedReader extends Reader {
   }
 
   override raw(start: number, end: number): Uint8Array {
-    if (this.#options.copiesBytes !== true) return super.raw(start, end);
+    const { copiesBytes, sharesBytesIn } = this.#options;
+    if (copiesBytes !== true) return super.raw(start, end);
+    const container = this.#current?.parent?.type;
+    if (container && sharesBytesIn?.includes(container) === true) {
+      this.#sharedCopy ??= new Uint8Array(this.buf);
+      return this.#sharedCopy.subarray(start, end);
+    }
     // A Buffer's own slice() returns a view.
     return Uint8Array.prototype.slice.call(this.buf, start, end);
   }

@@ -84,7 +84,7 @@ export {
 } from './meta';
 export { isInRange, isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
 export { continueFold, decodeRevisionLog, startFold, type RevisionLogRecord } from './revision-log';
-export { pairPicker, type WantedPairs } from './selection';
+export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
 export {

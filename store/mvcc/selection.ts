@@ -12,6 +12,15 @@ import { Heap } from 'heap-js';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
 
+/** Receives leading pairs of a result; `offset` counts the pairs before them. */
+export type OnPart = (part: {
+  readonly offset: number;
+  readonly keyValues: readonly KeyValue[];
+}) => void;
+
+/** Small enough to stay in the CPU cache between reading and sending. */
+const PART_BYTES = 192 * 1024;
+
 /** What of a range is wanted. */
 export interface WantedPairs {
   /** 0: all, as far as `bytesMax` allows. */
@@ -20,12 +29,16 @@ export interface WantedPairs {
   /** The answer is cut behind the pair that reaches it. */
   readonly bytesMax?: number;
   readonly selection?: Selection;
+  /** Streams a long result that is in key order. The result then holds only the rest. */
+  readonly onPart?: OnPart;
 }
 
 /** What was picked. */
 export interface PickedPairs {
   readonly keyValues: readonly KeyValue[];
   readonly more: boolean;
+  /** How many pairs went to `onPart`, if any. */
+  readonly offset?: number;
 }
 
 /** Is given the pairs of a range in key order. */
@@ -49,7 +62,9 @@ export function withoutValue(keyValue: KeyValue): KeyValue {
 
 class PickerInKeyOrder implements PairPicker {
   readonly #wanted: WantedPairs;
-  readonly #keyValues: KeyValue[] = [];
+  #keyValues: KeyValue[] = [];
+  #offset = 0;
+  #streamedBytes = 0;
   #bytes = 0;
   #more = false;
 
@@ -60,18 +75,29 @@ class PickerInKeyOrder implements PairPicker {
   take(keyValue: KeyValue): boolean {
     const { limit = 0, keysOnly = false, bytesMax = Infinity, selection } = this.#wanted;
     if (selection !== undefined && !isWithin(keyValue, selection)) return true;
-    if ((limit > 0 && this.#keyValues.length >= limit) || this.#bytes >= bytesMax) {
+    if ((limit > 0 && this.#offset + this.#keyValues.length >= limit) || this.#bytes >= bytesMax) {
       this.#more = true;
       return false;
     }
     const pair = keysOnly ? withoutValue(keyValue) : keyValue;
     this.#bytes += pairBytes(pair);
     this.#keyValues.push(pair);
+    if (this.#bytes - this.#streamedBytes >= PART_BYTES) this.#streamPart();
     return true;
   }
 
   finish(): PickedPairs {
-    return { keyValues: this.#keyValues, more: this.#more };
+    const picked = { keyValues: this.#keyValues, more: this.#more };
+    return this.#offset === 0 ? picked : { ...picked, offset: this.#offset };
+  }
+
+  #streamPart(): void {
+    const { onPart } = this.#wanted;
+    if (onPart === undefined) return;
+    onPart({ offset: this.#offset, keyValues: this.#keyValues });
+    this.#offset += this.#keyValues.length;
+    this.#keyValues = [];
+    this.#streamedBytes = this.#bytes;
   }
 }
 

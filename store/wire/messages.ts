@@ -39,6 +39,7 @@ export type ClientBody =
       readonly limit: number;
       readonly keysOnly: boolean;
       readonly withCount: boolean;
+      readonly acceptsParts?: boolean;
       readonly selection?: Selection;
     }
   | { readonly kind: 'count'; readonly range: KeyRange; readonly read: WireRead }
@@ -129,7 +130,9 @@ export type ServerBody =
       readonly keyValues: readonly KeyValue[];
       readonly more: boolean;
       readonly count: number | undefined;
+      readonly offset?: number;
     }
+  | { readonly kind: 'listPart'; readonly offset: number; readonly keyValues: readonly KeyValue[] }
   | { readonly kind: 'count'; readonly revision: Revision; readonly count: number }
   | {
       readonly kind: 'optimistic';

@@ -10,6 +10,7 @@ import {
   type ServerMessage,
 } from '../messages';
 import { readServerFrame } from '../codec/server-codec';
+import { ListParts } from './list-parts';
 
 /** The owner's side. Nothing is told after `onGone`. */
 export interface ClientConnectionOwner {
@@ -31,6 +32,7 @@ export class ClientConnection implements LinkHandler {
   readonly address: string;
   readonly #owner: ClientConnectionOwner;
   readonly #link: Link;
+  readonly #listParts = new ListParts();
   readonly #cork: FrameCork;
   #state: 'dialling' | 'ready' | 'gone' = 'dialling';
   #clusterId = '';
@@ -79,7 +81,7 @@ export class ClientConnection implements LinkHandler {
   write(id: number, body: ClientBody, sent?: { isSent: boolean }): boolean {
     const { writer } = this.#cork;
     const before = writer.length;
-    writeClientMessage(writer, id, body);
+    writeClientMessage(writer, id, body.kind === 'list' ? { ...body, acceptsParts: true } : body);
     if (writer.length - before > WIRE_LIMITS.requestBytesMax) {
       writer.rewind(before);
       return false;
@@ -104,15 +106,15 @@ export class ClientConnection implements LinkHandler {
   onFrame(frame: Uint8Array): void {
     if (this.#state === 'gone') return;
     this.#frames += 1;
-    let messages: ServerMessage[];
+    let messages: (ServerMessage | undefined)[];
     try {
-      messages = readServerFrame(frame);
+      messages = readServerFrame(frame).map((message) => this.#listParts.join(message));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       this.close(`malformed frame: ${error.message}`);
       return;
     }
-    for (const message of messages) this.#receive(message);
+    for (const message of messages) if (message !== undefined) this.#receive(message);
   }
 
   onClose({ code, message }: CloseReason): void {

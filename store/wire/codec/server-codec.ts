@@ -15,6 +15,7 @@ type ProtoBody = proto.ServerMessage['body'];
 
 /** More than the tags, lengths, counters and lease id of a pair. */
 const PAIR_OVERHEAD_BYTES = 64;
+const DECODING = { copiesBytes: true, sharesBytesIn: [proto.ListResult, proto.ListPart] };
 
 /** Appends one message to a frame. */
 export function writeServerMessage(frame: MessageBuffer, id: number, body: ServerBody): void {
@@ -22,9 +23,12 @@ export function writeServerMessage(frame: MessageBuffer, id: number, body: Serve
   proto.ServerFrame.write(frame, { messages: [{ id, body: bodyToProto(body) }] });
 }
 
-/** Reads a frame; throws a `RangeError` if it is malformed. Each key and value is a copy. */
+/**
+ * Reads a frame; throws a `RangeError` if it is malformed. Keys and values are copies. Those of a
+ * list share one copy of the frame, so a caller that keeps a few for long should copy them.
+ */
 export function readServerFrame(frame: Uint8Array): ServerMessage[] {
-  const { messages } = proto.ServerFrame.decode(frame, { copiesBytes: true });
+  const { messages } = proto.ServerFrame.decode(frame, DECODING);
   return messages.map(({ id, body }) => ({ id, body: bodyFromProto(body) }));
 }
 

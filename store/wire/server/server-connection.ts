@@ -9,6 +9,7 @@ import { txnAnswerBytes } from '../../answer-size';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { ReadOptions, Revision, TxnKv, TxnResult } from '../../kv';
 import type { MemberList } from '../../membership';
+import type { OnPart } from '../../mvcc';
 import { readClientFrame } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
@@ -192,7 +193,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     }
     this.#requests += 1;
     // The rejection of a bug is passed on by settle(): it must end the process (R95).
-    void this.#call(body).then(
+    void this.#call(id, body).then(
       (answer) => this.#settle(id, body.kind, answer),
       (error: unknown) => this.#settle(id, body.kind, expectStoreError(error)),
     );
@@ -211,7 +212,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.write(id, isFailure ? { kind: 'failure', failure: toWireFailure(answer) } : answer);
   }
 
-  #call(body: RequestBody): Promise<ServerBody> {
+  #call(id: number, body: RequestBody): Promise<ServerBody> {
     const { store } = this.#context;
     switch (body.kind) {
       case 'get':
@@ -221,7 +222,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'list': {
         const { limit, keysOnly, withCount, selection } = body;
         const wanted = { limit, keysOnly, withCount, ...(selection && { selection }) };
-        const options = { ...this.#readOptions(body.read), ...wanted };
+        const onPart: OnPart = (part) => {
+          this.write(id, { kind: 'listPart', ...part });
+          this.#cork.flush();
+        };
+        const streaming = body.acceptsParts === true && { onPart };
+        const options = { ...this.#readOptions(body.read), ...wanted, ...streaming };
         return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
       }
       case 'count':

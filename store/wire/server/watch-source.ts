@@ -11,6 +11,8 @@ import type {
   HistoryHash,
   KeyRange,
   LeaseClocks,
+  ListOptions,
+  ListResult,
   Revision,
   TransferResult,
   TxnKv,
@@ -18,6 +20,7 @@ import type {
   WatchFilter,
 } from '../../kv';
 import type { Membership } from '../../membership';
+import type { PickedPairs, WantedPairs } from '../../mvcc';
 import type { SnapshotSource } from './served-snapshot';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
@@ -58,6 +61,11 @@ export interface WatchSource {
 
 /** What a replica offers to its server. */
 export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
+  /** With `onPart`, a read that is retried starts its parts again at offset 0. */
+  list(
+    range: KeyRange,
+    options?: ListOptions & Pick<WantedPairs, 'onPart'>,
+  ): Promise<ListResult & PickedPairs>;
   /** The clocks of this member, if it leads; `RAFT_NOT_LEADER` otherwise. */
   readonly atLeader: LeaseClocks;
   /** Hands leadership over if this member leads: to a member, or to whom it thinks best. */

@@ -1,0 +1,30 @@
+/**
+ * Joins the parts of list responses on one connection. Parts are provisional until the response:
+ * the replica may still fail the request, or restart the read from offset 0.
+ */
+import type { KeyValue } from '../../kv';
+import type { ServerMessage } from '../messages';
+
+/** The pairs received so far, by request id. */
+export class ListParts {
+  readonly #pairs = new Map<number, KeyValue[]>();
+
+  /** Returns the message to deliver, if any. Throws a `RangeError` if a part is missing. */
+  join(message: ServerMessage): ServerMessage | undefined {
+    const { id, body } = message;
+    if (body.kind === 'failure') this.#pairs.delete(id);
+    if (body.kind !== 'list' && body.kind !== 'listPart') return message;
+    const { offset = 0 } = body;
+    const keyValues = offset === 0 ? [] : (this.#pairs.get(id) ?? []);
+    if (keyValues.length !== offset) {
+      throw new RangeError(`a list continues at pair ${offset} instead of ${keyValues.length}`);
+    }
+    for (const pair of body.keyValues) keyValues.push(pair);
+    if (body.kind === 'listPart') {
+      this.#pairs.set(id, keyValues);
+      return undefined;
+    }
+    this.#pairs.delete(id);
+    return { id, body: { ...body, offset: 0, keyValues } };
+  }
+}
