@@ -60,7 +60,7 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
     }),
     { numRuns: 600 },
   );
-  t.equal(kinds.size, 22, 'all kinds were drawn');
+  t.equal(kinds.size, 23, 'all kinds were drawn');
   t.end();
 });
 
