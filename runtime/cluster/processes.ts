@@ -17,6 +17,8 @@ export interface ClusterContext {
   readonly paths: DataPaths;
   /** Arguments that make `node` run the keelson CLI. */
   readonly nodeArgs: readonly string[];
+  /** API servers that share the store. Default: those on this machine. */
+  readonly apiserverCount?: number;
 }
 
 /** A replica. `hasStarted` is asked at each start: a member that ran once must find its data. */
@@ -51,7 +53,7 @@ export function apiServerSpec(
   return processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
     const settings = [...accessArguments(options), ...apiFeatureArguments(options)];
-    settings.push('--apiserver-count', String(options.apiservers));
+    settings.push('--apiserver-count', String(context.apiserverCount ?? options.apiservers));
     return ['--name', name, '--listen', listen, ...storage, ...tokens, ...settings, ...files];
   });
 }

@@ -29,6 +29,8 @@ export function machineContext(
     options: { ...options, apiservers: 1, port: 0, bindAddress: LOOPBACK, restart: true },
     paths: dataPaths(options.dataDir),
     nodeArgs,
+    // Only "more than one" matters, and even a lone machine can be joined while it runs.
+    apiserverCount: 2,
   };
 }
 

@@ -76,6 +76,13 @@ t.test('listen addresses follow from the advertised ones, unless they are given'
   t.same(await resolveAdvertised('10.0.0.1:1', 'localhost:2'), { host: '10.0.0.1', port: 1 });
 });
 
+t.test("a machine's API server expects others on its store", (t) => {
+  const machine = machineContext({ dataDir: '.' } as never, []);
+  const spec = machineApiServer(machine, plan('a=one:1').members[0]!);
+  t.match(spec.args().join(' '), '--apiserver-count 2');
+  t.end();
+});
+
 t.test('a bundle has only its own keys, all is private, and nothing is overwritten', async (t) => {
   const flags = { members: membersOf('a=one:1,b=two:1'), loadBalancer: 'lb:443', tlsSan: ['api'] };
   const { options, dataDir, admin, bundle } = await init(t, flags);
