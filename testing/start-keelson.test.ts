@@ -1,6 +1,8 @@
 /** Starting and stopping: options, manifests, users, `fetch`, and what is left behind. */
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
@@ -166,27 +168,33 @@ t.test('a rejected manifest is reported with its file, line and field', async (t
   }
 });
 
-t.test('stop frees the port and the files, and later calls say so', async (t) => {
-  const own = await k.fork();
-  const dev = await own.addUser({ name: 'dev' });
-  const watching = (await own.fetch(`${NAMESPACES}?watch=1`)).text();
-  await Promise.all([own.reset(), own.stop(), own.stop(), watching]);
-  t.notOk(existsSync(own.kubeconfigPath) || existsSync(dev.kubeconfigPath));
-  const calls: Promise<unknown>[] = [
-    own.fetch('/'),
-    dev.fetch('/'),
-    own.reset(),
-    own.snapshot(),
-    own.fork(),
-    own.addUser({ name: 'a' }),
-  ];
-  await Promise.all(calls.map((call) => t.rejects(call, /was called after stop\(\)/)));
+t.test(
+  'stop frees the port and the files, and later calls say so',
+  { timeout: 25_000 },
+  async (t) => {
+    const own = await k.fork();
+    const dev = await own.addUser({ name: 'dev' });
+    const port = Number(new URL(own.url).port);
+    // It sends no TLS handshake, for which the server would wait 32 s.
+    const silent = connect(port, '127.0.0.1');
+    const watching = (await own.fetch(`${NAMESPACES}?watch=1`)).text();
+    await Promise.all([own.reset(), own.stop(), own.stop(), watching, once(silent, 'close')]);
+    t.notOk(existsSync(own.kubeconfigPath) || existsSync(dev.kubeconfigPath));
+    const calls: Promise<unknown>[] = [
+      own.fetch('/'),
+      dev.fetch('/'),
+      own.reset(),
+      own.snapshot(),
+      own.fork(),
+      own.addUser({ name: 'a' }),
+    ];
+    await Promise.all(calls.map((call) => t.rejects(call, /was called after stop\(\)/)));
 
-  const port = Number(new URL(own.url).port);
-  await t.rejects(startKeelson({ port, manifests: [widget('a')] }), /manifests\[0\]: no matches/);
-  await using again = await startKeelson({ port });
-  t.equal(again.url, own.url);
-});
+    await t.rejects(startKeelson({ port, manifests: [widget('a')] }), /manifests\[0\]: no matches/);
+    await using again = await startKeelson({ port });
+    t.equal(again.url, own.url);
+  },
+);
 
 t.test('an ES module without timers prints nothing, loads no addon, and exits', async (t) => {
   const program = `

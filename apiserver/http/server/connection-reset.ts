@@ -1,4 +1,4 @@
-/** Resets TLS connections at the TCP level, for fault injection. */
+/** Resets TLS connections at the TCP level, for fault injection and shutdown. */
 import type { Server, Socket } from 'node:net';
 
 /** A `TLSSocket` cannot send an RST, so this remembers the TCP socket below each. */
@@ -21,6 +21,11 @@ export class ConnectionResets {
   reset(tls: Socket): void {
     if (!tls.writable) return;
     this.#tcpSockets.get(keyOf(tls))?.resetAndDestroy();
+  }
+
+  /** Closes every connection, also those that have not finished their TLS handshake. */
+  destroyAll(): void {
+    for (const tcp of this.#tcpSockets.values()) tcp.destroy();
   }
 }
 

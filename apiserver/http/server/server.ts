@@ -132,6 +132,7 @@ export class ApiHttpServer {
     const cancel = this.#options.clock.after(this.#options.limits.shutdownGraceMs, () => {
       for (const controller of this.#busy) controller.abort();
       for (const socket of this.#sockets) socket.destroy();
+      this.#resets.destroyAll();
     });
     await closed;
     cancel();
