@@ -11,10 +11,15 @@ const BUNDLE = join(__dirname, 'main.js');
 /** What a cluster consists of; all other commands are short, and alike. */
 const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver'];
 
+/** The first run fills a cache, and Go's envtest runs `--help` before each start. */
+function cacheNameOf([command = '', ...flags]: readonly string[]): string {
+  const isShort = flags.some((flag) => ['--help', '-h', '--version'].includes(flag));
+  if (isShort || !PROCESSES.includes(command)) return 'other';
+  return flags.includes('--memory') ? 'memory' : command;
+}
+
 if (enableCompileCache === undefined) {
-  const command = process.argv[2] ?? '';
-  const use = PROCESSES.includes(command) ? command : 'other';
-  runWithCompiledCode(BUNDLE, process.argv.includes('--memory') ? 'memory' : use);
+  runWithCompiledCode(BUNDLE, cacheNameOf(process.argv.slice(2)));
 } else {
   enableCompileCache();
   require(BUNDLE);

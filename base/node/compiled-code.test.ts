@@ -50,3 +50,10 @@ t.test('a file runs where nothing can be kept', (t) => {
   t.same(readdirSync(directory).sort(), ['main.js', name], 'and leaves nothing');
   t.end();
 });
+
+t.test('a failed start keeps nothing', (t) => {
+  const directory = t.testdir({ 'main.js': 'process.exit(1);' });
+  t.throws(() => start(join(directory, 'main.js')));
+  t.same(readdirSync(directory), ['main.js']);
+  t.end();
+});

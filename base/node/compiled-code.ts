@@ -74,7 +74,8 @@ function keepLater(keep: () => void): void {
   const once = (): void => {
     clearTimeout(timer);
     process.off('exit', once);
-    keep();
+    // A failed start has compiled too little, and what is kept is never replaced.
+    if (Number(process.exitCode ?? 0) === 0) keep();
   };
   const timer = setTimeout(once, KEEP_AFTER_MS).unref();
   process.once('exit', once);

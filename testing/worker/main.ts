@@ -2,4 +2,12 @@
 import { send, serveCalls } from '../thread/serve-calls';
 import { ServerHost } from './server-host';
 
-serveCalls(new ServerHost((serverId, line) => send({ kind: 'log', serverId, line })));
+// The thread's own exit code. No code cache is kept of a thread in which no server started.
+process.exitCode = 1;
+
+serveCalls(
+  new ServerHost({
+    log: (serverId, line) => send({ kind: 'log', serverId, line }),
+    started: () => (process.exitCode = 0),
+  }),
+);

@@ -16,6 +16,11 @@ interface DecodedOptions extends Omit<KeelsonOptions, 'manifests' | 'log'> {
   readonly manifests?: readonly (string | JsonObject)[];
 }
 
+interface HostEvents {
+  readonly log: (serverId: number, line: string) => void;
+  readonly started: () => void;
+}
+
 interface Hosted {
   readonly server: MemoryServer;
   readonly ca: CertifiedKey;
@@ -26,10 +31,10 @@ interface Hosted {
 export class ServerHost implements ServerCalls {
   readonly #clock = new RealClock();
   readonly #hosted = new Map<number, Hosted>();
-  readonly #log: (serverId: number, line: string) => void;
+  readonly #events: HostEvents;
 
-  constructor(log: (serverId: number, line: string) => void) {
-    this.#log = log;
+  constructor(events: HostEvents) {
+    this.#events = events;
   }
 
   async start(id: number, optionsJson: string): Promise<ServerInfo> {
@@ -53,6 +58,7 @@ export class ServerHost implements ServerCalls {
     );
     const info = { url: server.url, admin: credentialsOf(pki.ca, pki.admin), webhooks };
     this.#hosted.set(id, { server, ca: pki.ca, info });
+    this.#events.started();
     return info;
   }
 
@@ -96,7 +102,7 @@ export class ServerHost implements ServerCalls {
   #context(id: number): ServiceContext {
     const clock = this.#clock;
     const logger = new StderrLogger({
-      writer: { write: (line) => this.#log(id, line) },
+      writer: { write: (line) => this.#events.log(id, line) },
       level: 'warn',
       format: 'human',
       wallMs: () => clock.wallMs(),
