@@ -102,6 +102,18 @@ t.test('a removed CRD reports its objects as deleted, and comes back with them',
   await t.rejects(create(WIDGETS, widget('x', 'large')), /^422/);
 });
 
+t.test('an unavailable APIService in front of a CRD does not block a reset', async (t) => {
+  await create(CRDS, widgetCrd());
+  await create(WIDGETS, widget('a'));
+  await send(k, 'PATCH', '/apis/apiregistration.k8s.io/v1/apiservices/v1.example.com', {
+    metadata: { labels: null },
+    spec: { service: { namespace: 'default', name: 'absent' } },
+  });
+  t.equal(await statusOf(k, WIDGETS), 503);
+  await k.reset();
+  t.equal(await statusOf(k, WIDGETS), 404);
+});
+
 t.test('a generation that recurs with another spec is not taken for the same', async (t) => {
   await create(CRDS, widgetCrd());
   const base = await k.snapshot();

@@ -4,7 +4,7 @@
  * watches. Rewinding the store instead would make a watch miss events silently.
  */
 import type { ControlParts } from '../../../apiserver/control';
-import { collectionPath } from '../../../apiserver/controllers';
+import { everything, type ListRequest } from '../../../apiserver/storage';
 import type { MemoryStore } from '../memory-store';
 import type { SoleLeader } from '../sole-leader';
 import { changesBetween, type Changes, type State } from './changes';
@@ -17,51 +17,52 @@ export interface RestoreDependencies extends ControlParts {
 
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions';
 
+const CONSISTENT_LIST: ListRequest = {
+  scope: { namespace: undefined, name: undefined },
+  freshness: { kind: 'consistent' },
+  predicate: everything,
+  limit: 1,
+  continueToken: undefined,
+};
+
 /** Makes the store equal to `target`. Call it when no controller is in the middle of a write. */
 export async function restore(server: RestoreDependencies, target: State): Promise<void> {
   const { store, leader } = server;
   const plan = async (): Promise<Changes> => changesBetween((await store.read()).state, target);
   const changes = await plan();
-  if (changes.creates.size === 0 && doomedCollections(server, changes).length === 0) {
+  const prefixes = doomedPrefixes(server, changes);
+  const custom = changes.deletes.filter((key) => prefixes.some((each) => key.startsWith(each)));
+  if (changes.creates.size === 0 && custom.length === 0) {
     await store.write(changes.deletes, changes.updates);
     return;
   }
   // Controllers take a deleted uid for gone for good, and must not act on a partial reset.
   await leader.whilePaused(async () => {
-    await emptyCollections(server, changes);
+    // Deleting a CRD ends its watches for good, so they must have their DELETED events first.
+    if (custom.length > 0) {
+      await store.write(custom, new Map());
+      await drainCaches(server);
+    }
     const { deletes, updates, creates } = await plan();
     await store.write(deletes, new Map([...updates, ...creates]));
   });
 }
 
-/** A custom resource whose CRD is to be deleted. */
-interface DoomedCollection {
-  readonly path: string;
-  /** Of its objects that are to be deleted. */
-  readonly keys: readonly string[];
-}
-
-function doomedCollections(
-  { resources, keyPrefix }: RestoreDependencies,
+/** The key prefixes of the custom resources whose CRD is to be deleted. */
+function doomedPrefixes(
+  { keyPrefix }: RestoreDependencies,
   { deletes }: Changes,
-): readonly DoomedCollection[] {
-  const deleted = new Set(deletes);
-  return resources
-    .all()
-    .filter(({ group, resource }) => deleted.has(`${keyPrefix}/${CRDS}/${resource}.${group}`))
-    .map((resource) => ({
-      path: collectionPath(resource),
-      keys: deletes.filter((key) => key.startsWith(`${keyPrefix}/${resource.keySegment}/`)),
-    }));
+): readonly string[] {
+  const crds = `${keyPrefix}/${CRDS}/`;
+  return deletes
+    .filter((key) => key.startsWith(crds))
+    .map((key) => {
+      const [plural = '', ...group] = key.slice(crds.length).split('.');
+      return `${keyPrefix}/${group.join('.')}/${plural}/`;
+    });
 }
 
-/** Deleting a CRD ends its watches for good, so they must have their DELETED events first. */
-async function emptyCollections(server: RestoreDependencies, changes: Changes): Promise<void> {
-  const { signal } = new AbortController();
-  for (const { path, keys } of doomedCollections(server, changes)) {
-    await server.store.write(keys, new Map());
-    // A consistent list waits for the watch cache. An empty one calls no conversion webhook.
-    const query = { labelSelector: 'none,!none' };
-    await server.loopback.send({ method: 'GET', path, query, signal });
-  }
+/** Resolves when every watch cache has queued all events so far for its watchers. */
+async function drainCaches({ storages }: RestoreDependencies): Promise<void> {
+  await Promise.all(storages.readyCaches().map((cache) => cache.list(CONSISTENT_LIST)));
 }

@@ -18,7 +18,7 @@ export class WriteFence {
     this.#epoch += 1;
   }
 
-  /** The plugins, with the fence before the first mutation and after the last validation. */
+  /** The plugins, with the fence before the first mutation and after the last webhook. */
   around(plugins: readonly AdmissionPlugin[]): readonly AdmissionPlugin[] {
     const enter: AdmissionPlugin = {
       name: NAME,
@@ -30,7 +30,10 @@ export class WriteFence {
         return Promise.resolve(object);
       },
     };
-    return [enter, ...plugins, { name: NAME, validate: (attributes) => this.#check(attributes) }];
+    const leave: AdmissionPlugin = { name: NAME, validate: (write) => this.#check(write) };
+    // ResourceQuota comes last and writes, so a doomed write must not reach it.
+    const quota = plugins.findIndex(({ name }) => name === 'ResourceQuota');
+    return [enter, ...plugins.toSpliced(quota < 0 ? plugins.length : quota, 0, leave)];
   }
 
   #check({ signal }: AdmissionAttributes): Promise<void> {
