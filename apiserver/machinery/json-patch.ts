@@ -256,7 +256,8 @@ function replaceAt(parent: Container, step: string, value: Json): void {
 
 function removeAt(parent: Container, step: string): void {
   if (Array.isArray(parent)) parent.splice(indexOf(step, parent.length), 1);
-  else if (!Object.hasOwn(parent, step)) throw new PatchFailure('unable to remove nonexistent key');
+  else if (childOf(parent, step) === undefined)
+    throw new PatchFailure('unable to remove nonexistent key');
   else Reflect.deleteProperty(parent, step);
 }
 

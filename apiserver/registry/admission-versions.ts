@@ -54,7 +54,9 @@ export function admissionVersions(
     marshal: (object, kind) => versionOf(kind).builtin?.served.marshal(object) ?? object,
     decode: (value: JsonObject, kind, mode) => {
       const version = versionOf(kind);
-      const result = version.custom?.decode(value) ?? decodeTyped(types, kind, value);
+      // Kubernetes drops invalid nulls only from a request body; from a mutation they are a 422.
+      const result =
+        version.custom?.decode(value, { keepsNulls: true }) ?? decodeTyped(types, kind, value);
       const object = decodedObject(result, kind, version.custom ? undefined : mode);
       return fromHub(version, toDefaultedHub(version, object));
     },

@@ -1,4 +1,5 @@
 /** Decodes a webhook's HTTP response, with client-go's messages for what can be wrong with it. */
+import { textAt } from '../machinery/fields';
 import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject, parseJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
@@ -82,6 +83,9 @@ export function goJsonType(value: Json): string {
 }
 
 function statusMessage({ status, headers, body }: WholeResponse): string {
+  const parsed = parseJson(body);
+  if (parsed.kind === 'parsed' && isFailureStatus(parsed.value))
+    return textAt(parsed.value, 'message');
   const isText = headers['content-type']?.[0]?.startsWith('text/') ?? true;
   const text = isText ? leadingText(body) : 'unknown';
   if (status === 403 || status === 415 || (status === 406 && isText && text !== '')) return text;
@@ -90,6 +94,10 @@ function statusMessage({ status, headers, body }: WholeResponse): string {
       ? `an error on the server (${goQuote(text)}) has prevented the request from succeeding`
       : `the server responded with the status code ${status} but did not return more information`;
   return STATUS_MESSAGES[status] ?? fallback;
+}
+
+function isFailureStatus(value: Json): boolean {
+  return textAt(value, 'kind') === 'Status' && textAt(value, 'status') === 'Failure';
 }
 
 function leadingText(body: Uint8Array): string {

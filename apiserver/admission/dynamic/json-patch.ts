@@ -1,6 +1,6 @@
 /** Applies the JSON patch of a webhook or policy, with the errors of Go's json-patch library. */
 import { textAt } from '../../machinery/fields';
-import { applyJsonPatch, parseJsonPatch, type PatchResult } from '../../machinery/json-patch';
+import { applyJsonPatch, parseJsonPatch } from '../../machinery/json-patch';
 import type { Json, JsonObject } from '../../machinery/object';
 
 /** The patched document, or why there is none. */
@@ -14,10 +14,7 @@ const OPERATIONS = ['add', 'remove', 'replace', 'move', 'copy', 'test'];
 export function patchObject(object: JsonObject, patch: readonly Json[]): PatchOutcome {
   const parsed = parseJsonPatch(patch);
   if (parsed.kind === 'invalid') {
-    const names = patch.map((operation) => textAt(operation, 'op') || 'unknown');
-    const unknown = names.find((name) => !OPERATIONS.includes(name));
-    const message = unknown === undefined ? parsed.message : `Unexpected kind: ${unknown}`;
-    return { kind: 'failed', message };
+    return { kind: 'failed', message: describeMalformed(patch) ?? parsed.message };
   }
   const result = applyJsonPatch(object, parsed.operations);
   if (result.kind === 'patched') return result;
@@ -26,7 +23,15 @@ export function patchObject(object: JsonObject, patch: readonly Json[]): PatchOu
     : { kind: 'failed', message: describe(result) };
 }
 
-function describe({ op, path, problem }: PatchResult & { kind: 'failed' }): string {
+function describeMalformed(patch: readonly Json[]): string | undefined {
+  const operation = patch.find((each) => parseJsonPatch([each]).kind === 'invalid');
+  const op = textAt(operation, 'op') || 'unknown';
+  const path = textAt(operation, 'path');
+  if (!OPERATIONS.includes(op)) return `Unexpected kind: ${op}`;
+  return path.startsWith('/') ? undefined : describe({ op, path, problem: 'missing path' });
+}
+
+function describe({ op, path, problem }: Record<'op' | 'path' | 'problem', string>): string {
   if (problem === 'missing path') {
     const shown = op === 'add' || op === 'remove' ? `"${path}"` : path;
     return `${op} operation does not apply: doc is missing path: ${shown}: missing value`;

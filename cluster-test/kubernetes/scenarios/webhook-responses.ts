@@ -1,5 +1,6 @@
 /** What a webhook can respond with, well-formed or not, under both failure policies. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
+import { forbidden } from '../../../apiserver/machinery/status';
 import { adding, patchFields, responding } from '../../../apiserver/testing/admission-webhooks';
 import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
 import type { Suite } from '../cases/case';
@@ -33,6 +34,10 @@ const FAILURES: Rows = {
   untrusted: [responding(), /certificate signed by unknown authority/, trusting('')],
   'bad-bundle': [responding(), /could not get REST client: unable to load root/, trusting('Cg==')],
   'code-403': [raw(403, 'go away'), /failed to call webhook: go away/],
+  status: [
+    raw(403, JSON.stringify(forbidden({ group: '', resource: '' }, '', 'no').status)),
+    /failed to call webhook: forbidden: no/,
+  ],
   'code-418': [raw(418), /status code 418/],
   'code-500': [raw(500, '{}', { 'content-type': 'application/json' }), /\("unknown"\)/],
   'retry-after': [raw(429, '', { 'retry-after': '0' }), /too many requests(.*?"POST"){11}/],
@@ -88,6 +93,8 @@ const VERDICTS: Rows = {
   'add-missing': [adding('/data/a', 'b'), /^500.*doc is missing path: "\/data\/a": missing value/],
   'remove-missing': [patching({ op: 'remove', path: '/data' }), /^500.*nonexistent key: data/],
   'replace-missing': [patching({ op: 'replace', path: '/a/b', value: 1 }), /^500.*missing path/],
+  'remove-unset': [patching({ op: 'remove', path: '/metadata/uid' }), /^500.*nonexistent key: uid/],
+  'no-slash': [adding('data', {}), /^500.*doc is missing path: "data"/],
   'failed-test': [patching({ op: 'test', path: '/kind', value: 1 }), /^500.*test failed/],
   'unknown-op': [patching({ op: 'mix', path: '/kind' }), /^500.*Unexpected kind: mix/],
 };

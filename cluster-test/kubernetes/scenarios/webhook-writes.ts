@@ -137,6 +137,8 @@ const mutations: Suite = {
     '/delete': adding('/data', {}),
     '/scale': adding('/spec/replicas', 7),
     '/part': adding('/spec/part', { size: 1, surplus: true }),
+    '/null': adding('/spec/part/size', null),
+    '/managers': responding(patchFields({ op: 'remove', path: '/metadata/managedFields' })),
     '/target': adding('/spec/targetCPUUtilizationPercentage', 42),
     '/deny': responding({ allowed: false }),
     '*': responding(),
@@ -156,10 +158,14 @@ const mutations: Suite = {
       webhook('deny', { ...only('deny'), ...on('UPDATE') }),
       webhook('delete', { ...only('delete'), ...on('DELETE') }),
       webhook('scale', on('UPDATE', '*/scale')),
+      webhook('null', { ...only('null'), ...on('CREATE', 'things') }),
+      webhook('managers', only('managers')),
       webhook('part', {
+        ...only('a'),
         rules: [ruleFor('things', { apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] })],
       }),
       webhook('exact', {
+        ...only('a'),
         rules: [ruleFor('things', { apiVersions: ['v1'] })],
         matchPolicy: 'Exact',
       }),
@@ -206,6 +212,11 @@ const mutations: Suite = {
         { spec: null, metadata: { labels: null } },
         /"oldObject".*com\/v1/,
       ),
+    ],
+    'null in a custom resource': [post(things('v1'), thing('v1', 'null', { part: {} }), /^422/)],
+    'removing an absent field': [
+      post(CONFIG_MAPS, { metadata: { name: 'managers' } }),
+      patch(`${CONFIG_MAPS}/managers`, labelled('managers'), /^500.*nonexistent key/),
     ],
     'equivalent built-in version': [
       post(
