@@ -3,7 +3,7 @@
  * replicated, so every member refuses the same commands; whoever raised one clears it again.
  */
 
-/** `noSpace`: a member is over its quota. `corrupt`: the members disagree, without a majority. */
+/** `noSpace`: a member is over its quota. `corrupt`: no majority has a verified state. */
 export type AlarmKind = 'noSpace' | 'corrupt';
 
 /** One alarm. */

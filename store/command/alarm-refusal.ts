@@ -29,8 +29,8 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
 export function disagreement(verb: 'read' | 'write'): StoreError {
   return storeError(
     'STORE_CORRUPT',
-    `Cannot ${verb}: state hashes differ and no majority agrees (CORRUPT alarm). Replace the ` +
-      'corrupt members; see keelson status',
+    `Cannot ${verb}: state hashes differ and no majority agrees, or the only member is corrupt ` +
+      '(CORRUPT alarm). Replace the corrupt members or restore a backup; see keelson status',
   );
 }
 

@@ -72,6 +72,9 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
 export function alarmLines(responses: readonly EndpointStatus[]): readonly string[] {
   const statuses = responses.flatMap((each) => (each.reachable ? [each.status] : []));
   const lineOf = ({ kind, memberId }: Alarm): string => {
+    if (kind === 'corrupt' && responses.length === 1) {
+      return 'ALARM: CORRUPT: an integrity check failed; writes are rejected. See the replica log';
+    }
     if (kind === 'corrupt') {
       return (
         'ALARM: CORRUPT: state hashes differ between replicas; writes are rejected until a ' +

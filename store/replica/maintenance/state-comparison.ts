@@ -59,6 +59,7 @@ export class StateComparison {
   #dispute: Dispute | undefined;
   /** A majority had this member's hash there. */
   #settledIndex = 0;
+  #isCorrupt = false;
   /** What others said of entries that are not applied here yet. */
   #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
 
@@ -69,6 +70,12 @@ export class StateComparison {
 
   stop(): void {
     this.#cancel?.();
+  }
+
+  /** For a sole voter, which no majority can overrule: keeps the alarm raised from now on. */
+  markCorrupt(): void {
+    this.#isCorrupt = true;
+    this.#tick();
   }
 
   /** Everything up to `index` is applied: what waited for it is compared now. */
@@ -107,7 +114,11 @@ export class StateComparison {
   }
 
   #tick(): void {
-    const { state, alarms, isLeader, send } = this.#options;
+    const { memberId, state, alarms, isLeader, send } = this.#options;
+    if (this.#isCorrupt) {
+      alarms.set({ kind: 'corrupt', memberId }, true);
+      return;
+    }
     const points = state.hashes.newest();
     if (this.#dispute !== undefined) this.#ask();
     if (!isLeader()) return;

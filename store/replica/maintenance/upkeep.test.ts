@@ -114,6 +114,24 @@ t.test('a corrupt table in use ends the member within seconds (S7)', async (t) =
   t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
 });
 
+t.test('a single member with a corrupt table serves only serializable reads (S7)', async (t) => {
+  const cluster = new SimReplicas('corrupt and alone', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const { kv } = cluster.client();
+  const run = (promise: Promise<unknown>) =>
+    simulator.runUntilSettled(promise.catch((error: unknown) => error));
+  const put = () => run(kv.optimisticPut(utf8('a'), utf8('1'), 0 as Revision));
+  await put();
+  cluster.members[0]!.engines.current.checkUsedFiles = () =>
+    Promise.reject(storeError('STORE_CORRUPT', 'bad block'));
+  await simulator.runFor(20_000);
+  t.match(await put(), { code: 'STORE_CORRUPT' });
+  t.match(await run(kv.get(utf8('a'))), { code: 'STORE_CORRUPT' });
+  t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
+  t.same(cluster.failures, []);
+});
+
 t.test('what rots is found though nobody reads it, and ends the member (S7)', async (t) => {
   for (const lost of ['key', 'revision'] as const) {
     const cluster = new SimReplicas(`scrubber ${lost}`, 3);

@@ -80,7 +80,7 @@ export class Upkeep {
       clock,
       logger,
       check: (pause) => state.upkeep.checkUsedFiles(pause),
-      onCorruption: (error) => this.damaged(error),
+      onCorruption: (error) => this.#onFailedCheck(error),
     });
     this.#tableChecker.run().catch(fail);
     this.#scrubber = new Scrubber({
@@ -91,7 +91,7 @@ export class Upkeep {
         await options.onWhole();
         return bytes;
       },
-      onDamage: (error) => this.damaged(error),
+      onDamage: (error) => this.#onFailedCheck(error),
     });
   }
 
@@ -114,6 +114,14 @@ export class Upkeep {
       isNoted.abort();
       onDamage(error);
     });
+  }
+
+  /** A sole voter keeps running so that its data can be salvaged, but any read may be stale. */
+  #onFailedCheck(error: StoreError): void {
+    const { state, memberId } = this.#options;
+    const { voters } = state.applied().confState;
+    if (voters.length === 1 && voters[0] === memberId) this.#comparison.markCorrupt();
+    this.damaged(error);
   }
 
   stop(): void {
