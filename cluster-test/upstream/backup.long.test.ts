@@ -33,6 +33,19 @@ apiVersion: v1
 kind: Event
 metadata: {name: event}
 involvedObject: {namespace: shop}`;
+/** Its Service has no endpoints, so it rejects every write. */
+const WEBHOOK = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: policy}
+webhooks:
+  - name: policy.example.com
+    clientConfig: {service: {namespace: shop, name: absent}}
+    rules: [{apiGroups: ['*'], apiVersions: ['*'], resources: ['*'], operations: ['*']}]
+    sideEffects: None
+    admissionReviewVersions: [v1]`;
+const NO_WEBHOOKS =
+  '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook';
 const KINDS = 'deployments,pods,services,secrets,configmaps,serviceaccounts,events,widgets';
 
 const inShop = (kubectl: Kubectl) => (line: string, input?: string) =>
@@ -44,9 +57,10 @@ const options = { skip: missingPrograms('kube-apiserver', 'etcd', 'etcdctl'), ti
 t.test('an encrypted backup has the same objects in keelson', options, async (t) => {
   const root = t.testdir({ 'encryption.yaml': ENCRYPTION });
   const encryption = `--encryption-provider-config=${join(root, 'encryption.yaml')}`;
+  const flags = [encryption, NO_WEBHOOKS];
   const etcd = await startEtcd('etcd');
   t.teardown(() => etcd.close());
-  const source = await startKubeApiserver(t, [`--etcd-servers=${etcd.url}`, encryption]);
+  const source = await startKubeApiserver(t, [`--etcd-servers=${etcd.url}`, ...flags]);
   const original = inShop(source.kubectl);
   await original('create namespace shop');
   await original('create -f -', CRD);
@@ -58,6 +72,7 @@ t.test('an encrypted backup has the same objects in keelson', options, async (t)
   await original('create configmap old --from-literal=a=b');
   await original('wait crd --all --for=condition=Established');
   await original('create -f -', OBJECTS);
+  await original('create -f -', WEBHOOK);
   const dump = `get ${KINDS} -o yaml --show-managed-fields`;
   const expected = await original(dump);
   const backup = join(root, 'backup.db');
@@ -67,7 +82,7 @@ t.test('an encrypted backup has the same objects in keelson', options, async (t)
   const dataDir = join(root, 'restored');
   const restore = await keelson(['snapshot', 'restore', backup, '--data-dir', dataDir]);
   t.equal(restore.exitCode, 0, restore.stderr);
-  const cluster = await ProcessCluster.start(['--controllers=', encryption], { dataDir });
+  const cluster = await ProcessCluster.start(['--controllers=', ...flags], { dataDir });
   t.teardown(() => cluster.destroy());
   const restored = inShop(cluster.kubectl());
   const resources = (await restored('api-resources --verbs=list -o name')).trim().split('\n');
@@ -82,7 +97,7 @@ t.test('an encrypted backup has the same objects in keelson', options, async (t)
   await restored('create configmap new --from-literal=a=c');
   await cluster.stop();
   await cluster.up(['--apiservers=0']);
-  const { kubectl } = await startKubeApiserver(t, [...storageFlags(cluster), encryption]);
+  const { kubectl } = await startKubeApiserver(t, [...storageFlags(cluster), ...flags]);
   const values = await inShop(kubectl)('get secret/new configmap/new -o jsonpath={..data.a}');
   t.equal(values, 'Yw== c', 'kube-apiserver decrypts what keelson wrote');
 });

@@ -7,8 +7,11 @@ import { withProgress } from '../../output/progress-line';
 import { quoteForShell } from '../../output/shell';
 
 const ETCD_NOTE =
-  "Note: etcd's users and roles are not restored. To browse a Kubernetes backup, start the " +
-  'cluster with --controllers= so that no objects are garbage collected.\n';
+  "Note: etcd's users and roles are not restored. To browse a Kubernetes backup without garbage " +
+  'collection or calls to its admission webhooks, start it with:\n' +
+  '  --controllers= ' +
+  '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook\n' +
+  'If the cluster encrypted its objects, add its --encryption-provider-config.\n';
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
