@@ -91,6 +91,8 @@ export interface Change extends ObjectRef, ObjectPair {
   readonly manager?: FieldManager | undefined;
   /** Since 1970: when a live change was seen, else from the object's timestamps if they tell. */
   readonly timeMs?: number | undefined;
+  /** A unified diff of the YAML, without `managedFields` and `resourceVersion`. */
+  readonly diff?: string;
 }
 
 /** The identity of a `managedFields` entry. */
@@ -140,15 +142,17 @@ export interface HistoryQuery extends ObjectQuery {
   readonly before?: number;
   /** The newest 100 by default; fewer if they are large. */
   readonly limit?: number;
+  /** Adds {@link Change.diff}. */
+  readonly diff?: boolean;
 }
 
 /** The retained revisions of a name, across deletion and re-creation. Empty for an unknown name. */
 export interface ObjectHistory extends ObjectRef {
   /** Oldest first. */
   readonly items: readonly Change[];
-  /** How many older revisions are retained. Pass the first item's revision as `before`. */
-  readonly older: number;
-  /** Changes before this revision are gone; 0 if the store was never compacted. */
+  /** Set if there may be older revisions: pass it as `before`. */
+  readonly next?: number | undefined;
+  /** Changes up to this revision are gone; 0 if the store was never compacted. */
   readonly compactRevision: number;
 }
 
