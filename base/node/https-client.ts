@@ -12,7 +12,8 @@ import {
   type HttpsTrust,
 } from '../ports/https-client';
 import { systemCode } from './errors';
-import { serverNameError, transportError } from './https-errors';
+import { isCertificateError, serverNameError, transportError } from './https-errors';
+import { fetchSelfIssued } from './self-issued';
 
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
@@ -22,10 +23,12 @@ const IDLE_TIMEOUT_MS = 90_000;
 export class NodeHttpsClient implements HttpsClient {
   /** The least recently used comes first. */
   readonly #pools = new Map<string, Agent>();
+  /** Server certificates that a pool's CA has signed, although OpenSSL cannot tell. */
+  readonly #selfIssued = new WeakMap<Agent, string>();
 
   async request(request: HttpsRequest): Promise<HttpsResponse> {
     try {
-      const message = await send(request, this.#poolFor(request));
+      const message = await this.#send(request);
       return {
         status: message.statusCode ?? 0,
         headers: message.headersDistinct,
@@ -40,6 +43,30 @@ export class NodeHttpsClient implements HttpsClient {
   close(): void {
     for (const pool of this.#pools.values()) pool.destroy();
     this.#pools.clear();
+  }
+
+  /** A failed handshake has sent nothing, so the retries here are safe for any request. */
+  async #send(request: HttpsRequest): Promise<IncomingMessage> {
+    const pool = this.#poolFor(request);
+    const trusting = (caBundle: string): Agent =>
+      this.#poolFor({ ...request, trust: { ...request.trust, caBundle } });
+    const known = this.#selfIssued.get(pool);
+    try {
+      if (known !== undefined) return await send(request, trusting(known));
+    } catch (error) {
+      if (!isCertificateError(error)) throw error;
+      this.#selfIssued.delete(pool);
+    }
+    try {
+      return await send(request, pool);
+    } catch (error) {
+      const { caBundle = '' } = request.trust;
+      if (caBundle === '' || systemCode(error) !== 'DEPTH_ZERO_SELF_SIGNED_CERT') throw error;
+      const leaf = await fetchSelfIssued(request, certificatesOf(caBundle));
+      if (leaf === undefined) throw error;
+      this.#selfIssued.set(pool, leaf);
+      return send(request, trusting(leaf));
+    }
   }
 
   #poolFor({ trust, host, serverName = host }: HttpsRequest): Agent {

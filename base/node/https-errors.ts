@@ -35,6 +35,11 @@ export function transportError(error: unknown, peer: HostPort): HttpsError {
   return new HttpsError('transport', describe(error, peer), { cause: error });
 }
 
+/** Whether the handshake failed because the server's certificate was not trusted. */
+export function isCertificateError(error: unknown): boolean {
+  return Object.hasOwn(CERTIFICATE_ERRORS, systemCode(error) ?? '');
+}
+
 function describe(error: unknown, peer: HostPort): string {
   const code = systemCode(error) ?? '';
   const message = error instanceof Error ? error.message : String(error);

@@ -1,0 +1,46 @@
+/**
+ * Verifies a server certificate that has the same subject as its CA. Unless it carries key
+ * identifiers, OpenSSL takes it for self-signed and never looks for the CA, whereas Go checks the
+ * signature. pepr generates such certificates, as do scripts that reuse one `-subj`.
+ */
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import type { HttpsRequest } from '../ports/https-client';
+
+/** The DER of OID 2.5.29.30. The constraints are not evaluated here, so such a CA is not used. */
+const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');
+
+/**
+ * Returns the server's certificate as PEM if one of `cas` signed it. Nothing is sent on this
+ * connection: the caller opens a verified one, which checks the name, validity and key usage.
+ */
+export async function fetchSelfIssued(
+  { host, port, serverName = host, signal }: HttpsRequest,
+  cas: readonly string[],
+): Promise<string | undefined> {
+  const servername = isIP(serverName) === 0 ? serverName : '';
+  const socket = connect({ host, port, servername, rejectUnauthorized: false });
+  try {
+    await once(socket, 'secureConnect', { signal });
+    const leaf = socket.getPeerX509Certificate();
+    const isTrusted =
+      leaf !== undefined && cas.some((ca) => hasSigned(new X509Certificate(ca), leaf));
+    return isTrusted ? leaf.toString() : undefined;
+  } finally {
+    socket.on('error', () => undefined).destroy();
+  }
+}
+
+function hasSigned(ca: X509Certificate, leaf: X509Certificate): boolean {
+  const nowMs = Date.now();
+  return (
+    ca.ca &&
+    Date.parse(ca.validFrom) <= nowMs &&
+    nowMs <= Date.parse(ca.validTo) &&
+    !ca.raw.includes(NAME_CONSTRAINTS) &&
+    leaf.checkIssued(ca) &&
+    leaf.verify(ca.publicKey)
+  );
+}
