@@ -40,11 +40,12 @@ export async function startControlPlane(assets = ''): Promise<ControlPlane> {
   const processes: MemberProcess[] = [];
   const start = (program: string, flags: readonly string[]): number => {
     const child = new MemberProcess(join(assets, program), flags, {});
-    processes.push(child);
+    processes.unshift(child);
     return child.pid;
   };
   const close = async (): Promise<void> => {
-    await Promise.all(processes.map((each) => each.kill()));
+    // Harnesses send SIGTERM, at which Node.js saves its code cache. The real ones keep nothing.
+    for (const each of processes) await each.kill(assets === '' ? 'SIGKILL' : 'SIGTERM');
     rmSync(directory, { recursive: true, force: true });
   };
   try {

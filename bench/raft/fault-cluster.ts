@@ -56,13 +56,13 @@ export class MemberProcess {
     this.#child = this.#spawn();
   }
 
-  /** SIGKILL; resolves when it is gone. */
-  kill(): Promise<void> {
+  /** Resolves when it is gone. */
+  kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#child;
     if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
     return new Promise((resolve) => {
       child.once('exit', () => resolve());
-      child.kill('SIGKILL');
+      child.kill(signal);
     });
   }
 

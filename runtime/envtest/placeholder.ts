@@ -13,7 +13,7 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { closerOf, createUpgradeServer, listenOn } from '../../base/node/http-listener';
 import type { RunningService } from '../service';
 
-/** POST claims the placeholder; DELETE releases it after a failed start. A real etcd returns 404. */
+/** POST claims the placeholder; DELETE releases it after a failed start. etcd returns 404. */
 export const CLAIM_PATH = '/keelson/claim';
 
 /** The remedy for every limitation of the placeholder. */
