@@ -119,8 +119,18 @@ export async function serveApi(
   defer(() => http.close());
   defer(() => api.close());
   const advertised = await resolveAdvertised(address, options.advertise);
-  await Promise.all([backend.checkAccess?.(), api.start(advertised)]);
+  await Promise.all([backend.checkAccess?.(), api.start(advertised).catch(explainStartFailure)]);
   return { api, http, address };
+}
+
+/** A default object that cannot be decoded is usually a matter of encryption keys, not a bug. */
+function explainStartFailure(error: unknown): never {
+  if (!(error instanceof Error && error.message.includes('unable to decode the stored value')))
+    throw error;
+  throw new CommandError(
+    `${error.message}. Check that --encryption-provider-config has the key that encrypted it, or ` +
+      'the identity provider if it is not encrypted.',
+  );
 }
 
 function apiServerOptions(
