@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { createAuthority, issueCertificate, NodeHttpsClient, RealClock } from '../../base/node';
 import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
 import type { JsonObject } from '../machinery/object';
@@ -139,13 +139,14 @@ function received(request: IncomingMessage, chunks: readonly Buffer[]): Received
   const { method = '', url = '', headers } = request;
   const text = Buffer.concat(chunks).toString();
   const isJson = text !== '' && headers['content-type']?.includes('json') === true;
-  const socket = request.socket as TLSSocket;
+  const { socket } = request;
+  const isVerified = socket instanceof TLSSocket && socket.authorized;
   return {
     method,
     url,
     headers,
     text,
     json: isJson ? (JSON.parse(text) as JsonObject) : {},
-    clientSubject: socket.authorized ? socket.getPeerX509Certificate()?.subject : undefined,
+    clientSubject: isVerified ? socket.getPeerX509Certificate()?.subject : undefined,
   };
 }

@@ -1,4 +1,4 @@
-/** Evaluates ValidatingAdmissionPolicies, and denies, warns or audits as their bindings say (K74). */
+/** Evaluates ValidatingAdmissionPolicies, and denies, warns or audits as bindings say (K74). */
 import { objectAt, objectsAt, textAt, textsAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 import { ApiError } from '../../machinery/status';

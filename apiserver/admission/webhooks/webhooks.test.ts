@@ -128,6 +128,16 @@ t.test('an API server with webhooks', async (t) => {
     await api.until(async () => !(await other.post(CONFIG_MAPS, ANY)).headers['warning']);
   });
 
+  await t.test("one of several servers acknowledges after the others' leases", async (t) => {
+    const other = new TestApi({ ...options, apiserverCount: 2 }, api.clock, api.kv);
+    await other.server.start();
+    t.teardown(() => other.close());
+    const startMs = api.clock.monotonicMs();
+    const created = other.post(MUTATING, ANY).then(({ status }) => status === 201);
+    await api.until(() => Promise.race([created, nextTurn(false)]));
+    t.ok(api.clock.monotonicMs() - startMs >= 200);
+  });
+
   await t.test('a webhook for everything blocks neither bootstrap nor the election', async (t) => {
     const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
     const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';
