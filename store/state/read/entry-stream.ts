@@ -7,7 +7,8 @@ export class EntryStream<T> {
   readonly #iterator: EngineIterator;
   readonly #decode: (entry: EngineEntry) => T | undefined;
   readonly #chunkSize: number;
-  readonly #isReadingAhead: boolean;
+  /** Reading ahead stops when this is used up. */
+  #readAheadBytes: number;
   #chunk: readonly EngineEntry[] = [];
   /** Read by the engine's threads while the chunk is used, if the range is long. */
   #nextChunk: Promise<readonly EngineEntry[]> | undefined;
@@ -21,6 +22,8 @@ export class EntryStream<T> {
     readonly snapshot: EngineSnapshot;
     readonly decode: (entry: EngineEntry) => T | undefined;
     readonly chunkSize?: number;
+    /** About how much the caller will consume. */
+    readonly expectedBytes?: number | undefined;
     readonly keysOnly?: boolean;
     readonly expectsTextKeys?: boolean;
   }) {
@@ -28,7 +31,8 @@ export class EntryStream<T> {
     this.#iterator = engine.iterate(bounds, { snapshot, keysOnly, expectsTextKeys });
     this.#decode = options.decode;
     this.#chunkSize = options.chunkSize ?? 500;
-    this.#isReadingAhead = options.chunkSize === undefined;
+    this.#readAheadBytes =
+      options.chunkSize === undefined ? (options.expectedBytes ?? Infinity) : 0;
   }
 
   /** The next item, left in place; undefined at the end. Call `fill` first. */
@@ -64,7 +68,8 @@ export class EntryStream<T> {
     do {
       this.#chunk = await (this.#nextChunk ?? this.#iterator.next(this.#chunkSize));
       this.#nextChunk = undefined;
-      if (this.#isReadingAhead && this.#chunk.length > 0) {
+      for (const { key, value } of this.#chunk) this.#readAheadBytes -= key.length + value.length;
+      if (this.#readAheadBytes > 0 && this.#chunk.length > 0) {
         this.#nextChunk = this.#iterator.next(this.#chunkSize);
         // Whoever needs it hears of a failure; the stream may be closed before.
         this.#nextChunk.catch(() => undefined);

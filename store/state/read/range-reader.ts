@@ -66,10 +66,12 @@ export class RangeReader {
       const plan = withCount ? this.#counter.plan(range) : undefined;
       // No more than needed from the engine, where that is known.
       const chunkSize = limit > 0 && selection === undefined ? limit + 1 : undefined;
+      const takesAll = selection === undefined && read.keysOnly !== true;
+      const expectedBytes = takesAll ? read.bytesMax : undefined;
       const picker = pairPicker({ bytesMax: STORE_LIMITS.listBytesMax, ...read });
       const walk = { engine: this.#engine, view, range, revision };
       let count = 0;
-      const isWhole = await walkRange({ ...walk, chunkSize }, (keyValue) => {
+      const isWhole = await walkRange({ ...walk, chunkSize, expectedBytes }, (keyValue) => {
         count += 1;
         return picker.take(keyValue);
       });

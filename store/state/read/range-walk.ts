@@ -18,6 +18,8 @@ export interface Walk {
   readonly revision: Revision;
   /** As many pairs at once as the answer needs, where that is known. */
   readonly chunkSize?: number | undefined;
+  /** The size at which the caller will stop, if known; nothing is read ahead beyond it. */
+  readonly expectedBytes?: number | undefined;
 }
 
 /** For answers of known length: a page of 500 and the pair that says that there are more. */
@@ -50,11 +52,13 @@ export async function walkRange(
   }
 }
 
-function currentStream({ engine, view, range, revision, chunkSize }: Walk): EntryStream<KeyValue> {
+function currentStream(walk: Walk): EntryStream<KeyValue> {
+  const { engine, view, range, revision, chunkSize, expectedBytes } = walk;
   const { location } = engine;
   return new EntryStream({
     engine,
     bounds: currentBounds(range),
+    expectedBytes,
     expectsTextKeys: true,
     snapshot: view.snapshot,
     ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
