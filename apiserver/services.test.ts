@@ -199,8 +199,8 @@ t.test('starting servers rebuild claims from Services before they allocate', asy
       server.post(path, service('address', { clusterIP })),
     ]),
   );
-  await Promise.all(servers.map(({ server }) => server.start()));
   for (const { json } of await Promise.all(creates)) t.match(json.message, /already allocated/);
+  await Promise.all(servers.map(({ server }) => server.start()));
   t.strictSame(
     await claimed(api),
     ['a', 'b', 'absent', 'absent'],

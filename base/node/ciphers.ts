@@ -53,5 +53,6 @@ export const ciphers = { aesgcm: aesGcm, aescbc, secretbox };
 
 /** Loaded on first use, since every process imports this file. */
 function loadSalsa(): Salsa {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- ciphers are synchronous
   return require('@noble/ciphers/salsa.js') as Salsa;
 }

@@ -36,7 +36,7 @@ function workspace(t: Test, snapshot: Uint8Array) {
     restore: (more = {}) => run(process.execPath, args, { env: { ...env, ...more } }),
     start: () => spawn(process.execPath, args, { env, stdio: 'ignore' }),
     leftovers: () => readdirSync(env.TMPDIR).filter((name) => name.startsWith('keelson-restore')),
-    replaceEtcd(script: string) {
+    replaceEtcd: (script: string) => {
       const text = `#!/bin/sh\n[ "$1" = --version ] && exit\n${script}`;
       writeFileSync(join(bin, 'etcd'), text, { mode: 0o755 });
     },
