@@ -2,6 +2,7 @@
  * Log lines on standard error: JSON for machines, or one readable line each. Never blocks and
  * never decides (R69): see `line-writer.ts`. Values of secrets are never passed to a logger.
  */
+import { escapeControls } from '../encoding/escape-controls';
 import type { LogFields, Logger } from '../ports/logger';
 
 /** How much is said. */
@@ -83,12 +84,4 @@ function humanLine(time: string, level: LogLevel, message: string, fields: LogFi
 
 function quoteIfNeeded(value: string): string {
   return /^[^\s"=\p{Cc}]+$/u.test(value) ? value : JSON.stringify(value);
-}
-
-/** Escapes what a terminal would interpret. `JSON.stringify` only covers U+0000 to U+001F. */
-function escapeControls(line: string): string {
-  return line.replace(
-    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
-    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }

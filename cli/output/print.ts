@@ -1,4 +1,5 @@
 /** Writes command results to stdout. */
+import { escapeControls, escapeLines } from '../../base/encoding/escape-controls';
 import { renderTable } from '../../base/table';
 
 /** Prints one line. */
@@ -8,7 +9,7 @@ export function print(line: string): void {
 
 /** Prints a value as indented JSON. */
 export function printJson(value: unknown): void {
-  print(JSON.stringify(value, undefined, 2));
+  print(escapeLines(JSON.stringify(value, undefined, 2)));
 }
 
 /** Prints the given columns of each row under a header; a missing value is shown as `-`. */
@@ -16,6 +17,8 @@ export function printTable<Column extends string>(
   columns: readonly Column[],
   rows: readonly Record<Column, string | number | null>[],
 ): void {
-  const cells = rows.map((row) => columns.map((column) => String(row[column] ?? '-')));
+  const cells = rows.map((row) =>
+    columns.map((column) => escapeControls(String(row[column] ?? '-'))),
+  );
   process.stdout.write(renderTable([[...columns], ...cells]));
 }
