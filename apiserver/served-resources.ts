@@ -50,6 +50,11 @@ export interface StoragesOptions {
   readonly encryption: Encryption | undefined;
 }
 
+type StoredDefinition = Pick<
+  ResourceDefinition,
+  'group' | 'storageGroup' | 'resource' | 'kind' | 'isNamespaced' | 'keySegment' | 'builtin'
+>;
+
 /** All storages of one API server. */
 export class Storages {
   readonly #options: StoragesOptions & { readonly leases: ObjectLeases };
@@ -122,13 +127,29 @@ export class Storages {
     );
   }
 
+  /** The latest cache of a resource, if it has one. */
+  cacheOf({ keySegment }: { readonly keySegment: string }): Cacher | undefined {
+    return this.#opened.get(keySegment)?.deref();
+  }
+
   /** Opens the storage of a resource; who asks for it runs its cache. */
   open(definition: ResourceDefinition, selectable: readonly SelectableField[]): Cacher | KvStorage {
+    const { resource, keySegment } = definition;
+    const { clock, logger, withoutCache, cacheLimits: limits } = this.#options;
+    const storage = this.uncached(definition, selectable);
+    if (withoutCache) return storage;
+    const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
+    this.#opened.set(keySegment, new WeakRef(cache));
+    return cache;
+  }
+
+  /** Direct access to a resource in the store. There is nothing to run or close. */
+  uncached(definition: StoredDefinition, selectable: readonly SelectableField[]): KvStorage {
     const { resource, kind, isNamespaced, keySegment } = definition;
     const group = definition.storageGroup ?? definition.group;
-    const { kv, clock, logger, keyPrefix, metrics, leases, encryption } = this.#options;
+    const { kv, clock, keyPrefix, metrics, leases, encryption } = this.#options;
     const transformer = encryption?.transformerOf({ group, resource });
-    const storage = new KvStorage({
+    return new KvStorage({
       kv,
       clock,
       resource: { group, resource },
@@ -142,11 +163,6 @@ export class Storages {
       format: definition.builtin?.format,
       ...(transformer === undefined ? {} : { transformer }),
     });
-    if (this.#options.withoutCache) return storage;
-    const limits = this.#options.cacheLimits;
-    const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
-    this.#opened.set(keySegment, new WeakRef(cache));
-    return cache;
   }
 }
 

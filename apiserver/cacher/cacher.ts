@@ -16,13 +16,16 @@ import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { tooManyRequests } from '../machinery/status';
 import {
   decodeContinueToken,
+  everything,
   revisionOf,
   type ContinuePosition,
+  type EncodedObject,
   type Freshness,
   type KvStorage,
   type ListRequest,
   type Preconditions,
   type ReadTrace,
+  type Scope,
   type Storage,
   type StorageWatchEvent,
   type StoredList,
@@ -114,6 +117,13 @@ export class Cacher implements Storage {
   /** Forgets all history, so that every watch from an older revision gets 410 (K14). */
   forgetHistory(): void {
     this.#cache.forgetHistory();
+  }
+
+  /** Cached objects in key order, however stale; undefined unless the cache has all objects. */
+  peek(scope: Scope, startPath: string | undefined, limit: number): EncodedObject[] | undefined {
+    if (!this.isReady() || this.#cache.problem() !== undefined) return undefined;
+    const { entries } = this.#cache.select(scope, everything, startPath, limit);
+    return entries.map(({ object }) => object);
   }
 
   create(path: string, object: KubernetesObject, options?: WriteOptions): Promise<StoredObject> {

@@ -7,8 +7,9 @@ import { newRequestRecord } from '../http/filters/request-record';
 import { ApiError } from '../machinery/status';
 import { as, grant, startGuarded } from '../testing/guarded-api';
 import { MASTER, type TestApi } from '../testing/test-api';
+import type { RequestPage } from './inspection/contract';
 import { PermissionUsage } from './observation/permission-usage';
-import { REQUEST_LOG_ENTRIES_MAX, RequestLog, type RequestPage } from './observation/request-log';
+import { REQUEST_LOG_ENTRIES_MAX, RequestLog } from './observation/request-log';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const SECRETS = '/api/v1/namespaces/default/secrets';

@@ -14,6 +14,9 @@ import type { ControlDependencies } from './dependencies';
 import { FaultSet } from './faults/fault-set';
 import { FaultedRequest } from './faults/request-faults';
 import { faultRoutes } from './faults/routes';
+import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
+import { inspectionRoutes } from './inspection/routes';
+import { WriteStats } from './inspection/write-stats';
 import { followRoute } from './observation/follow';
 import { PermissionUsage } from './observation/permission-usage';
 import { RequestLog } from './observation/request-log';
@@ -32,6 +35,8 @@ export interface ControlParts extends ControlDependencies {
 export interface ControlOptions {
   /** Enables fault injection and the other routes for tests; false by default. */
   readonly faults?: boolean | undefined;
+  /** Absent if the store runs in this process. */
+  readonly members?: MemberSource;
   readonly routes?: (parts: ControlParts) => readonly ControlRoute[];
 }
 
@@ -41,6 +46,7 @@ export class Control implements Interceptor {
   readonly #routes: ControlRoute[];
   readonly #stopping = new AbortController();
   readonly #log: RequestLog;
+  readonly #writes: WriteStats;
   readonly #watches = new Set<TrackedWatch>();
   readonly #faults: FaultSet;
   readonly #usage: PermissionUsage | undefined;
@@ -50,9 +56,12 @@ export class Control implements Interceptor {
     this.#dependencies = dependencies;
     this.#log = new RequestLog(dependencies.clock);
     this.#faults = new FaultSet(dependencies, this.#watches);
+    this.#writes = new WriteStats(dependencies.clock);
+    const cluster = new ClusterMonitor(dependencies.clock, this.#writes, options.members);
     this.#routes = [
       requestsRoute(this.#log, dependencies),
       watchesRoute(this.#watches, dependencies),
+      ...inspectionRoutes(dependencies, cluster),
       ...(options.routes?.({ ...dependencies, resetControl: () => this.#reset() }) ?? []),
     ];
     if (options.faults !== true) return;
@@ -85,6 +94,7 @@ export class Control implements Interceptor {
   }
 
   onResponse(context: RequestContext, status: number, latencyMs: number): void {
+    this.#writes.add(context, status, latencyMs);
     if (this.#isExempt(context)) return;
     // A request that a reset has released belongs to the log that the reset cleared.
     if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;

@@ -4,7 +4,7 @@ import type { Json } from '../machinery/object';
 import { badRequest, quoted } from '../machinery/status';
 import { oneOf } from './query';
 import { resolveResource, type ResourceSources } from './resource-names';
-import type { RequestSubject } from './subject';
+import type { RequestSubject } from './inspection/contract';
 
 /** The verbs that change objects. */
 export const WRITE_VERBS = ['create', 'update', 'patch', 'delete', 'deletecollection'] as const;

@@ -9,6 +9,17 @@ export function integerQuery(query: URLSearchParams, name: string): number | und
   throw badRequest(`${name} must be a non-negative integer, got ${quoted(text)}`);
 }
 
+/** An integer from `min` to `max`; undefined if the parameter is absent. */
+export function rangeQuery(
+  query: URLSearchParams,
+  name: string,
+  { min, max }: { readonly min: number; readonly max: number },
+): number | undefined {
+  const value = integerQuery(query, name);
+  if (value === undefined || (value >= min && value <= max)) return value;
+  throw badRequest(`${name} must be from ${min} to ${max}, got ${value}`);
+}
+
 /** One of `choices`; undefined if the parameter is absent. */
 export function choiceQuery<Choice extends string>(
   query: URLSearchParams,

@@ -1,20 +1,7 @@
 /** Who requested what: the facts that faults match on and that the request log shows. */
 import type { RequestContext } from '../http';
 import { textAt } from '../machinery/fields';
-
-/** A request's client and target. Fields that do not apply are empty. */
-export interface RequestSubject {
-  /** After impersonation; empty if authentication failed. */
-  readonly user: string;
-  readonly userAgent: string;
-  readonly verb: string;
-  readonly path: string;
-  readonly group: string;
-  readonly resource: string;
-  readonly subresource: string;
-  readonly namespace: string;
-  readonly name: string;
-}
+import type { RequestSubject } from './inspection/contract';
 
 const NO_RESOURCE = { group: '', resource: '', subresource: '', namespace: '', name: '' };
 

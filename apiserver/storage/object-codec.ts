@@ -74,6 +74,12 @@ export class EncodedObject implements StoredObject {
     return this.#bytes.own.length + this.#bytes.shared.length;
   }
 
+  /** Searches the JSON without copying or parsing it. May miss what is inside `fieldsV1`. */
+  includes(needle: Uint8Array): boolean {
+    const own = this.#bytes instanceof Uint8Array ? this.#bytes : this.#bytes.own;
+    return Buffer.from(own.buffer, own.byteOffset, own.length).indexOf(needle) !== -1;
+  }
+
   /**
    * Gives up the bytes that other objects have as well: for objects that are kept. Returns bytes to
    * parse for whoever does not ask who owns what.

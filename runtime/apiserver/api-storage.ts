@@ -1,4 +1,5 @@
 /** Where an API server keeps its objects: with our replicas, or in an etcd. */
+import type { MemberSource } from '../../apiserver/control';
 import type { Kv } from '../../store';
 import { createKvClient } from '../../store/wire';
 import { checkEtcdAccess } from '../etcd/check-access';
@@ -7,10 +8,12 @@ import type { StoreOptions } from '../options';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../store-access';
+import { etcdMembers, replicaMembers } from './store-members';
 
 /** An open one. */
 export interface ApiStorage {
   readonly kv: Kv;
+  readonly members: MemberSource;
   /** Rejects if the storage does not accept this server's credentials. */
   checkAccess?(): Promise<void>;
   close(): void;
@@ -51,7 +54,7 @@ function replicas(
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
   });
-  return { kv, close: () => kv.close() };
+  return { kv, members: replicaMembers({ network, clock }, endpoints), close: () => kv.close() };
 }
 
 function etcd(
@@ -65,6 +68,7 @@ function etcd(
   const compactor = new EtcdCompactor({ kv, clock, logger });
   return {
     kv,
+    members: etcdMembers(servers),
     checkAccess: () => checkEtcdAccess(kv, clock),
     close: () => {
       compactor.stop();

@@ -43,6 +43,7 @@ async function assemble(
   const serving = loadServing(options, certificates);
   const backend = {
     kv: storage.kv,
+    overrides: { control: { faults: options.enableFaults, members: storage.members } },
     serving: serving.initial,
     tokens,
     certificates,

@@ -88,7 +88,11 @@ async function serveFromEtcd(
     serving: options.serving,
     tokens: serviceAccountTokens(options.serviceAccounts),
     checkAccess: () => storage.checkAccess?.(),
-    overrides: { limits: options.limits, keyPrefix: options.etcdPrefix, control: { faults: true } },
+    overrides: {
+      limits: options.limits,
+      keyPrefix: options.etcdPrefix,
+      control: { faults: true, members: storage.members },
+    },
   };
   const { api, address } = await serveApi(options, backend, context, defer);
   return { addresses: [address], ended: api.run() };

@@ -9,16 +9,21 @@ import type { EtcdServers } from './servers';
 const TIMEOUT_MS = 3_000;
 
 /** Asks each member itself; a failure is a value. */
-export function etcdStatus(servers: EtcdServers): Promise<readonly EndpointStatus[]> {
-  return Promise.all(servers.etcdServers.map((url) => ask({ ...servers, etcdServers: [url] })));
+export function etcdStatus(
+  servers: EtcdServers,
+  timeoutMs = TIMEOUT_MS,
+): Promise<readonly EndpointStatus[]> {
+  return Promise.all(
+    servers.etcdServers.map((url) => ask({ ...servers, etcdServers: [url] }, timeoutMs)),
+  );
 }
 
-async function ask(server: EtcdServers): Promise<EndpointStatus> {
+async function ask(server: EtcdServers, timeoutMs: number): Promise<EndpointStatus> {
   const [address = ''] = server.etcdServers;
   const [clock, { random }] = [new RealClock(), systemRandom()];
   const kv = openEtcd(server, { clock, random, logger: nullLogger });
   const answered = new AbortController();
-  const silent = delay(clock, TIMEOUT_MS, answered.signal).then(() => 'no response');
+  const silent = delay(clock, timeoutMs, answered.signal).then(() => 'no response');
   try {
     const status = await Promise.race([kv.status(), silent]);
     if (typeof status === 'string') return { address, reachable: false, reason: status };

@@ -1,6 +1,6 @@
 /** The wire between API servers and replicas: `TxnKv` over a `Network`. */
 export { createKvClient, type KvClient, type KvClientOptions } from './client/kv-client';
-export type { EndpointStatus } from './client/endpoint-status';
+export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type KvServerOptions, type LeaderHealth } from './server/kv-server';
 export { openRemoteSnapshot, type RemoteSnapshotOptions } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/ports/clock';
 import { Condition } from '../condition';
 import type { Matcher } from '../match';
-import type { RequestSubject } from '../subject';
+import type { RequestSubject } from '../inspection/contract';
 import { chaosRules } from './chaos';
 import { Rule } from './rule';
 import type { FaultSpec } from './spec';

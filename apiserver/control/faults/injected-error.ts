@@ -1,6 +1,6 @@
 /** The Status of an `error` fault, with the reason that clients expect for its code. */
 import { alreadyExists, ApiError, notFound, objectModified } from '../../machinery/status';
-import type { RequestSubject } from '../subject';
+import type { RequestSubject } from '../inspection/contract';
 import type { ErrorAction } from './spec';
 
 const REASONS: Readonly<Record<number, string>> = {

@@ -18,7 +18,7 @@ export class EventDelay {
   readonly #signal: AbortSignal;
   readonly #delays = new Set<{ readonly ms: number }>();
   readonly #changed = new Condition();
-  #isWithholding = false;
+  #withheld: StorageWatchEvent | undefined;
 
   /** `signal` aborts when the watch ends. */
   constructor(clock: Clock, signal: AbortSignal) {
@@ -26,8 +26,9 @@ export class EventDelay {
     this.#signal = signal;
   }
 
-  get isWithholding(): boolean {
-    return this.#isWithholding;
+  /** The oldest event that is not due yet. */
+  get withheld(): StorageWatchEvent | undefined {
+    return this.#withheld;
   }
 
   /** Adds a delay, which may be `Infinity`. The result removes it. */
@@ -52,9 +53,9 @@ export class EventDelay {
       (error: unknown) => backlog.end(error as Error),
     );
     for await (const { event, atMs } of backlog) {
-      this.#isWithholding = true;
+      this.#withheld = event;
       await this.#untilDue(atMs);
-      this.#isWithholding = false;
+      this.#withheld = undefined;
       if (this.#signal.aborted) return;
       yield event;
     }

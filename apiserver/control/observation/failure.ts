@@ -1,9 +1,10 @@
 /** Explains why a request failed, without revealing the values of Secrets. */
 import type { RequestContext } from '../../http';
 import type { ApiError } from '../../machinery/status';
+import type { Failure, FailureClass } from '../inspection/contract';
 
 /** The causes that the request log distinguishes. */
-export const FAILURE_CLASSES = [
+export const FAILURE_CLASSES: readonly FailureClass[] = [
   'injected',
   'authentication',
   'rbac',
@@ -11,21 +12,10 @@ export const FAILURE_CLASSES = [
   'admission',
   'validation',
   'other',
-] as const;
-
-/** What rejected a request. */
-export type FailureClass = (typeof FAILURE_CLASSES)[number];
+];
 
 /** The reason logged for a request whose connection a fault reset. */
 export const CONNECTION_RESET = 'ConnectionReset';
-
-/** Why a request failed. */
-export interface Failure {
-  readonly failure: FailureClass;
-  /** Of the Status, for example `NotFound`. */
-  readonly reason: string;
-  readonly message: string;
-}
 
 // These phrases are part of the wire contract: clients match on them too.
 const WEBHOOK = /(admission|failed calling) webhook "[\w.-]*"|conversion webhook for/;

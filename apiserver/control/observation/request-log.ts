@@ -1,36 +1,9 @@
 /** The most recent requests of one API server. Always on, so adding an entry must be cheap. */
 import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
-import { subjectOf, type RequestSubject } from '../subject';
-import { CONNECTION_RESET, failureOf, type Failure } from './failure';
-
-/** A completed request. The fields of {@link Failure} are present if it failed. */
-export interface LoggedRequest extends RequestSubject, Partial<Failure> {
-  /** Increases by one per entry, and is never reused by this server process. */
-  readonly id: number;
-  /** When the response started, in milliseconds since 1970. */
-  readonly timeMs: number;
-  /** Until the response started. */
-  readonly latencyMs: number;
-  /** The HTTP status code; 0 if a fault reset the connection. */
-  readonly status: number;
-  /** As the query asked for it. */
-  readonly resourceVersion?: string | undefined;
-  readonly servedFrom?: 'cache' | 'store' | undefined;
-  /** The authenticated user, if that impersonated `user`. */
-  readonly impersonator?: string | undefined;
-  /** The ids of the faults that fired on it. */
-  readonly faults?: readonly string[] | undefined;
-}
-
-/** A part of the log, oldest first. */
-export interface RequestPage {
-  readonly items: readonly LoggedRequest[];
-  /** Pass this as `after` to get only newer entries. */
-  readonly cursor: number;
-  /** How many of the entries asked for have been overwritten. */
-  readonly dropped: number;
-}
+import type { LoggedRequest, RequestPage, RequestSubject } from '../inspection/contract';
+import { subjectOf } from '../subject';
+import { CONNECTION_RESET, failureOf } from './failure';
 
 /** About 1.5 MB with typical entries. */
 export const REQUEST_LOG_ENTRIES_MAX = 5000;

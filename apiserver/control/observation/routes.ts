@@ -1,4 +1,8 @@
 /** The routes that report what clients did. */
+import { utf8 } from '../../../base/encoding/bytes';
+import { translated } from '../../storage';
+import type { ControlDependencies } from '../dependencies';
+import type { RequestPage } from '../inspection/contract';
 import { MATCH_FIELDS, parseMatch, type Matcher } from '../match';
 import { booleanQuery, choiceQuery, integerQuery, requiredQuery } from '../query';
 import type { ResourceSources } from '../resource-names';
@@ -6,7 +10,7 @@ import type { ControlRequest, ControlRoute } from '../route';
 import { FAILURE_CLASSES } from './failure';
 import { minimalRoles } from './minimal-roles';
 import type { PermissionUsage } from './permission-usage';
-import type { RequestLog, RequestPage } from './request-log';
+import type { RequestLog } from './request-log';
 import type { TrackedWatch } from './tracked-watch';
 
 /** `GET requests`. */
@@ -35,7 +39,7 @@ export function requestsRoute(log: RequestLog, sources: ResourceSources): Contro
 /** `GET watches`. */
 export function watchesRoute(
   watches: ReadonlySet<TrackedWatch>,
-  sources: ResourceSources,
+  sources: ControlDependencies,
 ): ControlRoute {
   return {
     method: 'GET',
@@ -44,7 +48,11 @@ export function watchesRoute(
     handle: async (request) => {
       const matcher = await matcherOf(request, sources);
       const matching = [...watches].filter(({ subject }) => matcher.matches(subject));
-      return { items: matching.map((watch) => watch.status()) };
+      // A serializable read of any key tells the revision, also without a quorum.
+      const probe = matching.every(({ isCaughtUp }) => isCaughtUp)
+        ? undefined
+        : await translated(sources.kv.get(utf8('/'), { serializable: true }));
+      return { items: matching.map((watch) => watch.status(probe?.revision)) };
     },
   };
 }

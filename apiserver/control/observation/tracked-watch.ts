@@ -4,27 +4,10 @@ import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
 import { expired, isApiError, type ApiError } from '../../machinery/status';
 import type { StorageWatchEvent } from '../../storage';
-import { noteFault, subjectOf, type RequestSubject } from '../subject';
+import type { RequestSubject, WatchStatus } from '../inspection/contract';
+import { noteFault, subjectOf } from '../subject';
 import { EventDelay } from './event-delay';
 import type { RequestLog } from './request-log';
-
-/** An open watch as the routes report it. */
-export interface WatchStatus extends RequestSubject {
-  readonly id: number;
-  readonly remoteAddress: string;
-  /** In milliseconds since 1970. */
-  readonly openedMs: number;
-  readonly labelSelector: string;
-  readonly fieldSelector: string;
-  /** As the query asked for it. */
-  readonly resourceVersion: string;
-  /** Of the last event or bookmark; empty before the first. */
-  readonly lastSentResourceVersion: string;
-  readonly eventsSent: number;
-  /** False while a slow client or a fault holds events back. */
-  readonly caughtUp: boolean;
-  readonly faults: readonly string[];
-}
 
 /** What a tracked watch wraps. */
 export interface TrackedWatchOptions {
@@ -106,9 +89,16 @@ export class TrackedWatch implements AsyncIterableIterator<StorageWatchEvent> {
     return this.#delay.add(ms);
   }
 
-  status(): WatchStatus {
+  get isCaughtUp(): boolean {
+    return this.#isWaiting && this.#delay?.withheld === undefined;
+  }
+
+  /** The lag is measured against `storeRevision`. */
+  status(storeRevision = 0): WatchStatus {
     const { request, record } = this.#options.context;
-    const last = this.#lastSent?.kind === 'bookmark' ? this.#lastSent : this.#lastSent?.object;
+    // Unless a fault withholds an event, a watch that is behind is still writing its last one.
+    const undelivered = Number(resourceVersionOf(this.#delay?.withheld ?? this.#lastSent));
+    const isBehind = !this.isCaughtUp && undelivered > 0;
     return {
       id: this.#options.id,
       ...this.subject,
@@ -117,9 +107,10 @@ export class TrackedWatch implements AsyncIterableIterator<StorageWatchEvent> {
       labelSelector: request.query.get('labelSelector') ?? '',
       fieldSelector: request.query.get('fieldSelector') ?? '',
       resourceVersion: request.query.get('resourceVersion') ?? '',
-      lastSentResourceVersion: last?.resourceVersion ?? '',
+      lastSentResourceVersion: resourceVersionOf(this.#lastSent),
       eventsSent: this.#eventsSent,
-      caughtUp: this.#isWaiting && this.#delay?.isWithholding !== true,
+      caughtUp: this.isCaughtUp,
+      lagRevisions: isBehind ? Math.max(storeRevision - undelivered, 0) + 1 : 0,
       faults: record.faults ?? [],
     };
   }
@@ -151,4 +142,8 @@ export class TrackedWatch implements AsyncIterableIterator<StorageWatchEvent> {
     }
     throw error;
   };
+}
+
+function resourceVersionOf(event: StorageWatchEvent | undefined): string {
+  return (event?.kind === 'bookmark' ? event : event?.object)?.resourceVersion ?? '';
 }

@@ -1,0 +1,136 @@
+/**
+ * One client's stream of changes. A store watch fills a bounded backlog at the store's pace, and
+ * the client drains it at a limited rate, so neither a slow nor a fast reader burdens the server.
+ */
+import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { delay } from '../../../base/ports/clock';
+import type { Revision, WatchBatch, WatchEvent } from '../../../store/index';
+import { translated } from '../../storage';
+import { Condition } from '../condition';
+import type { ControlDependencies } from '../dependencies';
+import type { Catalog } from './catalog';
+import { presentChange } from './change';
+import { ChangeBacklog, type PendingChange } from './change-backlog';
+import type { ChangeFilter } from './change-filter';
+import type { Change, ChangeLine } from './contract';
+import { consume, type RetainedRange } from './revisions';
+
+/** What a stream reports, and from where. */
+export interface ChangeStreamOptions extends Pick<
+  ControlDependencies,
+  'kv' | 'clock' | 'keyPrefix'
+> {
+  readonly catalog: Catalog;
+  readonly filter: ChangeFilter;
+  readonly range: RetainedRange;
+  readonly after: number | undefined;
+  readonly recent: number;
+  /** Must abort when the iteration ends. */
+  readonly signal: AbortSignal;
+}
+
+/** How far back a stream resumes, or looks for recent changes. */
+const REPLAY_REVISIONS_MAX = 5000;
+const BATCH_CHANGES_MAX = 100;
+const BATCH_INTERVAL_MS = 250;
+const HEARTBEAT_MS = 5000;
+
+/** Iterate once. Nothing runs before that. */
+export class ChangeStream implements AsyncIterable<ChangeLine> {
+  readonly #options: ChangeStreamOptions;
+  readonly #backlog = new ChangeBacklog();
+  readonly #changed = new Condition();
+  readonly #isResumed: boolean;
+  /** All changes up to this revision have entered the backlog. */
+  #revision: number;
+  #hasEnded = false;
+
+  constructor(options: ChangeStreamOptions) {
+    const { after = -1, recent, range } = options;
+    const oldest = Math.max(range.compacted, range.current - REPLAY_REVISIONS_MAX);
+    this.#options = options;
+    this.#isResumed = after >= oldest && after <= range.current;
+    if (this.#isResumed) this.#revision = after;
+    else this.#revision = recent === 0 ? range.current : oldest;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<ChangeLine> {
+    const { clock, signal, range, after, recent } = this.#options;
+    const watching = this.#watch();
+    await this.#changed.until(() => this.#hasEnded || this.#revision >= range.current, signal);
+    if (after !== undefined && !this.#isResumed) yield { type: 'SKIPPED', reason: 'expired' };
+    const hasNews = (): boolean => this.#hasEnded || this.#backlog.oldestRevision !== undefined;
+    let size = Math.max(recent, BATCH_CHANGES_MAX);
+    while (!this.#hasEnded && !signal.aborted) {
+      yield* this.#batch(size);
+      size = BATCH_CHANGES_MAX;
+      await delay(clock, BATCH_INTERVAL_MS, signal);
+      await this.#changed.until(hasNews, signal, { clock, ms: HEARTBEAT_MS });
+    }
+    if (!signal.aborted) await translated(watching);
+  }
+
+  *#batch(size: number): Generator<ChangeLine> {
+    const { dropped, changes } = this.#backlog.take(size);
+    const unsent = this.#backlog.oldestRevision;
+    const revision = unsent === undefined ? this.#revision : unsent - 1;
+    if (dropped > 0) yield { type: 'SKIPPED', reason: 'overflow', count: dropped };
+    for (const change of changes) yield lineOf(change);
+    yield { type: 'PROGRESS', revision };
+  }
+
+  #watch(): Promise<void> {
+    const { kv, keyPrefix, signal } = this.#options;
+    const start = utf8(`${keyPrefix}/`);
+    const options = { startRevision: (this.#revision + 1) as Revision, fragments: true, signal };
+    const watch = kv.watch({ start, end: prefixRangeEnd(start) }, options);
+    const watching = consume(watch, (batch) => {
+      this.#receive(batch);
+      this.#changed.notify();
+      return true;
+    });
+    const end = (): void => {
+      this.#hasEnded = true;
+      this.#changed.notify();
+    };
+    watching.then(end, end);
+    return watching;
+  }
+
+  #receive(batch: WatchBatch): void {
+    let complete: number = batch.revision;
+    if (batch.kind === 'events') {
+      for (const event of batch.events) this.#add(event);
+      complete = (batch.events.at(-1)?.keyValue.modRevision ?? 0) - (batch.more === true ? 1 : 0);
+    }
+    this.#revision = Math.max(this.#revision, complete);
+  }
+
+  #add({ kind, keyValue, previous }: WatchEvent): void {
+    const { catalog, clock, filter, range, recent } = this.#options;
+    const location = catalog.locateKey(fromUtf8(keyValue.key));
+    if (location === undefined) return;
+    const isPast = keyValue.modRevision <= range.current;
+    const putType = keyValue.version === 1 ? 'ADDED' : 'MODIFIED';
+    const change: PendingChange = {
+      type: kind === 'put' ? putType : 'DELETED',
+      revision: keyValue.modRevision,
+      previous,
+      current: kind === 'put' ? keyValue : undefined,
+      seenMs: isPast ? undefined : clock.wallMs(),
+      ...location,
+    };
+    if (!filter(change)) return;
+    this.#backlog.push(change);
+    if (isPast && !this.#isResumed) this.#backlog.keepNewest(recent);
+  }
+}
+
+function lineOf(pending: PendingChange): Change {
+  const change = presentChange(pending, false);
+  return {
+    ...change,
+    timeMs: pending.seenMs ?? change.timeMs,
+    problem: pending.isTooLarge === true ? 'too large for the change stream' : change.problem,
+  };
+}

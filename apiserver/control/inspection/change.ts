@@ -1,0 +1,78 @@
+/** Turns stored values into what the routes show. Every object in a response comes from here. */
+import type { KeyValue } from '../../../store/index';
+import { textAt } from '../../machinery/fields';
+import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
+import { parseTime } from '../../machinery/time';
+import { decodePair, type KvResource } from '../../storage';
+import { refOf, type Location } from './catalog';
+import type { Change, ObjectPair } from './contract';
+import { writerEntry } from './field-manager';
+import { maskSecrets } from './mask';
+
+/** Two stored states of a key, each undefined if the key did not exist. */
+export interface StoredPair {
+  readonly previous?: KeyValue | undefined;
+  readonly current?: KeyValue | undefined;
+}
+
+/** A write, not yet decoded. */
+export interface StoredChange extends Location, StoredPair {
+  readonly type: Change['type'];
+  readonly revision: number;
+}
+
+/** Two decoded states, not yet masked. */
+export interface States {
+  readonly previous?: KubernetesObject | undefined;
+  readonly object?: KubernetesObject | undefined;
+  readonly problem?: string;
+}
+
+/** The stored size of both states. */
+export function sizeOf({ previous, current }: StoredPair): number {
+  return (previous?.value.length ?? 0) + (current?.value.length ?? 0);
+}
+
+/** Decrypts and parses. A value may be undecodable, for example after its key was rotated out. */
+export function decodeStates(resource: KvResource, { previous, current }: StoredPair): States {
+  try {
+    return {
+      previous: previous && decodePair(resource, previous).parsed,
+      object: current && decodePair(resource, current).parsed,
+    };
+  } catch (error) {
+    if (!isApiError(error)) throw error;
+    return { problem: error.message };
+  }
+}
+
+/** Masks a Secret unless `reveal` is set. */
+export function presentPair({ resource }: KvResource, states: States, reveal: boolean): ObjectPair {
+  if (reveal || groupResourceName(resource) !== 'secrets') return { ...states, masked: false };
+  return { ...states, ...maskSecrets(states.previous, states.object), masked: true };
+}
+
+/** Decodes, attributes and masks a write. */
+export function presentChange(change: StoredChange, reveal: boolean): Change {
+  const { type, revision, resource } = change;
+  const states = decodeStates(resource, change);
+  const writer = type === 'BASELINE' ? undefined : writerEntry(states.previous, states.object);
+  return {
+    type,
+    revision,
+    ...refOf(change),
+    kind: resource.kind || textAt(states.object ?? states.previous, 'kind'),
+    manager: writer && {
+      name: textAt(writer, 'manager'),
+      operation: textAt(writer, 'operation'),
+      subresource: textAt(writer, 'subresource'),
+    },
+    timeMs: timeOf(type === 'ADDED' ? states.object : undefined, writer),
+    ...presentPair(resource, states, reveal),
+  };
+}
+
+function timeOf(created?: JsonObject, writer?: JsonObject): number | undefined {
+  return parseTime(textAt(created, 'metadata', 'creationTimestamp') || textAt(writer, 'time'));
+}

@@ -1,0 +1,119 @@
+/** The handlers of the inspection routes. They may reject with store errors. */
+import { delay } from '../../../base/ports/clock';
+import { badRequest, expired, notFound } from '../../machinery/status';
+import { decodePair } from '../../storage';
+import type { ControlDependencies } from '../dependencies';
+import { booleanQuery, rangeQuery, integerQuery } from '../query';
+import type { ControlRequest } from '../route';
+import { blockersOf } from './blockers';
+import { Catalog, refOf } from './catalog';
+import { decodeStates, presentChange, presentPair } from './change';
+import { parseChangeFilter } from './change-filter';
+import { ChangeStream } from './change-stream';
+import type { Change, ObjectDetail, ObjectHistory, ObjectPair, TreePage } from './contract';
+import { readHistory } from './history';
+import { findContent, findDependents, findOwners } from './relations';
+import { retainedRange, stateAt } from './revisions';
+import type { ScanContext } from './scan';
+import { readTree } from './tree';
+import { yamlDiff } from './yaml-diff';
+
+const PAGE_SIZES = { min: 1, max: 1000 };
+
+/** One method per route; `contract.ts` describes them. */
+export class Inspector {
+  readonly #dependencies: ControlDependencies;
+  readonly #catalog: Catalog;
+
+  constructor(dependencies: ControlDependencies) {
+    this.#dependencies = dependencies;
+    this.#catalog = new Catalog(dependencies);
+  }
+
+  async changes(request: ControlRequest): Promise<ChangeStream> {
+    return new ChangeStream({
+      ...this.#contextOf(request),
+      after: integerQuery(request.query, 'after'),
+      recent: rangeQuery(request.query, 'recent', { min: 0, max: 200 }) ?? 100,
+      filter: await parseChangeFilter(this.#catalog, request),
+      range: await retainedRange(this.#dependencies.kv),
+    });
+  }
+
+  async history(request: ControlRequest): Promise<ObjectHistory> {
+    const { query, signal } = request;
+    const reveal = booleanQuery(query, 'reveal');
+    const withDiff = booleanQuery(query, 'diff');
+    const location = await this.#catalog.locate(request);
+    const { changes, next, compactRevision } = await readHistory(location, {
+      before: integerQuery(query, 'before') ?? Infinity,
+      limit: rangeQuery(query, 'limit', PAGE_SIZES) ?? 100,
+      signal,
+    });
+    const items: Change[] = [];
+    for (const stored of changes.toReversed()) {
+      const change = presentChange(stored, reveal);
+      items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
+      // A page of diffs would hold up other requests.
+      if (withDiff) await delay(this.#dependencies.clock, 0);
+    }
+    return { ...refOf(location), items, next, compactRevision };
+  }
+
+  async compare(request: ControlRequest): Promise<ObjectPair> {
+    const { query, signal } = request;
+    const location = await this.#catalog.locate(request);
+    const { compacted, current: max } = await retainedRange(this.#dependencies.kv);
+    const read = async (parameter: string): ReturnType<typeof stateAt> => {
+      const revision = rangeQuery(query, parameter, { min: 1, max });
+      if (revision === undefined) throw badRequest(`the option "${parameter}" requires a value`);
+      const state = await stateAt(location, Math.max(revision, compacted), signal);
+      // The oldest retained state was usually written before the compact revision.
+      if (revision >= (state?.modRevision ?? compacted)) return state;
+      if (state?.version === 1 && revision === state.modRevision - 1) return undefined;
+      throw expired(`revision ${revision} is compacted: history starts at ${compacted}`);
+    };
+    const pair = { previous: await read('from'), current: await read('to') };
+    const { resource } = location;
+    return presentPair(resource, decodeStates(resource, pair), booleanQuery(query, 'reveal'));
+  }
+
+  tree(request: ControlRequest): Promise<TreePage> {
+    const { query } = request;
+    return readTree(this.#contextOf(request), {
+      resource: query.get('resource') ?? '',
+      namespace: query.get('namespace') ?? '',
+      search: query.get('search') ?? '',
+      after: query.get('after') ?? '',
+      limit: rangeQuery(query, 'limit', PAGE_SIZES) ?? 200,
+    });
+  }
+
+  async object(request: ControlRequest): Promise<ObjectDetail> {
+    const context = this.#contextOf(request);
+    const location = await this.#catalog.locate(request);
+    const { resource, path } = location;
+    const stored = await stateAt(location, 0, request.signal);
+    if (stored === undefined) throw notFound(resource.resource, refOf(location).name);
+    const { encoded, parsed: object } = decodePair(resource, stored);
+    const shown = presentPair(resource, { object }, booleanQuery(request.query, 'reveal'));
+    const dependents = await findDependents(context, object);
+    return {
+      ...refOf(location),
+      key: resource.keys.nameOf(path),
+      revision: stored.modRevision,
+      bytes: encoded.jsonLength,
+      object: shown.object ?? {},
+      masked: shown.masked,
+      owners: await findOwners(context, object),
+      dependents: dependents.all.first,
+      dependentCount: dependents.all.count,
+      deletionTimestamp: object.metadata.deletionTimestamp,
+      blockers: blockersOf(object, dependents.blocking, await findContent(context, location)),
+    };
+  }
+
+  #contextOf({ signal }: ControlRequest): ScanContext {
+    return { ...this.#dependencies, catalog: this.#catalog, signal };
+  }
+}

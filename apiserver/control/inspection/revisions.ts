@@ -1,0 +1,62 @@
+/** Reads of the store's past. They use only `Kv`, so they work on etcd too. */
+import { utf8 } from '../../../base/encoding/bytes';
+import { hasCode } from '../../../base/error';
+import type { KeyValue, Kv, KvWatch, Revision, WatchBatch } from '../../../store/index';
+import type { Location } from './catalog';
+
+/** The revisions that can be read. */
+export interface RetainedRange {
+  /** 0 if the store was never compacted. */
+  readonly compacted: number;
+  readonly current: number;
+}
+
+const PROBE_KEY = utf8('/');
+
+/** keelson's errors name the compact revision. etcd's do not, so there it takes a bisection. */
+export async function retainedRange(kv: Kv): Promise<RetainedRange> {
+  const current = await kv.currentRevision();
+  let [low, high]: [number, number] = [1, current];
+  for (let probe = 1; low < high; probe = Math.floor((low + high) / 2)) {
+    try {
+      await kv.get(PROBE_KEY, { revision: probe as Revision });
+      high = probe;
+    } catch (error) {
+      if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+      const compacted = error.details['compactRevision'];
+      if (typeof compacted === 'number')
+        return { compacted, current: Math.max(current, compacted) };
+      low = probe + 1;
+    }
+  }
+  return { compacted: low === 1 ? 0 : low, current };
+}
+
+/** The stored state at a revision, or the latest for 0; undefined if there was none. */
+export async function stateAt(
+  { resource, path }: Location,
+  revision: number,
+  signal: AbortSignal,
+): Promise<KeyValue | undefined> {
+  const options = { revision: revision as Revision, signal };
+  return (await resource.kv.get(resource.keys.keyOf(path), options)).keyValue;
+}
+
+/**
+ * Passes on the batches of a watch until it ends or `onBatch` returns false. One of them is sure to
+ * reach the revision that was current at the call.
+ */
+export async function consume(
+  watch: KvWatch,
+  onBatch: (batch: WatchBatch) => boolean,
+): Promise<void> {
+  const read = async (): Promise<void> => {
+    for await (const batch of watch) if (!onBatch(batch)) return;
+  };
+  const reading = read();
+  try {
+    await Promise.race([reading, watch.requestProgress().then(() => reading)]);
+  } finally {
+    watch.close();
+  }
+}

@@ -1,0 +1,44 @@
+/** Declares the inspection routes. The code that reads objects loads on first use. */
+import { translated } from '../../storage';
+import type { ControlDependencies } from '../dependencies';
+import type { ControlRoute } from '../route';
+import type { ClusterMonitor } from './cluster-monitor';
+import type { InspectionRoutes } from './contract';
+import type { Inspector } from './inspector';
+
+const OBJECT_QUERY = ['resource', 'namespace', 'name', 'reveal'] as const;
+
+/** The routes of `contract.ts`, except for `requests` and `watches`. */
+export function inspectionRoutes(
+  dependencies: ControlDependencies,
+  cluster: ClusterMonitor,
+): readonly ControlRoute[] {
+  let inspector: Inspector | undefined;
+  const load = (): Inspector => {
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- keeps startup short
+    const loaded = require('./inspector') as typeof import('./inspector');
+    return (inspector ??= new loaded.Inspector(dependencies));
+  };
+  const document = <Path extends Exclude<keyof Inspector, 'changes'>>(
+    path: Path,
+    query: readonly (keyof InspectionRoutes[Path]['query'] & string)[],
+  ): ControlRoute => ({
+    method: 'GET',
+    path,
+    query,
+    handle: (request) => translated<object>(load()[path](request)),
+  });
+  return [
+    document('history', [...OBJECT_QUERY, 'before', 'limit', 'diff']),
+    document('compare', [...OBJECT_QUERY, 'from', 'to']),
+    document('object', OBJECT_QUERY),
+    document('tree', ['resource', 'namespace', 'search', 'after', 'limit']),
+    {
+      method: 'GET',
+      path: 'changes',
+      query: ['resource', 'exclude', 'namespace', 'labelSelector', 'after', 'recent'],
+      stream: (request) => translated(load().changes(request)),
+    },
+    { method: 'GET', path: 'cluster', handle: () => cluster.report() },
+  ];
+}

@@ -1,0 +1,66 @@
+/** Visits the objects of a resource in slices, and lets other requests run in between. */
+import { delay } from '../../../base/ports/clock';
+import type { KeyValue } from '../../../store/index';
+import { isApiError, serviceUnavailable } from '../../machinery/status';
+import { decodePair, type EncodedObject, type KvResource, type Scope } from '../../storage';
+import type { ControlDependencies } from '../dependencies';
+import type { Catalog } from './catalog';
+
+/** What a request needs to scan. */
+export interface ScanContext extends ControlDependencies {
+  readonly catalog: Catalog;
+  readonly signal: AbortSignal;
+}
+
+/** An object as bytes; `object` parses them. */
+export type Scanned = Pick<EncodedObject, 'path' | 'jsonLength' | 'includes' | 'object'>;
+
+interface Slice {
+  readonly objects: readonly Scanned[];
+  readonly hasMore: boolean;
+}
+
+const SLICE_OBJECTS = 1000;
+
+/**
+ * Visits in key order; all namespaces if `namespace` is empty. It is no snapshot, but sees each
+ * name at most once. The watch cache serves it if it can, so it needs no quorum.
+ */
+export async function scan(
+  context: ScanContext,
+  { resource, namespace }: { readonly resource: KvResource; readonly namespace: string },
+  visit: (object: Scanned) => void,
+): Promise<void> {
+  const scope = { namespace, name: undefined };
+  let start: string | undefined;
+  while (!context.signal.aborted) {
+    const cached = context.storages.cacheOf(resource)?.peek(scope, start, SLICE_OBJECTS);
+    const { objects, hasMore } =
+      cached === undefined
+        ? await readSlice(resource, scope, start)
+        : { objects: cached, hasMore: cached.length >= SLICE_OBJECTS };
+    for (const object of objects) visit(object);
+    const last = objects.at(-1);
+    if (!hasMore || last === undefined) return;
+    start = `${last.path}\0`;
+    await delay(context.clock, 0);
+  }
+  throw serviceUnavailable('the request was cancelled');
+}
+
+async function readSlice(resource: KvResource, scope: Scope, start?: string): Promise<Slice> {
+  const range = resource.keys.rangeOf(scope, start);
+  const { keyValues, more } = await resource.kv.list(range, { limit: SLICE_OBJECTS });
+  return { objects: keyValues.map((pair) => scannedOf(resource, pair)), hasMore: more };
+}
+
+/** An undecodable value still has a name and a size. */
+function scannedOf(resource: KvResource, pair: KeyValue): Scanned {
+  try {
+    return decodePair(resource, pair).encoded;
+  } catch (error) {
+    if (!isApiError(error)) throw error;
+    const path = resource.keys.pathOf(pair.key);
+    return { path, jsonLength: pair.value.length, includes: () => false, object: { metadata: {} } };
+  }
+}

@@ -1,0 +1,54 @@
+/** Asks the members of an API server's store for their status, without needing a quorum. */
+import type { Member, MemberSource } from '../../apiserver/control';
+import type { Clock } from '../../base/ports/clock';
+import type { Network } from '../../base/ports/network';
+import { askEndpoint, askMembers, type EndpointStatus } from '../../store/wire';
+import type { EtcdServers } from '../etcd/servers';
+
+type Named = Pick<Member, 'name' | 'address'>;
+
+const MEMBERSHIP_KEPT_MS = 5000;
+
+/** keelson's replicas. Starts from `endpoints`, and follows membership changes. */
+export function replicaMembers(
+  edges: { readonly network: Network; readonly clock: Clock },
+  endpoints: readonly string[],
+): MemberSource {
+  let known: readonly Named[] = endpoints.map((address) => ({ name: address, address }));
+  let listedMs = -Infinity;
+  const poll = async (timeoutMs: number): Promise<readonly Member[]> => {
+    const ask = (address: string): Promise<EndpointStatus> =>
+      askEndpoint(edges, address, timeoutMs);
+    const responses = await Promise.all(known.map(({ address }) => ask(address)));
+    const [freshest] = responses
+      .filter((each) => each.reachable)
+      .sort((a, b) => b.status.appliedIndex - a.status.appliedIndex);
+    if (freshest !== undefined && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS) {
+      const list = await askMembers(edges, freshest.address, timeoutMs);
+      known = list?.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) ?? known;
+      listedMs = edges.clock.monotonicMs();
+    }
+    return Promise.all(
+      known.map(async ({ name, address }) =>
+        memberOf(name, responses.find((each) => each.address === address) ?? (await ask(address))),
+      ),
+    );
+  };
+  return { storage: 'keelson', poll };
+}
+
+/** The configured endpoints of an etcd, named by their URL. */
+export function etcdMembers(servers: EtcdServers): MemberSource {
+  const poll = async (timeoutMs: number): Promise<readonly Member[]> => {
+    const { etcdStatus } = require('../etcd/status') as typeof import('../etcd/status');
+    return (await etcdStatus(servers, timeoutMs)).map((each) => memberOf(each.address, each));
+  };
+  return { storage: 'etcd', poll };
+}
+
+function memberOf(name: string, response: EndpointStatus): Member {
+  if (!response.reachable) return { name, ...response };
+  const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
+  const status = { role, term, commitIndex, appliedIndex, revision, databaseBytes };
+  return { name, address: response.address, reachable: true, ...status };
+}
