@@ -1,9 +1,12 @@
 /** `keelson/testing`: a Kubernetes API inside a test. See docs/test-kit.md. */
 export type {
+  Change,
   FailureClass,
   FaultSpec,
   FaultStatus,
   LoggedRequest,
+  ObjectHistory,
+  ObjectQuery,
   RbacObject,
   RequestMatch,
   WatchStatus,

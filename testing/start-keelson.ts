@@ -70,7 +70,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
   const stop = (): Promise<void> => (stopping ??= shutDown());
   return {
     ...clients.add('keelson-admin', info.admin),
-    ...controlApi(control, checkRunning),
+    ...controlApi(control, checkRunning, () => thread.call('ui', id)),
     webhooks: withCertDir(info.webhooks, clients.folder),
     addUser: async (user) => {
       checkRunning('addUser');

@@ -30,6 +30,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** How long the server may stay silent; 0 for no limit. */
   readonly idleTimeoutMs?: number;
+  /** Parses the response of `call`; `JSON.parse` by default. */
+  readonly parse?: (text: string) => unknown;
 }
 
 /** A failure Status from the server. */
@@ -61,7 +63,7 @@ export class ControlClient {
   async call<Result>(method: string, path: string, options: CallOptions = {}): Promise<Result> {
     const response = await this.open(method, path, options);
     await this.#checkStatus(response);
-    return JSON.parse(await text(response)) as Result;
+    return (options.parse ?? JSON.parse)(await text(response)) as Result;
   }
 
   /** Yields the lines of a streaming route. Leaving the loop closes the connection. */

@@ -20,6 +20,7 @@ export interface TargetOptions {
 
 /** A server found in a kubeconfig. */
 export interface FoundTarget extends ControlTarget {
+  readonly context: string;
   /** If the URL balances across several API servers, the context of each; otherwise empty. */
   readonly backendContexts: readonly string[];
 }
@@ -80,7 +81,7 @@ function targetOf(config: Json, contextName: string, directory: string): FoundTa
   const backendContexts = objectsAt(config, 'contexts')
     .map((each) => textAt(each, 'name'))
     .filter((name) => name.startsWith(`${textAt(context, 'cluster')}-apiserver-`));
-  return { url, tls, token, backendContexts };
+  return { url, tls, token, context: contextName, backendContexts };
 }
 
 function namedEntry(config: Json, kind: string, name: string): JsonObject {

@@ -13,6 +13,7 @@ import { issueUserCertificate } from '../../runtime/memory/credentials';
 import type { CertificatePaths } from '../../runtime/pki/authority';
 import { pkiPaths, readPem } from '../../runtime/pki/pki';
 import type { TlsCredentials } from '../client/api-access';
+import { LazyUi } from '../control/lazy-ui';
 import { controllerTerms, type UserOptions } from '../options';
 import type { ClusterOptions } from './options';
 import { readinessProblem } from './readiness';
@@ -46,6 +47,7 @@ const DEFAULTS = {
 export class ClusterHost {
   readonly #guard = new Guard();
   readonly #clock = new RealClock();
+  readonly #ui = new LazyUi();
   #cluster: FaultyCluster | undefined;
   #info: ClusterInfo | undefined;
 
@@ -97,8 +99,15 @@ export class ClusterHost {
     for (const url of info.apiServerUrls) await this.#whenReady(url, info.admin);
   }
 
+  ui(): Promise<string> {
+    const { url, admin: tls, apiservers, apiServerUrls } = this.#started.info;
+    const all = apiservers.map((name, i) => [name, { url: apiServerUrls[i] ?? url, tls }] as const);
+    return this.#ui.link({ shared: { url, tls }, servers: new Map(all.length > 1 ? all : []) });
+  }
+
   async stop(): Promise<void> {
     try {
+      await this.#ui.close();
       await this.#cluster?.close();
     } finally {
       await this.#guard.release();

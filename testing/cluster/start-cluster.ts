@@ -58,7 +58,7 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
   };
   return {
     ...clients.add('keelson-admin', info.admin),
-    ...controlApi(control, checkRunning),
+    ...controlApi(control, checkRunning, () => thread.call('ui')),
     dataDir: info.dataDir,
     replicas: info.replicas,
     apiservers: info.apiservers,

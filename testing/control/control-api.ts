@@ -2,11 +2,15 @@
 import type {
   FailureClass,
   LoggedRequest,
+  ObjectHistory,
+  ObjectQuery,
   RbacObject,
   RequestMatch,
   WatchStatus,
 } from '../../apiserver/control';
 import type { ControlCalls, Query } from '../../runtime/control/client';
+import { fetchHistory } from '../../runtime/control/history';
+import { isRecord } from '../check-fields';
 import { faultsOf, type Faults } from './faults';
 import { waitForOn, type WaitFor } from './wait-for';
 
@@ -42,12 +46,17 @@ export interface ControlApi {
   watches(match?: RequestMatch): Promise<WatchStatus[]>;
   /** The smallest roles that cover what a user did, each followed by its binding. */
   minimalRoles(user: string, options?: MinimalRolesOptions): Promise<RbacObject[]>;
+  /** Every retained revision of an object, oldest first, with field manager and diff. */
+  history(object: ObjectQuery): Promise<ObjectHistory>;
+  /** Serves the inspection page until `stop()`, also at a breakpoint, and returns its link. */
+  ui(): Promise<string>;
 }
 
 /** Implements {@link ControlApi}. `checkRunning` throws if the server was stopped. */
 export function controlApi(
   client: ControlCalls,
   checkRunning: (method: string) => void,
+  startUi: () => Promise<string>,
 ): ControlApi {
   const clientFor = (method: string): ControlCalls => {
     checkRunning(method);
@@ -61,5 +70,13 @@ export function controlApi(
     requests: (filter) => items('requests', 'requests', { ...filter }),
     watches: (match) => items('watches', 'watches', { ...match }),
     minimalRoles: (user, options) => items('minimalRoles', 'rbac', { ...options, user }),
+    history: async (object) => {
+      if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
+      return fetchHistory(clientFor('history'), { query: { ...(object as ObjectQuery) } });
+    },
+    ui: async () => {
+      checkRunning('ui');
+      return startUi();
+    },
   };
 }

@@ -17,5 +17,6 @@ export interface ServerCalls {
   addUser(id: number, user: UserOptions): Promise<TlsCredentials>;
   snapshot(id: number): Promise<Snapshot>;
   reset(id: number, snapshotId: string | undefined): Promise<unknown>;
+  ui(id: number): Promise<string>;
   stop(id: number): Promise<void>;
 }

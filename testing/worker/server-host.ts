@@ -7,6 +7,7 @@ import { createMemoryPki, issueUserCertificate } from '../../runtime/memory/cred
 import { startMemoryServer, type MemoryServer } from '../../runtime/memory/start-memory-server';
 import type { ServiceContext } from '../../runtime/service';
 import type { TlsCredentials } from '../client/api-access';
+import { LazyUi } from '../control/lazy-ui';
 import type { Snapshot } from '../keelson';
 import { controllerTerms, type KeelsonOptions, type UserOptions } from '../options';
 import type { ServerCalls, ServerInfo } from './protocol';
@@ -25,6 +26,7 @@ interface Hosted {
   readonly server: MemoryServer;
   readonly ca: CertifiedKey;
   readonly info: ServerInfo;
+  readonly ui: LazyUi;
 }
 
 /** A server's fatal error is left unhandled: it ends the thread, and so reaches the test. */
@@ -57,7 +59,7 @@ export class ServerHost implements ServerCalls {
       this.#context(id),
     );
     const info = { url: server.url, admin: credentialsOf(pki.ca, pki.admin), webhooks };
-    this.#hosted.set(id, { server, ca: pki.ca, info });
+    this.#hosted.set(id, { server, ca: pki.ca, info, ui: new LazyUi() });
     this.#events.started();
     return info;
   }
@@ -66,7 +68,7 @@ export class ServerHost implements ServerCalls {
     const parent = this.#find(parentId);
     const server = await parent.server.fork(this.#context(id));
     const info = { ...parent.info, url: server.url };
-    this.#hosted.set(id, { server, ca: parent.ca, info });
+    this.#hosted.set(id, { server, ca: parent.ca, info, ui: new LazyUi() });
     return info;
   }
 
@@ -86,10 +88,16 @@ export class ServerHost implements ServerCalls {
     return this.#find(id).server.snapshots.reset(snapshotId);
   }
 
+  ui(id: number): Promise<string> {
+    const { ui, info } = this.#find(id);
+    return ui.link({ shared: { url: info.url, tls: info.admin } });
+  }
+
   /** Earlier resets and forks finish first. */
   async stop(id: number): Promise<void> {
-    const { server } = this.#find(id);
+    const { server, ui } = this.#find(id);
     this.#hosted.delete(id);
+    await ui.close();
     await server.snapshots.whenSettled(() => server.close());
   }
 

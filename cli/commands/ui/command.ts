@@ -1,0 +1,23 @@
+/** `keelson ui`: its flags and help. */
+import type { Command } from 'commander';
+import { controlOptions } from '../../flags/control-flags';
+import { port } from '../../flags/parsers';
+import type { UiFlags } from './ui';
+
+/** The same port on each run keeps bookmarks valid. */
+const PREFERRED_PORT = 6480;
+
+/** Adds the command. */
+export function registerUi(program: Command): void {
+  const command = program
+    .command('ui')
+    .description(
+      'Inspect changes, objects and requests in a browser.\n\n' +
+        'Prints a link with a secret token, and runs until interrupted. Needs cluster-admin.',
+    )
+    .option('--port <port>', `on 127.0.0.1 (default: ${PREFERRED_PORT}, or a free one)`, port)
+    .action(async (flags: UiFlags) =>
+      (require('./ui') as typeof import('./ui')).runUi(flags, PREFERRED_PORT),
+    );
+  for (const option of controlOptions()) command.addOption(option);
+}

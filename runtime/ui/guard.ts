@@ -1,0 +1,44 @@
+/** Keeps web sites and other local users away from the inspection page's data. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { ControlError } from '../control/client';
+
+/** Sent with every response. */
+export const SECURITY_HEADERS = {
+  'content-security-policy': [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "connect-src 'self'",
+    "img-src 'self' data:",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join('; '),
+  'cache-control': 'no-store',
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'no-referrer',
+  'x-content-type-options': 'nosniff',
+} as const;
+
+/** Any port, because an SSH tunnel or a dev container may forward another one. */
+const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
+
+/** Rejects DNS rebinding, cross-origin requests and every method but GET. */
+export function checkRequest({ method, headers: { host = '', origin } }: IncomingMessage): void {
+  if (!LOOPBACK_HOST.test(host)) {
+    throw new ControlError(403, 'The Host header must be 127.0.0.1 or localhost.');
+  }
+  if (origin !== undefined && origin !== `http://${host}`) {
+    throw new ControlError(403, 'Cross-origin requests are not allowed.');
+  }
+  if (method !== 'GET') throw new ControlError(405, 'The inspection page is read-only: use GET.');
+}
+
+/** Only a header counts: browsers send a cookie to every port of a host, and URLs get logged. */
+export function checkToken({ headers }: IncomingMessage, token: string): void {
+  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+  if (timingSafeEqual(digest(headers.authorization ?? ''), digest(`Bearer ${token}`))) return;
+  throw new ControlError(401, 'The token is missing or outdated. Open the link from `keelson ui`.');
+}
