@@ -59,6 +59,7 @@ module.exports = tseslint.config(
       'cluster-test/**',
       'testing/**',
       'tools/**',
+      'ui/page/**',
       '**/*.test.ts',
     ],
     rules: { 'no-restricted-globals': 'off' },
@@ -73,6 +74,18 @@ module.exports = tseslint.config(
       'base/node/{file-lock,real-credentials}.ts',
     ],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
+  },
+  {
+    files: ['ui/**'],
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector: '[name=/^(dangerouslySetInner|inner|outer|insertAdjacent)HTML$/]',
+          message: 'The page shows untrusted data: render it as text.',
+        },
+      ],
+    },
   },
   {
     files: ['**/*.test.ts', '**/conformance.ts', '**/conformance/**', '**/*-conformance.ts'],

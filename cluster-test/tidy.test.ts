@@ -170,7 +170,13 @@ t.test('lines, names and left-overs', (t) => {
 });
 
 t.test('no file is dead: every product file is reachable from an entry', (t) => {
-  const entries = ['bin/keelson.ts', 'raft/index.ts', 'store/index.ts', 'apiserver/index.ts'];
+  const entries = [
+    'bin/keelson.ts',
+    'raft/index.ts',
+    'store/index.ts',
+    'apiserver/index.ts',
+    'ui/page/main.tsx',
+  ];
   const reached = new Set<string>();
   const visit = (path: string): void => {
     if (reached.has(path)) return;

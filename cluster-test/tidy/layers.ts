@@ -40,6 +40,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['apiserver/audit/', 6],
   ['apiserver/http/', 7],
   ['apiserver/', 8],
+  ['ui/', 8],
   ['bin/', 9],
   ['cli/', 9],
   ['runtime/', 9],
@@ -72,6 +73,7 @@ export function importViolation(from: string, to: string): string | undefined {
   if (to.startsWith('base/node/') && !from.startsWith('base/node/')) {
     return 'base/node holds the real edges: only layer 9 wires them in';
   }
+  if (fromFolder === 'ui' && to === 'apiserver/control/inspection/contract.ts') return undefined;
   if (toFolder === 'base' || fromFolder === toFolder) return undefined;
   if (fromFolder === 'store' && toFolder === 'raft') {
     return /^store\/(replica|backup)\//.test(from)
@@ -111,7 +113,8 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
-  [/^js-yaml$/, /^apiserver\/machinery\/yaml\//],
+  [/^js-yaml$/, /^apiserver\/machinery\/yaml\/|^ui\/model\/object-yaml\.ts$/],
+  [/^(preact|uplot)/, /^ui\/page\//],
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.

@@ -33,11 +33,12 @@ export const CODE_FOLDERS = [
   'cli',
   'runtime',
   'testing',
+  'ui',
   'bench',
   'tools',
 ] as const;
 
-/** Reads and parses every `.ts` file of the project. */
+/** Reads and parses every TypeScript file of the project. */
 export function readSources(root: string): readonly SourceFile[] {
   const paths: string[] = [];
   for (const folder of CODE_FOLDERS) collect(root, folder, paths);
@@ -71,7 +72,7 @@ function collect(root: string, folder: string, paths: string[]): void {
     const path = `${folder}/${entry.name}`;
     if (entry.name === 'generated') continue;
     if (entry.isDirectory()) collect(root, path, paths);
-    else if (entry.name.endsWith('.ts')) paths.push(path);
+    else if (/\.tsx?$/.test(entry.name)) paths.push(path);
   }
 }
 
@@ -107,5 +108,6 @@ function isModuleLoader(callee: ts.Expression): boolean {
 function resolve(from: string, specifier: string, known: Set<string>): string | undefined {
   if (!specifier.startsWith('.')) return undefined;
   const base = normalize(join(dirname(from), specifier)).replaceAll('\\', '/');
-  return [`${base}.ts`, `${base}/index.ts`, base].find((path) => known.has(path)) ?? base;
+  const candidates = [`${base}.ts`, `${base}.tsx`, `${base}/index.ts`, base];
+  return candidates.find((path) => known.has(path)) ?? base;
 }

@@ -53,7 +53,8 @@ function toAscii(code: string): string {
   );
 }
 
-function licenseText(inputs: readonly string[]): string {
+/** The licences of the packages that a bundle's input files belong to. */
+export function licenseText(inputs: readonly string[]): string {
   const packages = inputs.flatMap(
     (path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
   );

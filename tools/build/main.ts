@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { bundleCommand } from './bundle';
 import { compileSources } from './compile';
+import { bundlePageIfChanged } from './page';
 import { generateProtobufIfChanged } from './protobuf';
 import { listSources } from './sources';
 import { importedFiles, runIfChanged } from './steps';
@@ -35,6 +36,7 @@ const imageInputs = [...apiInputs, ...productSources.filter((path) => imageSourc
 runIfChanged('image', imageInputs, () => runNode('dist/tools/generate-image/main.js'));
 
 runIfChanged('bundle', productSources, bundleCommand);
+bundlePageIfChanged();
 if (values['no-declarations'] !== true) {
   runIfChanged('declarations', [...productSources, 'tsconfig.build.json'], () =>
     runNode(require.resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json'),

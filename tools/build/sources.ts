@@ -10,7 +10,8 @@ export function listSources(): readonly string[] {
   return config.include.filter(existsSync).flatMap(filesBelow).sort();
 }
 
-function filesBelow(folder: string): readonly string[] {
+/** Every source file in a folder and its subfolders. */
+export function filesBelow(folder: string): readonly string[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter(({ name }) => !name.startsWith('.') && !IGNORED_FOLDERS.includes(name))
     .flatMap((entry) => {

@@ -1,0 +1,51 @@
+/** Numbers, times and names for display. */
+import type { FieldManager } from '../../apiserver/control/inspection/contract';
+
+const COUNT = new Intl.NumberFormat('en');
+const MEASURE = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
+const TIME = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
+const DATE = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric' });
+
+/** `100,000`. */
+export function formatCount(count: number): string {
+  return COUNT.format(count);
+}
+
+/** `1 change`, `2 changes`. */
+export function plural(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** In decimal units. */
+export function formatBytes(bytes: number): string {
+  if (bytes >= 1e9) return `${MEASURE.format(bytes / 1e9)} GB`;
+  if (bytes >= 1e6) return `${MEASURE.format(bytes / 1e6)} MB`;
+  return bytes >= 1e3 ? `${MEASURE.format(bytes / 1e3)} kB` : `${bytes} B`;
+}
+
+/** `1.25 ms`, `3 s`. */
+export function formatLatency(ms: number): string {
+  return ms >= 1000 ? `${MEASURE.format(ms / 1000)} s` : `${MEASURE.format(ms)} ms`;
+}
+
+/** The local time of day; empty if unknown. */
+export function formatTime(timeMs: number | undefined): string {
+  return timeMs === undefined ? '' : TIME.format(timeMs);
+}
+
+/** `Mar 3 14:05:09`; empty if unknown. */
+export function formatDateTime(timeMs: number | undefined): string {
+  return timeMs === undefined ? '' : `${DATE.format(timeMs)} ${TIME.format(timeMs)}`;
+}
+
+/** `namespace/name`, or the name for cluster scope. */
+export function qualifiedName({ namespace, name }: { namespace: string; name: string }): string {
+  return namespace === '' ? name : `${namespace}/${name}`;
+}
+
+/** `operator (apply, status)`. A plain update is only the name. */
+export function formatManager(manager: FieldManager | undefined): string {
+  if (manager === undefined) return '';
+  const notes = [manager.operation === 'Apply' && 'apply', manager.subresource].filter(Boolean);
+  return notes.length === 0 ? manager.name : `${manager.name} (${notes.join(', ')})`;
+}

@@ -1,0 +1,96 @@
+/** The frame of the page: navigation, connection state and the current view. */
+import type { VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { clusterProblem } from '../model/cluster-health';
+import type { RouteError } from '../model/response';
+import { formatRoute, VIEWS, type Route, type View } from '../model/route';
+import { ChangesView } from './changes/changes-view';
+import { ClusterView } from './cluster/cluster-view';
+import { Choice } from './components/controls';
+import { usePoll } from './data/use-live';
+import { useRoute, type RouteProps } from './data/use-route';
+import { ObjectsView } from './objects/objects-view';
+import { RequestsView } from './requests/requests-view';
+import { ShortcutHelp } from './shortcuts';
+
+const TITLES: Readonly<Record<View, string>> = {
+  changes: 'Changes',
+  objects: 'Objects',
+  requests: 'Requests',
+  cluster: 'Cluster',
+};
+
+/** The whole page. */
+export function App(): VNode {
+  const route = useRoute();
+  const { url, servers = [] } = usePoll('session', {}, 10_000).value ?? {};
+  // Polled in every view: it is the heartbeat, and the server notices elections only when asked.
+  const cluster = usePoll('cluster', { server: route.server }, 1000);
+  const problem = clusterProblem(cluster.value?.members ?? []);
+  const isPerServer = route.view === 'requests' || route.view === 'cluster';
+  const connection = cluster.error ? 'Disconnected' : cluster.value ? 'Connected' : 'Connecting';
+  useEffect(() => {
+    document.title = `${route.name || TITLES[route.view]} · keelson`;
+  }, [route]);
+
+  return (
+    <>
+      <header>
+        <h1>keelson</h1>
+        <Navigation route={route} />
+        {problem && <span class="badge bad">{problem}</span>}
+        <span class="spacer" />
+        {isPerServer && servers.length > 0 && (
+          <Choice
+            route={route}
+            name="server"
+            label="API server"
+            options={servers.map((name, index) => [index === 0 ? '' : name, name])}
+          />
+        )}
+        <span class="muted wide-only">{url}</span>
+        <span role="status" class={`connection ${connection.toLowerCase()}`} title={connection}>
+          <span class="wide-only">{connection}</span>
+        </span>
+        <ShortcutHelp />
+      </header>
+      {cluster.error && (
+        <p role="alert" class="notice bad">
+          {explainDisconnect(cluster.error)}
+        </p>
+      )}
+      <main>
+        {route.view === 'changes' && <ChangesView route={route} />}
+        {route.view === 'objects' && <ObjectsView route={route} />}
+        {route.view === 'requests' && <RequestsView route={route} />}
+        {route.view === 'cluster' && <ClusterView cluster={cluster} />}
+      </main>
+    </>
+  );
+}
+
+/** Each link returns to its view as it was left. */
+function Navigation({ route }: RouteProps): VNode {
+  const visited = useRef(new Map<View, Route>()).current;
+  visited.set(route.view, route);
+  return (
+    <nav aria-label="Views">
+      {VIEWS.map((view, index) => (
+        <a
+          key={view}
+          href={formatRoute(visited.get(view) ?? { view })}
+          aria-current={view === route.view}
+          aria-keyshortcuts={String(index + 1)}
+        >
+          {TITLES[view]}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function explainDisconnect({ code, message }: RouteError): string {
+  if (code === 401) return 'This page has no valid token. Open the link that keelson ui printed.';
+  if (code === 0) return 'Reconnecting… Check that keelson ui or your test is still running.';
+  return `Reconnecting… ${message}`;
+}

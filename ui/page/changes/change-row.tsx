@@ -1,0 +1,53 @@
+/** The rows of the change stream. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Change, SkippedLine } from '../../../apiserver/control/inspection/contract';
+import {
+  formatDateTime,
+  formatManager,
+  formatTime,
+  plural,
+  qualifiedName,
+} from '../../model/format';
+import { objectHref } from '../../model/route';
+import { ChangeBadge } from '../components/change-badge';
+import { Diff } from '../components/code';
+
+interface ChangeRowProps {
+  readonly change: Change;
+  readonly showsBookkeeping: boolean;
+}
+
+/** Creations and deletions start collapsed, because their diff is the whole object. */
+export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
+  const [isOpen, setOpen] = useState(change.type === 'MODIFIED');
+  const href = objectHref(change, { tab: 'history', to: String(change.revision) });
+  return (
+    <details class="change" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary data-row>
+        <time title={formatDateTime(change.timeMs)}>{formatTime(change.timeMs) || '–'}</time>
+        <ChangeBadge type={change.type} />
+        <span class="subject">
+          <bdi>{change.kind}</bdi> <a href={href}>{qualifiedName(change)}</a>
+          {change.manager && <bdi class="muted"> by {formatManager(change.manager)}</bdi>}
+        </span>
+        <span class="muted revision">rev {change.revision}</span>
+      </summary>
+      {isOpen && <Diff pair={change} showsBookkeeping={showsBookkeeping} isPreview />}
+    </details>
+  );
+}
+
+/** Marks the place of missing changes. */
+export function GapRow({ gap }: { gap: SkippedLine }): VNode {
+  const what = gap.count === undefined ? 'changes' : plural(gap.count, 'change');
+  const why =
+    gap.reason === 'overflow'
+      ? 'too many at once. Narrow the filters, or open the history of an object.'
+      : 'the stream could not resume where it stopped.';
+  return (
+    <p class="notice warn">
+      Skipped {what}: {why}
+    </p>
+  );
+}

@@ -1,0 +1,77 @@
+/** The live stream of writes. */
+import type { VNode } from 'preact';
+import { ChangeReader, changesQuery, type ChangeLog } from '../../model/change-log';
+import { BookkeepingToggle, Filter, Toggle } from '../components/controls';
+import { FeedPane, PauseControl } from '../components/feed-pane';
+import { Empty, LoadState } from '../components/states';
+import { stream } from '../data/api';
+import { useHeld, useHold } from '../data/use-hold';
+import { useLive, usePoll } from '../data/use-live';
+import type { RouteProps } from '../data/use-route';
+import { ChangeRow, GapRow } from './change-row';
+
+const RECONNECT_MS = 500;
+const SUGGESTIONS_POLL_MS = 30_000;
+
+/** The Changes view. */
+export function ChangesView({ route }: RouteProps): VNode {
+  const query = changesQuery(route);
+  const key = JSON.stringify(query);
+  const live = useLive<ChangeLog>(key, RECONNECT_MS, async function* ({ value }, signal) {
+    const reader = new ChangeReader(value);
+    for await (const chunk of stream('changes', { ...query, after: value?.revision }, signal)) {
+      const log = reader.read(chunk);
+      if (log !== undefined) yield log;
+    }
+  });
+  const hold = useHold(key);
+  const shown = useHeld(live, hold).value;
+  const empty = <Empty title="No changes yet">Matching writes appear here as they happen.</Empty>;
+  return (
+    <>
+      <div class="toolbar">
+        <ChangeFilters route={route} />
+        <BookkeepingToggle route={route} />
+        <PauseControl hold={hold} latest={live.value} shown={shown} />
+      </div>
+      <LoadState live={live} />
+      {shown && (
+        <FeedPane feed={shown.feed} hold={hold} empty={empty}>
+          {(entries) =>
+            entries.map(({ key, item }) =>
+              item.type === 'SKIPPED' ? (
+                <GapRow key={key} gap={item} />
+              ) : (
+                <ChangeRow key={key} change={item} showsBookkeeping={route.bookkeeping !== ''} />
+              ),
+            )
+          }
+        </FeedPane>
+      )}
+    </>
+  );
+}
+
+function ChangeFilters({ route }: RouteProps): VNode {
+  const resources = usePoll('tree', { limit: 1000 }, SUGGESTIONS_POLL_MS).value?.items;
+  const namespaces = usePoll('tree', { resource: 'namespaces' }, SUGGESTIONS_POLL_MS).value?.items;
+  return (
+    <>
+      <Filter
+        route={route}
+        name="resource"
+        label="Kinds"
+        placeholder="Kinds: deploy, cm"
+        suggestions={resources?.map(({ resource }) => resource)}
+      />
+      <Filter
+        route={route}
+        name="namespace"
+        label="Namespace"
+        suggestions={namespaces?.map(({ name }) => name)}
+      />
+      <Filter route={route} name="labels" label="Labels" placeholder="Labels: app=web" />
+      <Toggle route={route} name="leases" label="Leases" hint="Include Lease renewals" />
+    </>
+  );
+}

@@ -1,0 +1,114 @@
+/** The store's members, elections and write statistics. */
+import type { VNode } from 'preact';
+import type { ClusterReport, Member } from '../../../apiserver/control/inspection/contract';
+import { currentLeader } from '../../model/cluster-health';
+import { formatBytes, formatCount, formatLatency, formatTime } from '../../model/format';
+import { LoadState } from '../components/states';
+import type { Live } from '../data/use-live';
+import { Plot, type PlotSpec } from './plot';
+
+const RATE: PlotSpec = {
+  title: 'Writes per second',
+  format: formatCount,
+  series: [
+    { field: 'succeeded', label: 'succeeded', color: '--info' },
+    { field: 'failed', label: 'failed (5xx)', color: '--bad' },
+  ],
+};
+
+const LATENCY: PlotSpec = {
+  title: 'Write latency',
+  format: formatLatency,
+  series: [
+    { field: 'latencyMeanMs', label: 'mean', color: '--info' },
+    { field: 'latencyMaxMs', label: 'max', color: '--muted' },
+  ],
+};
+
+/** The Cluster view. */
+export function ClusterView({ cluster }: { cluster: Live<ClusterReport> }): VNode {
+  const report = cluster.value;
+  if (report === undefined) return <LoadState live={cluster} />;
+  return (
+    <div class={`pane sections ${cluster.error ? 'stale' : ''}`}>
+      <h2>{report.storage === 'etcd' ? 'etcd members' : 'Members'}</h2>
+      {report.storage === 'memory' ? (
+        <p class="muted">This server keeps its data in memory, without Raft members.</p>
+      ) : (
+        <MemberTable members={report.members} />
+      )}
+      <div class="plots">
+        <Plot spec={RATE} report={report} />
+        <Plot spec={LATENCY} report={report} />
+      </div>
+      {report.elections.length > 0 && <h2>Elections</h2>}
+      {report.elections.toReversed().map(({ timeMs, leader, term }) => (
+        <p key={term}>
+          <time>{formatTime(timeMs)}</time> {leader} became leader in term {term}
+        </p>
+      ))}
+    </div>
+  );
+}
+
+function MemberTable({ members }: Pick<ClusterReport, 'members'>): VNode {
+  const leader = currentLeader(members);
+  return (
+    <table class="members stacks" aria-label="Members">
+      <thead>
+        <tr>
+          <th>Name</th>
+          <th>Role</th>
+          <th>Address</th>
+          <th class="number">Term</th>
+          <th class="number">Commit index</th>
+          <th class="number">Applied index</th>
+          <th class="number">Revision</th>
+          <th class="number">Size</th>
+        </tr>
+      </thead>
+      <tbody>
+        {members.map((member) => (
+          <MemberRow key={member.address} member={member} isLeader={member === leader} />
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function MemberRow({ member, isLeader }: { member: Member; isLeader: boolean }): VNode {
+  const role = member.reachable ? member.role : 'unreachable';
+  const tone = isLeader ? 'good' : member.reachable ? '' : 'bad';
+  return (
+    <tr data-row tabIndex={-1}>
+      <td>
+        <strong>{member.name}</strong>
+      </td>
+      <td>
+        <span class={`badge ${tone}`}>{role === 'leader' && !isLeader ? 'deposed' : role}</span>
+      </td>
+      <td class="muted target">{member.address}</td>
+      {member.reachable ? (
+        <>
+          <td class="number" data-label="term">
+            {member.term}
+          </td>
+          <td class="number" data-label="commit">
+            {member.commitIndex}
+          </td>
+          <td class="number" data-label="applied">
+            {member.appliedIndex}
+          </td>
+          <td class="number" data-label="rev">
+            {member.revision}
+          </td>
+          <td class="number">{formatBytes(member.databaseBytes)}</td>
+        </>
+      ) : (
+        <td class="muted number" colSpan={5}>
+          {member.reason}
+        </td>
+      )}
+    </tr>
+  );
+}

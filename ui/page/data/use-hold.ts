@@ -1,0 +1,56 @@
+/** Keeps live content still while it is being read. */
+import type { RefObject } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Live } from './use-live';
+
+/** The pause state of one scrolling pane. */
+export interface Hold {
+  readonly pane: RefObject<HTMLDivElement | null>;
+  /** By request, or because the pane is scrolled. */
+  readonly isPaused: boolean;
+  /** Also while the pointer moves, so that a click hits the row it aims at. */
+  readonly isHeld: boolean;
+  readonly pause: () => void;
+  readonly resume: () => void;
+  readonly onScroll: () => void;
+  readonly onPointerMove: () => void;
+}
+
+const POINTER_REST_MS = 1000;
+
+/** Resumes when `key` changes. */
+export function useHold(key: string): Hold {
+  const pane = useRef<HTMLDivElement>(null);
+  const pointerTimer = useRef<number | undefined>(undefined);
+  const [isRequested, setRequested] = useState(false);
+  const [isScrolled, setScrolled] = useState(false);
+  const [isPointing, setPointing] = useState(false);
+  const resume = (): void => {
+    pane.current?.scrollTo(0, 0);
+    setRequested(false);
+    setScrolled(false);
+    setPointing(false);
+  };
+  useLayoutEffect(resume, [key]);
+  return {
+    pane,
+    isPaused: isRequested || isScrolled,
+    isHeld: isRequested || isScrolled || isPointing,
+    pause: () => setRequested(true),
+    resume,
+    onScroll: () => setScrolled((pane.current?.scrollTop ?? 0) > 0),
+    onPointerMove: () => {
+      setPointing(true);
+      clearTimeout(pointerTimer.current);
+      pointerTimer.current = setTimeout(() => setPointing(false), POINTER_REST_MS);
+    },
+  };
+}
+
+/** `live` as it was when the hold began. The first result of a new query always gets through. */
+export function useHeld<T>(live: Live<T>, { isHeld }: Hold): Live<T> {
+  const shown = useRef(live);
+  const isNewQuery = live.value === undefined || shown.current.value === undefined;
+  if (!isHeld || isNewQuery) shown.current = live;
+  return shown.current;
+}

@@ -1,0 +1,77 @@
+/** Keeps data current: polls, reconnects, and stops while the tab is hidden. */
+import { useEffect, useState } from 'preact/hooks';
+import { RouteError } from '../../model/response';
+import { get, type Query, type Result, type RouteName } from './api';
+
+/** Both are absent while loading. After a failure, `value` is the last good one. */
+export interface Live<T> {
+  readonly value?: T | undefined;
+  readonly error?: RouteError | undefined;
+}
+
+/** One poll or one connection. */
+export type Source<T> = (previous: Live<T>, signal: AbortSignal) => AsyncIterable<T>;
+
+const RETRY_MS = 1000;
+
+/** Reruns `source` after `intervalMs`, which may be infinite. A new `key` starts from nothing. */
+export function useLive<T>(key: string, intervalMs: number, source: Source<T>): Live<T> {
+  const [state, setState] = useState<{ key: string; live: Live<T> }>({ key, live: {} });
+  const current = state.key === key ? state.live : {};
+  const isVisible = useIsVisible();
+
+  useEffect(() => {
+    // A browser has six connections per host, which the streams of hidden tabs would use up.
+    if (!isVisible) return undefined;
+    const stop = new AbortController();
+    let timer: number | undefined;
+    let live = current;
+    const publish = (next: Live<T>): void => {
+      live = next;
+      if (!stop.signal.aborted) setState({ key, live });
+    };
+    const run = async (): Promise<void> => {
+      try {
+        for await (const value of source(live, stop.signal)) publish({ value });
+      } catch (cause) {
+        const error = cause instanceof RouteError ? cause : new RouteError(0, String(cause));
+        publish({ value: live.value, error });
+      }
+      const delayMs = live.error === undefined ? intervalMs : RETRY_MS;
+      if (!stop.signal.aborted && delayMs < Infinity) timer = setTimeout(() => void run(), delayMs);
+    };
+    void run();
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
+  }, [key, intervalMs, isVisible]);
+
+  return current;
+}
+
+/** The latest response of a route. */
+export function usePoll<R extends RouteName>(
+  route: R,
+  query: Query<R>,
+  intervalMs: number,
+): Live<Result<R>> {
+  return useLive<Result<R>>(
+    JSON.stringify([route, query]),
+    intervalMs,
+    async function* (_, signal) {
+      yield await get(route, query, signal);
+    },
+  );
+}
+
+function useIsVisible(): boolean {
+  const [isVisible, setVisible] = useState(!document.hidden);
+  useEffect(() => {
+    const update = (): void => setVisible(!document.hidden);
+    update();
+    document.addEventListener('visibilitychange', update);
+    return () => document.removeEventListener('visibilitychange', update);
+  }, []);
+  return isVisible;
+}

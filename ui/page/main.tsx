@@ -1,0 +1,10 @@
+/** The entry point of the inspection page. */
+import { render } from 'preact';
+import { App } from './app';
+import { adoptToken } from './data/token';
+import { onShortcut } from './shortcuts';
+
+adoptToken();
+addEventListener('hashchange', adoptToken);
+addEventListener('keydown', onShortcut);
+render(<App />, document.getElementById('app') as HTMLElement);

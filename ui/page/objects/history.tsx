@@ -1,0 +1,131 @@
+/** An object's revisions, and the diff between any two. */
+import type { VNode } from 'preact';
+import type { Change, ObjectHistory } from '../../../apiserver/control/inspection/contract';
+import { formatDateTime, formatManager } from '../../model/format';
+import { selectRevisions, type RevisionRange } from '../../model/revision-range';
+import { formatRoute, parseRevision } from '../../model/route';
+import { ChangeBadge } from '../components/change-badge';
+import { Diff, Yaml } from '../components/code';
+import { Empty, LoadState } from '../components/states';
+import { useHeld, type Hold } from '../data/use-hold';
+import { usePoll } from '../data/use-live';
+import { updateRoute, type RouteProps } from '../data/use-route';
+
+const POLL_MS = 2000;
+const PAGE_REVISIONS = 25;
+
+interface HistoryProps extends RouteProps {
+  readonly reveal: boolean;
+}
+
+/** Follows the newest change until a revision is selected. */
+export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }): VNode {
+  const { resource, namespace, name } = route;
+  const before = parseRevision(route.before);
+  const query = { resource, namespace, name, before, limit: PAGE_REVISIONS };
+  const live = useHeld(usePoll('history', query, POLL_MS), hold);
+  if (live.value === undefined) return <LoadState live={live} />;
+  const range = selectRevisions(live.value.items, route);
+  return (
+    <>
+      <LoadState live={live} />
+      {range === undefined ? (
+        <Empty title="No revisions">The store retains nothing under this name.</Empty>
+      ) : (
+        <div class="revisions" onPointerMove={hold.onPointerMove}>
+          <table aria-label="Revisions">
+            <thead>
+              <tr>
+                <th>From</th>
+                <th>To</th>
+                <th>Revision</th>
+                <th>Change</th>
+                <th class="fill">Field manager</th>
+                <th class="wide-only">Time</th>
+              </tr>
+            </thead>
+            <tbody>
+              {live.value.items.toReversed().map((change) => (
+                <RevisionRow key={change.revision} route={route} change={change} range={range} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      <HistoryEnd route={route} history={live.value} />
+      {range && <Comparison route={route} reveal={reveal} range={range} />}
+    </>
+  );
+}
+
+interface RevisionRowProps extends RouteProps {
+  readonly change: Change;
+  readonly range: RevisionRange;
+}
+
+function RevisionRow({ route, change, range }: RevisionRowProps): VNode {
+  const { revision } = change;
+  const select = (end: keyof RevisionRange): void => {
+    const { from, to }: RevisionRange = { ...range, [end]: revision };
+    updateRoute({ from: String(from), to: String(to) });
+  };
+  return (
+    <tr class={revision > range.from && revision <= range.to ? 'selected' : ''}>
+      {(['from', 'to'] as const).map((end) => (
+        <td key={end}>
+          <input
+            type="radio"
+            name={end}
+            aria-label={`Compare ${end} ${revision}`}
+            checked={range[end] === revision}
+            onChange={() => select(end)}
+          />
+        </td>
+      ))}
+      <td>
+        <a data-row href={formatRoute({ ...route, from: '', to: String(revision) })}>
+          {revision}
+        </a>
+      </td>
+      <td>
+        <ChangeBadge type={change.type} />
+      </td>
+      <td class="fill">{formatManager(change.manager) || '–'}</td>
+      <td class="muted wide-only">{formatDateTime(change.timeMs)}</td>
+    </tr>
+  );
+}
+
+function HistoryEnd({ route, history }: RouteProps & { history: ObjectHistory }): VNode {
+  const { next, compactRevision } = history;
+  return (
+    <p class="pager">
+      {route.before !== '' && <a href={formatRoute({ ...route, before: '' })}>Newest revisions</a>}
+      {next !== undefined && (
+        <a href={formatRoute({ ...route, before: String(next) })}>Older revisions</a>
+      )}
+      {next === undefined && compactRevision > 0 && (
+        <span class="muted">Changes before revision {compactRevision} were compacted.</span>
+      )}
+    </p>
+  );
+}
+
+function Comparison({ route, reveal, range }: HistoryProps & { range: RevisionRange }): VNode {
+  const { resource, namespace, name } = route;
+  const live = usePoll('compare', { resource, namespace, name, reveal, ...range }, Infinity);
+  const pair = live.value;
+  const showsBookkeeping = route.bookkeeping !== '';
+  const isOneState = range.from === range.to;
+  return (
+    <>
+      <h3>Revision {isOneState ? range.to : `${range.from} → ${range.to}`}</h3>
+      <LoadState live={live} />
+      {isOneState && pair?.object ? (
+        <Yaml object={pair.object} showsBookkeeping={showsBookkeeping} />
+      ) : (
+        pair && <Diff pair={pair} showsBookkeeping={showsBookkeeping} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,73 @@
+/** One object: its relations, and its YAML or history. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { formatBytes, qualifiedName } from '../../model/format';
+import { formatRoute } from '../../model/route';
+import { Yaml } from '../components/code';
+import { BookkeepingToggle, Tab } from '../components/controls';
+import { PauseControl } from '../components/feed-pane';
+import { LoadState } from '../components/states';
+import { useHeld, useHold } from '../data/use-hold';
+import { usePoll } from '../data/use-live';
+import type { RouteProps } from '../data/use-route';
+import { History } from './history';
+import { Relations } from './relations';
+
+const POLL_MS = 2000;
+
+/** Must be keyed by the object, so that the next Secret starts masked. */
+export function ObjectPanel({ route }: RouteProps): VNode {
+  const { resource, namespace, name } = route;
+  const [reveal, setReveal] = useState(false);
+  const hold = useHold(route.tab);
+  const live = useHeld(usePoll('object', { resource, namespace, name, reveal }, POLL_MS), hold);
+  const isAbsent = live.error?.code === 404;
+  const detail = isAbsent ? undefined : live.value;
+  const isSecret = resource === 'secrets' || detail?.masked === true || reveal;
+  return (
+    <>
+      <div class="object-title">
+        <a class="narrow-only" href={formatRoute({ ...route, name: '' })}>
+          ← All objects
+        </a>
+        <h2>
+          <span class="muted">{live.value?.kind ?? resource}</span>{' '}
+          <bdi>{qualifiedName(route)}</bdi>{' '}
+          {detail?.deletionTimestamp && <span class="badge warn">terminating</span>}
+        </h2>
+        <p class="muted">
+          {detail && `${detail.key} · rev ${detail.revision} · ${formatBytes(detail.bytes)}`}
+          {isAbsent && 'This object does not exist now.'}
+        </p>
+      </div>
+      <div class="toolbar">
+        {!isAbsent && (
+          <nav class="tabs" aria-label="Object">
+            <Tab route={route} tab="" shortcut="y">
+              YAML
+            </Tab>
+            <Tab route={route} tab="history" shortcut="h">
+              History
+            </Tab>
+          </nav>
+        )}
+        <BookkeepingToggle route={route} />
+        {isSecret && (
+          <button onClick={() => setReveal(!reveal)}>
+            {reveal ? 'Mask values' : 'Reveal values'}
+          </button>
+        )}
+        <PauseControl hold={hold} />
+      </div>
+      <div class="pane sections">
+        {!isAbsent && <LoadState live={live} />}
+        {detail && <Relations detail={detail} />}
+        {isAbsent || route.tab === 'history' ? (
+          <History route={route} reveal={reveal} hold={hold} />
+        ) : (
+          detail && <Yaml object={detail.object} showsBookkeeping={route.bookkeeping !== ''} />
+        )}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,51 @@
+/** An object's owners and dependents, and what blocks its deletion. */
+import type { VNode } from 'preact';
+import type { ObjectDetail, ObjectRef } from '../../../apiserver/control/inspection/contract';
+import { formatCount } from '../../model/format';
+import { objectHref } from '../../model/route';
+
+/** A list of facts above the YAML. */
+export function Relations({ detail }: { detail: ObjectDetail }): VNode {
+  const { owners, dependents, dependentCount, blockers, deletionTimestamp } = detail;
+  const unlisted = dependentCount - dependents.length;
+  return (
+    <dl class="relations">
+      <dt>Owners</dt>
+      <dd>
+        {owners.length === 0 && 'None'}
+        {owners.map((owner) => (
+          <p>
+            <ObjectLink target={owner} />
+            {owner.controller && <span class="badge">controller</span>}{' '}
+            {owner.state !== 'exists' && <span class="badge warn">{owner.state}</span>}
+          </p>
+        ))}
+      </dd>
+      <dt>Dependents</dt>
+      <dd>
+        {dependentCount === 0 && 'None'}
+        {dependents.map((target) => (
+          <ObjectLink target={target} />
+        ))}
+        {unlisted > 0 && `and ${formatCount(unlisted)} more`}
+      </dd>
+      <dt>{deletionTimestamp === undefined ? 'Would block deletion' : 'Blocks deletion'}</dt>
+      <dd>
+        {blockers.length === 0 && 'Nothing'}
+        {blockers.map(({ message, objects }) => (
+          <p>
+            {message}{' '}
+            {objects.map((target) => (
+              <ObjectLink target={target} />
+            ))}
+          </p>
+        ))}
+      </dd>
+    </dl>
+  );
+}
+
+function ObjectLink({ target }: { target: ObjectRef }): VNode {
+  const text = `${target.kind}/${target.name}`;
+  return <bdi>{target.resource === '' ? text : <a href={objectHref(target)}>{text}</a>}</bdi>;
+}

@@ -1,0 +1,95 @@
+/** The key tree. Only the path in the URL is open, and each level holds one page. */
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { TreeNode } from '../../../apiserver/control/inspection/contract';
+import { formatBytes, formatCount } from '../../model/format';
+import { formatRoute } from '../../model/route';
+import { isOnPath, labelOf, routeAfterClick } from '../../model/tree-path';
+import { Filter } from '../components/controls';
+import { LoadState } from '../components/states';
+import { usePoll } from '../data/use-live';
+import type { RouteProps } from '../data/use-route';
+
+const POLL_MS = 3000;
+const PAGE_NODES = 100;
+const ROOT_PAGE_NODES = 1000;
+const NODES_WITHOUT_FILTER_MAX = 12;
+
+/** The children of `parent`, or the resources. */
+export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode }): VNode {
+  const isRoot = parent === undefined;
+  const filter = isRoot ? 'findResource' : parent.namespace ? 'findName' : 'findNamespace';
+  const search = route[filter];
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  useLayoutEffect(() => setCursors([]), [search]);
+  const query = {
+    resource: parent?.resource,
+    namespace: parent?.namespace,
+    search: search.trim(),
+    after: cursors.at(-1),
+    limit: isRoot ? ROOT_PAGE_NODES : PAGE_NODES,
+  };
+  const live = usePoll('tree', query, POLL_MS);
+  const { items = [], next } = live.value ?? {};
+  const nodes = items.filter((node) => node.count > 0 || search !== '' || isOnPath(node, route));
+  // Once shown the filter stays, so that it keeps the focus while its results load.
+  const hasFilter = useRef(isRoot);
+  hasFilter.current ||= search !== '' || nodes.length > NODES_WITHOUT_FILTER_MAX;
+
+  return (
+    <div class="level">
+      {hasFilter.current && (
+        <Filter
+          route={route}
+          name={filter}
+          label={isRoot ? 'Find a resource' : `Find in ${labelOf(parent)}`}
+        />
+      )}
+      <LoadState live={live} />
+      {isRoot && live.value && (
+        <div class="node root">
+          <strong>{live.value.key}</strong>
+          <span>{formatCount(live.value.count)}</span>
+          <span>{formatBytes(live.value.bytes)}</span>
+        </div>
+      )}
+      {nodes.map((node) => (
+        <Branch key={node.key} route={route} node={node} />
+      ))}
+      {live.value && nodes.length === 0 && <p class="empty">{search ? 'No match' : 'Empty'}</p>}
+      <p class="pager">
+        {cursors.length > 0 && (
+          <button onClick={() => setCursors(cursors.slice(0, -1))}>Previous</button>
+        )}
+        {next !== undefined && <button onClick={() => setCursors([...cursors, next])}>Next</button>}
+      </p>
+    </div>
+  );
+}
+
+function Branch({ route, node }: RouteProps & { node: TreeNode }): VNode {
+  const isLeaf = node.type === 'object';
+  const isOpen = isOnPath(node, route);
+  const link = useRef<HTMLAnchorElement>(null);
+  useLayoutEffect(() => {
+    if (isOpen) link.current?.scrollIntoView({ block: 'nearest' });
+  }, [isOpen]);
+  return (
+    <>
+      <a
+        class="node"
+        data-row
+        ref={link}
+        title={node.key}
+        href={formatRoute(routeAfterClick(node, route))}
+        aria-expanded={isLeaf ? undefined : isOpen}
+        aria-current={isLeaf && isOpen}
+      >
+        <bdi>{labelOf(node)}</bdi>
+        {!isLeaf && <span>{formatCount(node.count)}</span>}
+        <span>{formatBytes(node.bytes)}</span>
+      </a>
+      {isOpen && !isLeaf && <TreeLevel route={route} parent={node} />}
+    </>
+  );
+}
