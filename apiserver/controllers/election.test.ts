@@ -90,3 +90,14 @@ t.test('a server stops its controllers once it sees that another took over (K87)
     t.same(world.events, ['b leads', 'a stops', 'a warns']);
   }
 });
+
+t.test('a lone server rarely writes, yet a successor waits only 5 s (K87)', async (t) => {
+  const world = new World();
+  world.start('a');
+  await world.run(60_000);
+  t.ok(world.writes <= 7, `${world.writes} writes in a minute`);
+  world.fault = 'unreachable';
+  world.start('b');
+  await world.run(5_000);
+  t.same(world.events, ['a leads', 'b leads']);
+});

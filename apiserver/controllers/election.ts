@@ -7,6 +7,9 @@
  *       ▲                                   │
  *       └──────── Lease released ◄──────────┘ shutdown
  *
+ * A lone server has no successor to hurry for, so a Lease starts with a long duration and is rarely
+ * renewed. A candidate announces itself by shortening it, which the leader sees in its cache.
+ *
  * A late or failed renewal does not end the leadership: restarting the controllers relists
  * everything, which an overloaded machine can least afford. So two may lead until the slow one
  * reaches the store again. That does no harm, because every controller write has a precondition.
@@ -35,7 +38,11 @@ const LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';
 const LEASE_NAME = 'keelson-controllers';
 const DURATION_MS = 4_000;
 const RENEW_MS = 1_500;
+const LONE_DURATION_MS = 30_000;
+const LONE_RENEW_MS = 10_000;
 const CANDIDATE_MS = 500;
+/** A stale Lease costs a conflict or a needless takeover at worst. */
+const FROM_CACHE = { resourceVersion: '0' };
 
 /** One server's part in the election. */
 export class Election {
@@ -43,6 +50,7 @@ export class Election {
   readonly #identity: string;
   /** The Lease as this server wrote it last. */
   #own: KubernetesObject | undefined;
+  #renewedMs = 0;
   /** When the Lease of another was first seen as it is. */
   #seen: { readonly resourceVersion: string; readonly atMs: number } | undefined;
 
@@ -94,7 +102,7 @@ export class Election {
   /** Undefined if another server has taken over. */
   async #renew(own: KubernetesObject, signal: AbortSignal): Promise<KubernetesObject | undefined> {
     try {
-      return await this.#extend(own, signal);
+      return (await this.#isRenewalDue(own, signal)) ? await this.#extend(own, signal) : own;
     } catch (error) {
       if (signal.aborted) throw error;
       // Even a conflict proves nothing: an earlier renewal may have timed out and yet been applied.
@@ -104,16 +112,28 @@ export class Election {
     }
   }
 
-  #extend(lease: KubernetesObject, signal: AbortSignal): Promise<KubernetesObject> {
-    return this.#put(lease, { ...specOf(lease), renewTime: this.#now() }, signal);
+  async #isRenewalDue(own: KubernetesObject, signal: AbortSignal): Promise<boolean> {
+    const ageMs = this.#options.clock.monotonicMs() - this.#renewedMs;
+    if (isContested(own) || ageMs >= LONE_RENEW_MS) return true;
+    const cached = await this.#read(FROM_CACHE, signal);
+    return cached?.metadata.resourceVersion !== own.metadata.resourceVersion;
+  }
+
+  async #extend(lease: KubernetesObject, signal: AbortSignal): Promise<KubernetesObject> {
+    const renewed = await this.#put(lease, { ...specOf(lease), renewTime: this.#now() }, signal);
+    this.#renewedMs = this.#options.clock.monotonicMs();
+    return renewed;
   }
 
   async #take(signal: AbortSignal): Promise<KubernetesObject | undefined> {
-    // From the cache: a stale one costs a conflict at worst.
-    const lease = await this.#read({ resourceVersion: '0' }, signal);
+    const lease = await this.#read(FROM_CACHE, signal);
     if (lease === undefined) return this.#create(signal);
     if (this.#isOwn(lease)) return this.#extend(lease, signal);
-    if (!this.#isFree(lease)) return undefined;
+    if (!this.#isFree(lease)) {
+      const shortened = { ...specOf(lease), leaseDurationSeconds: DURATION_MS / 1000 };
+      if (!isContested(lease)) await this.#put(lease, shortened, signal);
+      return undefined;
+    }
     const { leaseTransitions = 0 } = specOf(lease);
     return this.#put(lease, this.#newSpec(leaseTransitions + 1), signal);
   }
@@ -128,7 +148,7 @@ export class Election {
     const now = this.#now();
     return {
       holderIdentity: this.#identity,
-      leaseDurationSeconds: DURATION_MS / 1000,
+      leaseDurationSeconds: LONE_DURATION_MS / 1000,
       acquireTime: now,
       renewTime: now,
       leaseTransitions,
@@ -164,7 +184,7 @@ export class Election {
     }
     if (holder === '') return true;
     if (isFirstLook && holder.startsWith(`${this.#options.name}_`)) return true;
-    return nowMs - this.#seen.atMs >= DURATION_MS;
+    return nowMs - this.#seen.atMs >= (isContested(lease) ? DURATION_MS : LONE_DURATION_MS);
   }
 
   async #put(
@@ -184,7 +204,10 @@ export class Election {
     const limit = new AbortController();
     const cancel = clock.after(RENEW_MS, () => limit.abort());
     try {
-      await this.#put(this.#own, { ...specOf(this.#own), holderIdentity: '' }, limit.signal);
+      // A candidate may have shortened it since the last renewal.
+      const lease = await this.#read({}, limit.signal);
+      if (lease === undefined || !this.#isOwn(lease)) return;
+      await this.#put(lease, { ...specOf(lease), holderIdentity: '' }, limit.signal);
     } catch (error) {
       const cause = error instanceof Error ? error.message : String(error);
       this.#options.logger.info('failed to release the controller Lease', { cause });
@@ -202,9 +225,14 @@ export class Election {
 /** What the election reads of a Lease; the API server has checked the types. */
 interface LeaseSpec extends JsonObject {
   readonly holderIdentity?: string;
+  readonly leaseDurationSeconds?: number;
   readonly leaseTransitions?: number;
 }
 
 function specOf(lease: KubernetesObject): LeaseSpec {
   return isJsonObject(lease['spec']) ? lease['spec'] : {};
+}
+
+function isContested(lease: KubernetesObject): boolean {
+  return (specOf(lease).leaseDurationSeconds ?? 0) * 1000 <= DURATION_MS;
 }
