@@ -65,3 +65,26 @@ t.test('members are upgraded one at a time under writes', async (t) => {
   t.strictSame(await stopUpgraded(), [0, 0, 0]);
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
 });
+
+t.test('old followers keep an idle new leader, and replace a stopped one (R15)', async (t) => {
+  const cluster = await ProcessCluster.start(['--no-restart'], { command: RELEASE });
+  t.teardown(() => cluster.destroy());
+  const inDataDir = `--data-dir=${cluster.dataDir}`;
+  const { name, pid } = cluster.replicas()[0]!;
+  process.kill(pid, 'SIGTERM');
+  await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
+  const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
+  const upgraded = await startService(KEELSON, 'replica', ...flags);
+  t.teardown(() => upgraded.stop());
+  const status = async () => (await cluster.status()).find((row) => row.name === name)!;
+  await eventually(`${name} leads`, async () => {
+    await Promise.allSettled([outputOf(RELEASE, 'transfer-leadership', `--to=${name}`, inDataDir)]);
+    return (await status()).role === 'leader';
+  });
+  const { term, revision } = await status();
+  // The old API server renews its Lease every 1.5 s, and the log is idle in between.
+  await eventually('eight renewals', async () => (await status()).revision! >= revision! + 8);
+  t.match(await status(), { role: 'leader', term });
+  await upgraded.stop();
+  await t.resolves(cluster.kubectl().ok(['create', 'configmap', 'after']));
+});
