@@ -9,6 +9,8 @@ const group = 'processes';
 /** Time for an election, in which the disks of those who vote hang. */
 const ELECTION_MS = 2_000;
 const HANGS_MS = 60_000;
+/** Time for replicas to notice a disk fault: the election follows the kill at once. */
+const NOTICE_MS = 60;
 /** Time for the others to elect and to write, before the last replicas start. */
 const LATE_MS = 1_000;
 
@@ -42,6 +44,7 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
   const first = [leader, ...hanging].map((name) => cluster.process(name));
   const last = others.slice(hanging.length).map((name) => cluster.process(name));
   for (const name of hanging) cluster.afflict(name, { syncDelayMs: HANGS_MS });
+  await pause(NOTICE_MS);
   await cluster.process(leader).kill();
   await pause(ELECTION_MS);
   await Promise.all([...first, ...last].map((victim) => victim.kill()));
