@@ -1,5 +1,6 @@
 /** How long a group takes to replace its leader: at rest, under load, and without enough CPU. */
 import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
 import { RaftCluster, type MemberLife } from '../../cluster-test/sim';
 
 async function start(seed: string, size = 3): Promise<RaftCluster> {
@@ -99,4 +100,30 @@ t.test('an idle group rarely wakes up, and sparse writes cause no campaign (R15)
   const perSecond = (simulator.eventCount - before) / 10;
   t.ok(perSecond < 50, `${perSecond} timers and messages per second`);
   t.equal(changes, 0);
+});
+
+t.test('a restarted follower loses no proposal while it connects', async (t) => {
+  const cluster = await start('reconnect');
+  const { simulator } = cluster;
+  const leader = await cluster.untilLeader();
+  const id = cluster.ids.find((each) => each !== leader.node.status().id)!;
+  const accepted: string[] = [];
+  for (let round = 0; round < 5; round++) {
+    cluster.lives.get(id)!.process.kill();
+    await simulator.runFor(500);
+    const { node } = await cluster.start(id);
+    // Each read sends a heartbeat, so the follower hears the leader as early as it can.
+    for (let step = 0; step < 50; step++) {
+      const text = `${round} ${step}`;
+      void leader.node.readIndex();
+      node.propose(utf8(text)).then(
+        () => accepted.push(text),
+        () => undefined,
+      );
+      await simulator.runFor(0.2);
+    }
+    await simulator.runFor(100);
+  }
+  t.ok(accepted.length > 0);
+  t.same(await cluster.untilEqual(), ['first', ...accepted]);
 });

@@ -6,6 +6,8 @@ import { assert, assertNever } from '../../base/assert';
 import type { Proposal, ProposeResult } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
+import type { Transport } from '../transport';
+import type { Leadership } from './leadership';
 
 /** What one call of the core takes at most: below what one frame may carry when forwarded. */
 const GROUP_BYTES_MAX = RAFT_LIMITS.walBatchBytesMax;
@@ -113,6 +115,19 @@ export function proposalError(reason: DropReason): RaftError {
     case 'transferring':
       return dropped('leadership transfer in progress');
   }
+}
+
+/**
+ * A restarted follower hears the leader before it can send to it (T3). A proposal forwarded then
+ * would be lost silently and time out, whereas a rejected one can be retried.
+ */
+export function forwardingError(
+  { isLeader, leaderId }: Leadership,
+  transport: Transport,
+): RaftError | undefined {
+  if (isLeader) return undefined;
+  const leader = transport.peers().find(({ id }) => id === leaderId);
+  return leader?.isConnected === false ? dropped('no connection to the leader') : undefined;
 }
 
 function dropped(why: string): RaftError {

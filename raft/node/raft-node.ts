@@ -33,7 +33,7 @@ import { DiskHealth, syncFailure, type DiskState } from './disk-health';
 import { LeadershipWatch, type Leadership } from './leadership';
 import { MemberFilter } from './member-filter';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
-import { PendingProposals } from './proposals';
+import { forwardingError, PendingProposals } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
 import { DEFAULT_LOG_RETENTION, releaseLog } from './retention';
 import { SnapshotTransfer } from './snapshot-transfer';
@@ -332,7 +332,9 @@ export class RaftNode {
   }
 
   #flushProposals(): void {
-    this.#proposals.flush((proposals) => this.#core.propose(proposals));
+    const error = forwardingError(this.#leadership.current, this.#options.transport);
+    if (error !== undefined) this.#proposals.rejectAll(error);
+    else this.#proposals.flush((proposals) => this.#core.propose(proposals));
   }
 
   /** Gives the core input from the network or the clock, and schedules the work that results. */
