@@ -32,6 +32,14 @@ t.test('flags have the syntax and defaults of upstream', (t) => {
   t.end();
 });
 
+t.test('flags that kube-apiserver 1.36 and etcd 3.6 added are known', (t) => {
+  const flag = '--min-compatibility-version';
+  t.same(parse(`${flag}=1.35`).unmet('ignored'), [flag]);
+  const etcd = new GoFlags(ETCD_FLAGS, ['--memory-mlock', '--max-learners', '2']);
+  t.same(etcd.unmet('ignored'), ['--max-learners', '--memory-mlock']);
+  t.end();
+});
+
 t.test('invalid flags are errors', (t) => {
   const cases = {
     '--constructor': /^unknown flag: --constructor$/,
