@@ -204,6 +204,19 @@ t.test('a misbehaving webhook fails the write, and nothing is stored', async (t)
   t.match((await api.get('/metrics')).text, 'conversion_webhook_partial_response_failure');
 });
 
+t.test('calls are timed per CRD, for as long as it is served', async (t) => {
+  const { group, v2, widget } = await install();
+  await api.post(v2, widget('v2', 'a'));
+  const labels = `crd_name="widgets.${group}",from_version="v2",to_version="v1",succeeded="true"`;
+  const series = `apiserver_crd_conversion_webhook_duration_seconds_count{${labels}} 1`;
+  await install();
+  t.match((await api.get('/metrics')).text, series);
+  await api.delete(`${CRDS}/widgets.${group}`);
+  await api.patch(`${CRDS}/widgets.${group}`, 'merge', { metadata: { finalizers: null } });
+  await api.untilGone(v2);
+  t.notMatch((await api.get('/metrics')).text, series);
+});
+
 t.test('a CRD whose webhook is unreachable is established', async (t) => {
   for (const [clientConfig, message] of [
     [{ url: server.clientConfig('/').url }, 'certificate signed by unknown authority'],

@@ -45,6 +45,7 @@ export class ConversionWebhooks {
   readonly #dependencies: Dependencies;
   readonly #requests: Counter;
   readonly #durations: Histogram;
+  readonly #crdDurations: Histogram;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -59,6 +60,12 @@ export class ConversionWebhooks {
       help: 'Duration of calls of conversion webhooks.',
       labelNames,
       buckets: [0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 45, 60],
+    });
+    this.#crdDurations = dependencies.metrics.histogram({
+      name: 'apiserver_crd_conversion_webhook_duration_seconds',
+      help: 'Duration of calls of conversion webhooks, by CRD and versions.',
+      labelNames: ['crd_name', 'from_version', 'to_version', 'succeeded'],
+      buckets: Array.from({ length: 15 }, (_, power) => 0.001 * 2 ** power),
     });
   }
 
@@ -89,10 +96,10 @@ export class ConversionWebhooks {
     const startMs = clock.monotonicMs();
     try {
       const converted = convertedObjects(review, await this.#post(request, review));
-      this.#observe(startMs);
+      this.#observe(request, startMs);
       return converted;
     } catch (error) {
-      if (error instanceof ReviewError) this.#observe(startMs, error.failureType);
+      if (error instanceof ReviewError) this.#observe(request, startMs, error.failureType);
       throw error;
     }
   }
@@ -114,14 +121,27 @@ export class ConversionWebhooks {
     }
   }
 
-  #observe(startMs: number, failure?: FailureType): void {
+  #observe(
+    { crd, objects, apiVersion }: ConversionRequest,
+    startMs: number,
+    failure?: FailureType,
+  ): void {
     const labels =
       failure === undefined
         ? ['success', '']
         : ['failure', `conversion_webhook_${failure}_failure`];
     this.#requests.increment(labels);
-    this.#durations.observe(labels, (this.#dependencies.clock.monotonicMs() - startMs) / 1000);
+    const seconds = (this.#dependencies.clock.monotonicMs() - startMs) / 1000;
+    this.#durations.observe(labels, seconds);
+    const succeeded = String(failure === undefined);
+    for (const from of new Set(objects.map((each) => versionOf(each.apiVersion)))) {
+      this.#crdDurations.observe([crd.name, from, versionOf(apiVersion), succeeded], seconds);
+    }
   }
+}
+
+function versionOf(apiVersion = ''): string {
+  return apiVersion.slice(apiVersion.indexOf('/') + 1);
 }
 
 /** Whether the webhook was reached and responded in time. */

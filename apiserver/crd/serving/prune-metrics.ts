@@ -5,16 +5,17 @@ import type { GroupResource } from '../../machinery/object';
 /** Removes the server's series of resources that are not in `served`. */
 export function pruneMetrics(metrics: MetricsRegistry, served: readonly GroupResource[]): void {
   const groups = new Set(served.map(({ group }) => group));
-  const qualified = new Set(served.map(({ group, resource }) => `${group}/${resource}`));
+  const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
   // Node port claims have storage metrics, but are not an API resource.
   const names = new Set(['nodeports', ...served.map(({ resource }) => resource)]);
   metrics.removeSeries((name, { labels, value }) => {
-    const { group, resource = '', type = '' } = labels;
+    const { group, resource = '', type = '', crd_name: crdName } = labels;
+    if (crdName !== undefined) return !qualified.has(crdName);
     // Store requests for a custom resource are labelled with its group.
     if (name === 'etcd_request_duration_seconds') return type.includes('.') && !groups.has(type);
     if (!name.startsWith('apiserver_') || resource === '') return false;
     // A watch that is still closing would take a removed gauge below zero.
     if (name === 'apiserver_longrunning_requests' && value !== 0) return false;
-    return group === undefined ? !names.has(resource) : !qualified.has(`${group}/${resource}`);
+    return group === undefined ? !names.has(resource) : !qualified.has(`${resource}.${group}`);
   });
 }
