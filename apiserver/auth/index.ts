@@ -38,7 +38,7 @@ export {
   serviceAccountUser,
 } from './service-account-name';
 export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './service-account-tokens';
-export { WELL_KNOWN, type UserInfo } from './user';
+export { API_SERVER_USER, WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';
 export { keyPairProblem } from './tls-key-pair';

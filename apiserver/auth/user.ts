@@ -14,3 +14,11 @@ export const WELL_KNOWN = {
   mastersGroup: 'system:masters',
   serviceAccountsGroup: 'system:serviceaccounts',
 } as const;
+
+/** The user of the API server's own requests. */
+export const API_SERVER_USER: UserInfo = {
+  name: 'system:apiserver',
+  uid: '',
+  groups: [WELL_KNOWN.mastersGroup, WELL_KNOWN.authenticatedGroup],
+  extra: {},
+};

@@ -114,7 +114,7 @@ export class DefinitionRemoval implements Controller {
     const namespaces = new Set(objects.map(({ metadata }) => metadata.namespace ?? ''));
     for (const namespace of namespaces) {
       const path = collectionPath(resource, namespace);
-      await this.#client.send({ method: 'DELETE', path, signal });
+      await this.#client.send({ method: 'DELETE', path, query: { unadmitted: 'true' }, signal });
     }
     return objects.length === 0 || (await this.#list(resource, signal)).length === 0;
   }

@@ -14,6 +14,7 @@ type Mutation = (object: KubernetesObject) => KubernetesObject | Promise<Kuberne
 
 let api: TestApi;
 let calls: (AdmissionAttributes & { phase: string })[] = [];
+let validated: AdmissionAttributes[] = [];
 let mutation: Mutation | undefined;
 
 const recorder: AdmissionPlugin = {
@@ -25,6 +26,7 @@ const recorder: AdmissionPlugin = {
     return object && mutation ? mutation(object) : object;
   },
   validate(attributes) {
+    validated.push(attributes);
     if (attributes.user.name === 'admin') calls.push({ ...attributes, phase: 'validate' });
     return Promise.resolve();
   },
@@ -46,7 +48,7 @@ const setting =
 t.before(async () => {
   api = await startTestApi(t, {
     admissionPlugins: () => [recorder],
-    controllers: ['definition-names'],
+    controllers: ['definition-names', 'definition-removal'],
   });
 });
 
@@ -206,4 +208,44 @@ t.test("a custom resource is admitted in the request's version", async (t) => {
   t.has(object, { ...widget, spec: { b: 1 } });
   const v1 = versions!.decode(object!, versions!.equivalents[0]!.kind);
   t.same([v1.apiVersion, v1['spec']], ['example.com/v1', { a: 1 }]);
+});
+
+/** The users whose writes of a resource were validated since the last call. */
+function writersOf(resource: string) {
+  const writes = validated.splice(0).filter((each) => each.resource.resource === resource);
+  return writes.map(({ user }) => user.name);
+}
+
+t.test(
+  "an eviction's budget update is admitted as the server, unless it is a dry run",
+  async (t) => {
+    const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+    const metadata = { name: 'e' };
+    const conditions = [{ type: 'Ready', status: 'True' }];
+    await api.post(`${CORE}/pods`, { metadata, spec: podSpec });
+    await api.patch(`${CORE}/pods/e/status`, 'merge', { status: { phase: 'Running', conditions } });
+    await api.post(budgets, { metadata, spec: { selector: {} } });
+    const status = { observedGeneration: 1, disruptionsAllowed: 1 };
+    await api.patch(`${budgets}/e/status`, 'merge', { status });
+    validated = [];
+    for (const query of ['?dryRun=All', '']) {
+      t.equal((await api.post(`${CORE}/pods/e/eviction${query}`, { metadata })).status, 201);
+    }
+    t.same(writersOf('poddisruptionbudgets'), ['system:apiserver']);
+  },
+);
+
+t.test('the objects of a deleted CRD are deleted without admission', async (t) => {
+  const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+  const url = '/apis/doomed.io/v1/namespaces/default/widgets';
+  const metadata = { name: 'widgets.doomed.io' };
+  await api.post(crds, { ...widgetDefinition([{}], { group: 'doomed.io' }), metadata });
+  const widget = { apiVersion: 'doomed.io/v1', kind: 'Widget', metadata };
+  await api.until(async () => (await api.post(url, widget)).status === 201);
+  validated = [];
+  await api.delete(`${url}?dryRun=All&unadmitted=true`);
+  t.same(writersOf('widgets'), ['admin'], 'a client cannot skip admission');
+  await api.delete(`${crds}/${metadata.name}`);
+  await api.untilGone(`${crds}/${metadata.name}`);
+  t.same(writersOf('widgets'), []);
 });

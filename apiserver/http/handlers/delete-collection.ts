@@ -25,10 +25,9 @@ export async function handleDeleteCollection(
     ...selectList(listOptions),
     signal: context.signal,
   };
-  const deleted = await resource.store.deleteCollection(
-    list,
-    options,
-    writeContext(context, options),
-  );
+  // As in Kubernetes, no webhook or policy can keep the objects of a deleted CRD.
+  const isCleanup = parts.isOwn(context.request) && context.request.query.has('unadmitted');
+  const store = isCleanup ? resource.store.withoutAdmission() : resource.store;
+  const deleted = await store.deleteCollection(list, options, writeContext(context, options));
   return showList(context, representation, { list: deleted, resource, parts });
 }

@@ -9,6 +9,7 @@
  *                       one, allows none ──────────► 429
  *                       several ───────────────────► 500
  */
+import { API_SERVER_USER } from '../../auth';
 import { objectAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
@@ -162,13 +163,23 @@ async function spend(
   pod: string,
   context: WriteContext,
 ): Promise<void> {
-  await budgets.update(
+  // Kubernetes writes as a client of itself, and for a dry run only checks the budget.
+  const store = context.isDryRun ? budgets.withoutAdmission() : budgets;
+  await store.update(
     metadata.name ?? '',
     {
       target: 'status',
       mayCreate: false,
       apply: (budget = { metadata }) => Promise.resolve(withDisruption(budget, pod, now)),
     },
-    { ...context, subresource: 'status', fieldManager: 'kube-apiserver', options: {} },
+    {
+      ...context,
+      user: API_SERVER_USER,
+      verb: 'update',
+      warn: () => undefined,
+      subresource: 'status',
+      fieldManager: 'kube-apiserver',
+      options: {},
+    },
   );
 }
