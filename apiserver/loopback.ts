@@ -4,18 +4,16 @@
  * object, so no header and no socket can claim it.
  */
 import { childSignal } from '../base/async/child-signal';
-import { WELL_KNOWN, type AuthenticationResult, type Authenticator, type UserInfo } from './auth';
+import {
+  API_SERVER_USER,
+  type AuthenticationResult,
+  type Authenticator,
+  type UserInfo,
+} from './auth';
 import type { ApiHandler, ApiRequest, ApiResponse } from './machinery/api-handler';
 import { encodeJson, parseTrustedJson } from './machinery/json';
 import type { Json, KubernetesObject } from './machinery/object';
 import { ApiError, type Status } from './machinery/status';
-
-const USER: UserInfo = {
-  name: 'system:apiserver',
-  uid: '',
-  groups: [WELL_KNOWN.mastersGroup, WELL_KNOWN.authenticatedGroup],
-  extra: {},
-};
 
 /** A request of the server to itself. */
 export interface LoopbackRequest {
@@ -24,6 +22,11 @@ export interface LoopbackRequest {
   readonly query?: Readonly<Record<string, string>>;
   /** JSON; of a PATCH, a merge patch. */
   readonly body?: Json;
+  /**
+   * Whether an APIService may send it to a backend. By default it is served locally, so that
+   * controllers reach the objects of a CRD even if an APIService claims its group version.
+   */
+  readonly mayProxy?: boolean;
   /** Any number of requests may share one. */
   readonly signal: AbortSignal;
 }
@@ -36,7 +39,7 @@ export interface WatchEvent {
 
 /** Sends requests to the server's own handler, and recognises them when they arrive. */
 export class Loopback implements Authenticator {
-  readonly #own = new WeakSet<ApiRequest>();
+  readonly #own = new WeakMap<ApiRequest, 'local' | 'mayProxy'>();
   #handle: ApiHandler | undefined;
 
   /** Names the handler, which does not exist yet when its authenticators are made. */
@@ -49,14 +52,19 @@ export class Loopback implements Authenticator {
     return this.#own.has(request);
   }
 
+  /** Whether a request was sent from here and must not be proxied. */
+  isLocal(request: ApiRequest): boolean {
+    return this.#own.get(request) === 'local';
+  }
+
   /** Whether a user is that of these requests. A client of the same name is not. */
   isOwnUser(user: UserInfo): boolean {
-    return user === USER;
+    return user === API_SERVER_USER;
   }
 
   authenticate(request: ApiRequest): Promise<AuthenticationResult> {
     return Promise.resolve(
-      this.isOwn(request) ? { kind: 'user', user: USER } : { kind: 'notMine' },
+      this.isOwn(request) ? { kind: 'user', user: API_SERVER_USER } : { kind: 'notMine' },
     );
   }
 
@@ -78,7 +86,7 @@ export class Loopback implements Authenticator {
    * signal aborts, and fails as an `ApiError` if it cannot go on.
    */
   async *watch(
-    options: Pick<LoopbackRequest, 'path' | 'query' | 'signal'>,
+    options: Pick<LoopbackRequest, 'path' | 'query' | 'mayProxy' | 'signal'>,
   ): AsyncGenerator<WatchEvent, void, undefined> {
     const { signal, end } = childSignal(options.signal);
     try {
@@ -86,8 +94,9 @@ export class Loopback implements Authenticator {
       const response = await this.#answer({ ...options, method: 'GET', query, signal });
       const { body } = response;
       if (body instanceof Uint8Array) throw failureOf(response, body);
+      if (response.status >= 400) throw failureOf(response, await wholeBody(response));
       // Without a socket between, each chunk is one event.
-      for await (const frame of body) {
+      for await (const frame of response.isProxied === true ? linesOf(body) : body) {
         const event = parseTrustedJson(frame) as unknown as WatchEvent | ErrorEvent;
         if (event.type === 'ERROR') throw errorOf(event.object);
         yield event;
@@ -111,7 +120,7 @@ export class Loopback implements Authenticator {
       readBody: () => Promise.resolve(bytes),
       signal,
     };
-    this.#own.add(request);
+    this.#own.set(request, options.mayProxy === true ? 'mayProxy' : 'local');
     if (this.#handle === undefined) throw new Error('Cannot send a request before connect');
     return this.#handle(request);
   }
@@ -143,4 +152,16 @@ async function wholeBody({ body }: ApiResponse): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of body) chunks.push(chunk);
   return Buffer.concat(chunks);
+}
+
+/** An incomplete last line is dropped: a watch may break off anywhere. */
+async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let rest = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    rest = Buffer.concat([rest, chunk]);
+    for (let end = rest.indexOf('\n'); end !== -1; end = rest.indexOf('\n')) {
+      if (end > 0) yield rest.subarray(0, end);
+      rest = rest.subarray(end + 1);
+    }
+  }
 }

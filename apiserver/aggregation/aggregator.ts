@@ -51,6 +51,7 @@ export class Aggregator {
   before(local: Handler): Handler {
     return (context) => {
       if (this.#isListed && !this.#hasBackends) return local(context);
+      if (this.#options.loopback.isLocal(context.request)) return local(context);
       const [, group, version = ''] = PROXIED_PATH.exec(context.info.path) ?? [];
       if (group === undefined) return local(context);
       const name = apiServiceName({ group, version });

@@ -51,7 +51,12 @@ async function discoverGroup(
     const path = `/apis/${encodeURIComponent(group)}`;
     const apiGroup = await loopback.send({ method: 'GET', path, signal });
     const version = textAt(apiGroup, 'preferredVersion', 'version');
-    const list = await loopback.send({ method: 'GET', path: `${path}/${version}`, signal });
+    const list = await loopback.send({
+      method: 'GET',
+      path: `${path}/${version}`,
+      mayProxy: true,
+      signal,
+    });
     const entries = objectsAt(list, 'resources');
     const paths = entries.map((entry) => textAt(entry, 'name').split('/'));
     return entries

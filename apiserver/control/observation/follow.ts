@@ -71,10 +71,21 @@ async function* follow(
     while (!signal.aborted) {
       try {
         // The timeout does not cancel the list, so there is always a last state to report.
-        const list = await loopback.send({ method: 'GET', path, query, signal: client });
+        const list = await loopback.send({
+          method: 'GET',
+          path,
+          query,
+          mayProxy: true,
+          signal: client,
+        });
         yield { type: 'SYNC', items: itemsOf(list) };
         const resourceVersion = textAt(list, 'metadata', 'resourceVersion');
-        yield* loopback.watch({ path, query: { ...query, resourceVersion }, signal });
+        yield* loopback.watch({
+          path,
+          query: { ...query, resourceVersion },
+          mayProxy: true,
+          signal,
+        });
       } catch (error) {
         if (!isApiError(error) || (error.code !== 410 && error.code !== 429)) throw error;
       }

@@ -1,16 +1,7 @@
 /** What a namespace that is being deleted says in its status about what holds it (K87). Pure. */
 import { isJsonObject, sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-
-/** What is left in a namespace. */
-export interface RemainingContent {
-  /** How many objects, by `<resource>.<group>`. */
-  readonly resources: ReadonlyMap<string, number>;
-  /** How many objects each finalizer holds. */
-  readonly finalizers: ReadonlyMap<string, number>;
-  /** What failed, for each resource that could not be emptied. */
-  readonly failures: readonly string[];
-}
+import { RemainingContent } from './remaining-content';
 
 /** Status, reason and message of a condition, in the words of Kubernetes: people look for them. */
 type Finding = readonly [status: 'True' | 'False', reason: string, message: string];
@@ -22,11 +13,10 @@ function findings(remaining: RemainingContent): Readonly<Record<string, Finding>
   const held = listed(resources, (name, count) => `${name} has ${count} resource instances`);
   const holders = listed(finalizers, (name, count) => `${name} in ${count} resource instances`);
   const failed =
-    `Failed to delete all resource types, ${failures.length} remaining: ` + failures.join(', ');
+    `Failed to delete all resource types, ${failures.length} remaining: ` +
+    failures.toSorted().join(', ');
   return {
-    NamespaceDeletionDiscoveryFailure: [
-      ...(['False', 'ResourcesDiscovered', 'All resources successfully discovered'] as const),
-    ],
+    NamespaceDeletionDiscoveryFailure: discoveryFinding(remaining.undiscovered),
     NamespaceDeletionGroupVersionParsingFailure: [
       ...(['False', 'ParsedGroupVersions', 'All legacy kube types successfully parsed'] as const),
     ],
@@ -44,9 +34,24 @@ function findings(remaining: RemainingContent): Readonly<Record<string, Finding>
         : ['True', 'SomeResourcesRemain', `Some resources are remaining: ${held}`],
     NamespaceFinalizersRemaining:
       holders === ''
-        ? REMOVED
-        : ['True', 'SomeFinalizerRemain', `Some finalizers are remaining: ${holders}`],
+        ? ['False', 'ContentHasNoFinalizers', 'All content-preserving finalizers finished']
+        : [
+            'True',
+            'SomeFinalizersRemain',
+            `Some content in the namespace has finalizers remaining: ${holders}`,
+          ],
   };
+}
+
+function discoveryFinding(undiscovered: readonly string[]): Finding {
+  if (undiscovered.length === 0) {
+    return ['False', 'ResourcesDiscovered', 'All resources successfully discovered'];
+  }
+  const stale = undiscovered.map((each) => `${each}: stale GroupVersion discovery: ${each}`).sort();
+  const message =
+    `Discovery failed for some groups, ${stale.length} failing: ` +
+    `unable to retrieve the complete list of server APIs: ${stale.join(', ')}`;
+  return ['True', 'DiscoveryFailed', message];
 }
 
 /** One of `status.conditions`; the API server has checked the types. */
@@ -79,9 +84,7 @@ export function withConditions(
   return { ...namespace, status: { ...status, conditions: [...others, ...conditions] } };
 }
 
-const OWN_TYPES: ReadonlySet<string> = new Set(
-  Object.keys(findings({ resources: new Map(), finalizers: new Map(), failures: [] })),
-);
+const OWN_TYPES: ReadonlySet<string> = new Set(Object.keys(findings(new RemainingContent())));
 
 /** Sorted, so that the same content gives the same text. */
 function listed(

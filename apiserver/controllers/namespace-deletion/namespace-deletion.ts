@@ -27,7 +27,9 @@ import {
   type ResourceTable,
 } from '../resource-table';
 import { WorkQueue } from '../work-queue';
-import { withConditions, type RemainingContent } from './conditions';
+import { aggregatedVersions, deleteAggregated, type AggregatedVersion } from './aggregated-content';
+import { withConditions } from './conditions';
+import { RemainingContent } from './remaining-content';
 
 /** What the controller is made of. */
 export interface NamespaceDeletionOptions {
@@ -45,6 +47,8 @@ const RESOURCES_AT_ONCE = 10;
 const LOOKS_AT_ONCE = 100;
 /** Content often goes in heaps: after the first of a heap the rest is waited for. */
 const LOOK_AGAIN_MS = 50;
+/** No informer follows aggregated objects, so they are polled. */
+const AGGREGATED_POLL_MS = 2_000;
 
 /** The controller. */
 export class NamespaceDeletion implements Controller {
@@ -89,17 +93,19 @@ export class NamespaceDeletion implements Controller {
     const namespace = await this.#read(name, signal);
     if (namespace?.metadata.deletionTimestamp === undefined) return;
     if (!namespaceFinalizers(namespace).includes(NAMESPACE_FINALIZER)) return;
-    const found = await this.#resourcesWithContent(name, signal);
-    if (found.length === 0) {
-      await this.#finalize(namespace, signal);
+    const [found, aggregated] = await Promise.all([
+      this.#resourcesWithContent(name, signal),
+      aggregatedVersions(this.#options.client, signal),
+    ]);
+    if (found.length > 0) this.#held.add(name);
+    const remaining = await this.#deleteContent(name, found, aggregated, signal);
+    signal.throwIfAborted();
+    if (remaining.isEmpty) {
+      if (found.length === 0) await this.#finalize(namespace, signal);
+      else this.#queue.add(name);
       return;
     }
-    this.#held.add(name);
-    const remaining = await this.#deleteContent(name, found, signal);
-    if (remaining.resources.size === 0 && remaining.failures.length === 0) {
-      this.#queue.add(name);
-      return;
-    }
+    if (aggregated.length > 0) this.#queue.addAfter(name, AGGREGATED_POLL_MS);
     const reported = withConditions(namespace, remaining, formatTime(this.#options.clock.wallMs()));
     if (reported !== undefined) {
       const path = `/api/v1/namespaces/${name}/status`;
@@ -135,31 +141,33 @@ export class NamespaceDeletion implements Controller {
   async #deleteContent(
     namespace: string,
     found: readonly ResourceDefinition[],
+    aggregated: readonly AggregatedVersion[],
     signal: AbortSignal,
   ): Promise<RemainingContent> {
-    const resources = new Map<string, number>();
-    const finalizers = new Map<string, number>();
-    const failures: string[] = [];
-    const deleteAll = async (resource: ResourceDefinition): Promise<void> => {
-      const name = `${resource.resource}.${resource.group}`;
-      try {
-        const path = collectionPath(resource, namespace);
-        await this.#options.client.send({ method: 'DELETE', path, signal });
-        const left = await this.#list(resource, namespace, {}, signal);
-        if (left.length > 0) resources.set(name, left.length);
-        for (const finalizer of left.flatMap(({ metadata }) => metadata.finalizers ?? [])) {
-          finalizers.set(finalizer, (finalizers.get(finalizer) ?? 0) + 1);
-        }
-      } catch (error) {
-        if (signal.aborted) throw error;
-        failures.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
-      }
-    };
+    const { client } = this.#options;
+    const remaining = new RemainingContent();
+    const deleteAll = (resource: ResourceDefinition): Promise<void> =>
+      remaining.record(resource, this.#deleteObjects(resource, namespace, signal));
     const plain = found.filter((resource) => !hasConversionWebhook(resource));
     await inParallel(plain, RESOURCES_AT_ONCE, deleteAll);
     await this.#queue.moveToLane(namespace, laneOf(found));
     await inParallel(found.filter(hasConversionWebhook), RESOURCES_AT_ONCE, deleteAll);
-    return { resources, finalizers, failures: failures.sort() };
+    if (aggregated.length > 0) await this.#queue.moveToLane(namespace, 'aggregated');
+    await inParallel(aggregated, RESOURCES_AT_ONCE, (version) =>
+      deleteAggregated({ client, namespace, signal }, version, remaining),
+    );
+    return remaining;
+  }
+
+  /** Returns the objects that are still there. */
+  async #deleteObjects(
+    resource: ResourceDefinition,
+    namespace: string,
+    signal: AbortSignal,
+  ): Promise<readonly KubernetesObject[]> {
+    const path = collectionPath(resource, namespace);
+    await this.#options.client.send({ method: 'DELETE', path, signal });
+    return this.#list(resource, namespace, {}, signal);
   }
 
   async #list(

@@ -1,0 +1,110 @@
+/** Deletes the objects that aggregated API servers hold in a namespace. */
+import type { Loopback } from '../../loopback';
+import { isTrueAt, objectsAt, textAt, textsAt, valueAt } from '../../machinery/fields';
+import {
+  apiVersionOf,
+  type GroupVersionResource,
+  type Json,
+  type JsonObject,
+} from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
+import { AUTOMANAGED_LABEL } from '../../registry';
+import { collectionPath, objectPath } from '../resource-table';
+import type { RemainingContent } from './remaining-content';
+
+/** A group version that an APIService hands to a backend. */
+export type AggregatedVersion = Omit<GroupVersionResource, 'resource'>;
+
+interface AggregatedResource extends GroupVersionResource {
+  readonly verbs: readonly string[];
+}
+
+interface Deletion {
+  readonly client: Loopback;
+  readonly namespace: string;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * The reasons of the `Available` condition for which a backend has an address, or is not checked
+ * yet. Kubernetes waits for the others too. Here no Deployment starts one, so applying the
+ * manifests of metrics-server would block the deletion of every namespace.
+ */
+const AWAITED_REASONS = ['Passed', 'FailedDiscoveryCheck', ''];
+const DELETE_OPTIONS = { kind: 'DeleteOptions', apiVersion: 'v1', propagationPolicy: 'Background' };
+
+/** The group versions that namespace deletion waits for. */
+export async function aggregatedVersions(
+  client: Loopback,
+  signal: AbortSignal,
+): Promise<readonly AggregatedVersion[]> {
+  const path = '/apis/apiregistration.k8s.io/v1/apiservices';
+  const query = { labelSelector: `${AUTOMANAGED_LABEL}!=onstart` };
+  return objectsAt(await client.send({ method: 'GET', path, query, signal }), 'items')
+    .filter(isAwaited)
+    .map(({ spec }) => ({ group: textAt(spec, 'group'), version: textAt(spec, 'version') }));
+}
+
+function isAwaited({ spec, status }: JsonObject): boolean {
+  if (valueAt(spec, 'service') === undefined) return false;
+  const available = objectsAt(status, 'conditions').find(({ type }) => type === 'Available');
+  return AWAITED_REASONS.includes(textAt(available, 'reason'));
+}
+
+/** Deletes the objects of one group version, and records what is left or failed. */
+export async function deleteAggregated(
+  deletion: Deletion,
+  version: AggregatedVersion,
+  remaining: RemainingContent,
+): Promise<void> {
+  const resources = await deletableResources(deletion, version).catch(() => undefined);
+  if (resources === undefined) remaining.undiscovered.push(apiVersionOf(version));
+  for (const resource of resources ?? []) {
+    await remaining.record(resource, deleteObjects(deletion, resource));
+  }
+}
+
+async function deletableResources(
+  { client, signal }: Deletion,
+  version: AggregatedVersion,
+): Promise<readonly AggregatedResource[]> {
+  const path = `/apis/${apiVersionOf(version)}`;
+  return objectsAt(await client.send({ method: 'GET', path, mayProxy: true, signal }), 'resources')
+    .filter((each) => isTrueAt(each, 'namespaced'))
+    .map((each) => ({ ...version, resource: textAt(each, 'name'), verbs: textsAt(each, 'verbs') }))
+    .filter(({ resource, verbs }) => !resource.includes('/') && verbs.includes('delete'));
+}
+
+/** Returns the objects that are still there. */
+async function deleteObjects(
+  deletion: Deletion,
+  resource: AggregatedResource,
+): Promise<readonly JsonObject[]> {
+  const { namespace } = deletion;
+  const path = collectionPath(resource, namespace);
+  const list = async (): Promise<readonly JsonObject[]> =>
+    objectsAt(await send(deletion, 'GET', path), 'items');
+  const isDeleted =
+    resource.verbs.includes('deletecollection') &&
+    (await send(deletion, 'DELETE', path)) !== undefined;
+  for (const object of isDeleted ? [] : await list()) {
+    const name = textAt(object, 'metadata', 'name');
+    await send(deletion, 'DELETE', objectPath(resource, { namespace, name }));
+  }
+  return list();
+}
+
+/** Returns undefined if the backend lacks the object or the verb. */
+async function send(
+  { client, signal }: Deletion,
+  method: 'GET' | 'DELETE',
+  path: string,
+): Promise<Json | undefined> {
+  const request = { method, path, mayProxy: true, signal };
+  try {
+    return await client.send(method === 'GET' ? request : { ...request, body: DELETE_OPTIONS });
+  } catch (error) {
+    if (isApiError(error) && (error.code === 404 || error.code === 405)) return undefined;
+    throw error;
+  }
+}
