@@ -1,8 +1,9 @@
 /** Plays suites on both servers and collects the differences of each case. */
+import { listAt } from '../../apiserver/machinery/fields';
 import { allowanceFor } from './allowed-differences';
 import type { Suite } from './cases/case';
 import { compare, compareCalls, type Difference } from './compare';
-import { normalise } from './normalise';
+import { normalise, type Outcome } from './normalise';
 import { namespaceOf, play } from './play';
 import type { RecordedReference } from './recorded-reference';
 import type { Server } from './servers/server';
@@ -33,8 +34,8 @@ export async function runSuites(
     const [ours, theirs] = await Promise.all([play(keelson, suite), reference.play(suite)]);
     for (const [index, { name, steps }] of suite.cases.entries()) {
       const sent = JSON.stringify([suite.setup, steps]).replaceAll('$NS', namespaceOf(suite));
-      const actual = normalise(ours[index] ?? [], sent);
-      const expected = normalise(theirs[index] ?? [], sent);
+      const actual = pooled(suite, normalise(ours[index] ?? [], sent));
+      const expected = pooled(suite, normalise(theirs[index] ?? [], sent));
       const findings = steps.flatMap(({ setup = false, ignoreCalls = false }, step) => {
         const [our, their] = [actual[step], expected[step]];
         if (!our || !their) throw new Error(`${name}: no response to step ${step}`);
@@ -52,6 +53,12 @@ export async function runSuites(
     }
   }
   return results;
+}
+
+function pooled({ poolCalls = false }: Suite, outcomes: readonly Outcome[]): readonly Outcome[] {
+  if (!poolCalls) return outcomes;
+  const all = outcomes.flatMap(({ calls }) => listAt(calls));
+  return outcomes.map((each) => ({ ...each, calls: each === outcomes.at(-1) ? all : [] }));
 }
 
 function asExact(difference: Difference): Difference {

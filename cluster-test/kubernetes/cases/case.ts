@@ -49,6 +49,8 @@ export interface Suite {
   readonly webhooks?: Readonly<Record<string, WebhookHandler>>;
   /** Rewrites a step's list of `{ method, url, body }` before it is compared, to sort it, say. */
   readonly normaliseCalls?: (calls: Json) => Json;
+  /** Compares the calls of a whole case at its last step, for servers that call at other times. */
+  readonly poolCalls?: boolean;
   /** Whether a difference in an error message fails the run. */
   readonly exactWording?: boolean;
 }

@@ -62,6 +62,18 @@ function lastToStorage(calls: Json): Json {
     .slice(-1);
 }
 
+/** The distinct objects of all reviews, however they were batched, by target, name and spec. */
+function objectSet(calls: Json): Json {
+  const entries = objectsAt(calls).flatMap(({ body }) =>
+    objectsAt(body, 'request', 'objects').map((object) => {
+      const version = textAt(body, 'request', 'desiredAPIVersion').replace(/.*\//, '');
+      const name = textAt(object, 'metadata', 'name');
+      return [`(${name} ${canonicalJson(object['spec'] ?? null)} to ${version})`, object] as const;
+    }),
+  );
+  return Object.fromEntries(entries);
+}
+
 function suite(
   name: string,
   cases: Readonly<Record<string, readonly Step[]>>,
@@ -160,6 +172,29 @@ const writes = suite('conversion writes', {
   ].map(uncompared),
 });
 
+const received = suite('conversion received', {
+  watch: [
+    get(V2),
+    post(V1, widget('v1', 'w', { size: 1 })),
+    patch(`${V1}/w`, { spec: { size: 2 } }),
+    remove(`${V1}/w`),
+    {
+      ...get(`${V2}?watch=1&resourceVersion=\${3.metadata.resourceVersion}`),
+      until: 'DELETED.*\\n',
+    },
+  ],
+  list: [
+    post(V1, widget('v1', 'a', { size: 1 })),
+    post(V1, widget('v1', 'b', { color: 'red' }, { labels: { a: 'b' } })),
+    get(V2),
+  ],
+  apply: [
+    apply(`${V1}/m`, 'one', widget('v1', 'm', { size: 1, color: 'red' })),
+    apply(`${V2}/m`, 'two&force=true', widget('v2', 'm', { replicas: 2 })),
+    get(`${V2}/m`),
+  ],
+});
+
 const failures = suite('conversion failures', {
   ...Object.fromEntries(
     Object.keys(BROKEN_CONVERTERS).map((fault) => [
@@ -201,6 +236,7 @@ const upgrade = suite('conversion upgrade', {
 export const CONVERSION_SUITES: readonly Suite[] = [
   reads,
   { ...writes, normaliseCalls: lastToStorage },
+  { ...received, normaliseCalls: objectSet, poolCalls: true },
   failures,
   upgrade,
   suite(
