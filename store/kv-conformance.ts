@@ -247,7 +247,7 @@ async function watches(withKv: WithKv): Promise<void> {
     t.same(await watch.next(), { revision: 2, events });
     await Promise.all(Array.from({ length: 50 }, (_, i) => put(kv, `k${i}`, '')));
     for (let i = 0; i < 50; i++) t.equal((await watch.next()).revision, 3 + i);
-    const again = reader(kv.watch(ALL, { startRevision: 2 as Revision }));
+    const again = reader(kv.watch(ALL, { startRevision: 1 as Revision }));
     t.same((await again.next()).events, events, 'history as it was');
     await watch.close();
     await again.close();

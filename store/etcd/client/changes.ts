@@ -118,6 +118,8 @@ export class EtcdChanges implements WatchFeedState {
 
   /** Old events, as many as etcd gives at once. */
   async #read(from: Revision): Promise<EventSlice> {
+    // Revision 1 is the empty store. That it has no event is not a gap.
+    if (from === 1) return { throughRevision: from, changes: [] };
     while (!this.#closed.signal.aborted) {
       try {
         for await (const slice of this.#slicesFrom(from)) return this.#past(slice);
