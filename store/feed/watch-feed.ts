@@ -3,7 +3,7 @@
  * replica the applier), and a reader of the old ones. One loop reads history for all who are
  * behind; dispatch never waits for anybody (S38).
  */
-import type { Cancel, Clock } from '../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
@@ -41,6 +41,8 @@ export class WatchFeed implements WatchSource {
   readonly #hub: WatchHub;
   readonly #sinks = new Map<Watcher, WatchSink>();
   #compactRevision: Revision;
+  /** The store's revision when a watch last started in the past. */
+  #replayEnd = 0;
   #isReading = false;
   #isStopped = false;
   #cancelProgress: Cancel | undefined;
@@ -127,6 +129,7 @@ export class WatchFeed implements WatchSource {
     if (watcher.state !== 'ended') this.#sinks.set(watcher, sink);
     this.#readLater();
     this.#tellIdleLater();
+    if (start <= this.#state.revision()) this.#replayEnd = this.#state.revision();
     return this.#handle(watcher, start);
   }
 
@@ -195,6 +198,9 @@ export class WatchFeed implements WatchSource {
       try {
         const slice = await this.#state.events.read(next.fromRevision, SLICE);
         this.#hub.provide(next.fromRevision, slice.throughRevision, slice.changes);
+        // An in-memory engine does no I/O, so a long replay would block the event loop.
+        const remaining = this.#replayEnd - slice.throughRevision;
+        if (remaining > SLICE.eventsMax) await delay(this.#options.clock, 0);
       } catch (error) {
         // Compacted while it was being asked for: the hub then tells those who are too far behind.
         if (!isStoreError(error) || error.code !== 'STORE_COMPACTED') throw error;
