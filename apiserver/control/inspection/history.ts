@@ -2,18 +2,18 @@
  * The history of one key, newest first. Each state names its revision, so a read just before that
  * finds the next older state. Only a deletion has to be searched for in the revision log.
  */
-import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
-import type { KeyValue, Revision } from '../../../store/index';
-import { serviceUnavailable } from '../../machinery/status';
+import type { KeyValue } from '../../../store/index';
 import type { Location } from './catalog';
 import { sizeOf, type StoredChange } from './change';
-import { consume, retainedRange, stateAt, type RetainedRange } from './revisions';
+import type { Deletions } from './deletions';
+import { retainedRange, stateAt, type RetainedRange } from './revisions';
 
 /** Selects a page. */
 export interface HistoryOptions {
   readonly before: number;
   readonly limit: number;
+  readonly deletions: Deletions;
   readonly signal: AbortSignal;
 }
 
@@ -24,6 +24,7 @@ export interface StoredHistory {
   readonly compactRevision: number;
 }
 
+const ATTEMPTS_MAX = 3;
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The store scans this many revisions in a fraction of a second. */
@@ -34,11 +35,11 @@ export async function readHistory(
   location: Location,
   options: HistoryOptions,
 ): Promise<StoredHistory> {
-  for (;;) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await readPage(location, await retainedRange(location.resource.kv), options);
     } catch (error) {
-      if (!hasCode(error, 'STORE_COMPACTED') || options.signal.aborted) throw error;
+      if (!hasCode(error, 'STORE_COMPACTED') || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }
@@ -46,21 +47,23 @@ export async function readHistory(
 async function readPage(
   location: Location,
   range: RetainedRange,
-  { before, limit, signal }: HistoryOptions,
+  { before, limit, deletions, signal }: HistoryOptions,
 ): Promise<StoredHistory> {
   const { compacted } = range;
   const changes: StoredChange[] = [];
   const page = (next?: number): StoredHistory => ({ changes, next, compactRevision: compacted });
-  const deletions = new Deletions(location, range, signal);
+  const recent = Math.max(compacted, range.current - QUICK_SCAN_REVISIONS);
   let position = Math.min(before - 1, range.current);
   if (position < Math.max(compacted, 1)) return page();
+  const deletedAfter = (after: number): Promise<number | undefined> =>
+    deletions.last(location, { after, through: position }, signal);
   let current = await stateAt(location, position, signal);
   for (let bytes = 0; ;) {
-    let revision = current?.modRevision ?? (await deletions.recent(position));
-    if (revision === undefined && !deletions.isComplete) {
+    let revision = current?.modRevision ?? (await deletedAfter(recent));
+    if (revision === undefined && recent > compacted) {
       // The first page does not wait for a long scan if it has something to show.
       if (before === Infinity && changes.length > 0) return page(position + 1);
-      revision = await deletions.any(position);
+      revision = await deletedAfter(compacted);
     }
     if (revision === undefined) return page();
     if (changes.length >= limit || bytes >= PAGE_BYTES_MAX) return page(position + 1);
@@ -78,53 +81,4 @@ function typeOf(previous?: KeyValue, current?: KeyValue): StoredChange['type'] {
   if (current === undefined) return 'DELETED';
   if (previous !== undefined) return 'MODIFIED';
   return current.version === 1 ? 'ADDED' : 'BASELINE';
-}
-
-/** Finds the last deletion of a key up to a revision, with at most two scans in all. */
-class Deletions {
-  readonly #location: Location;
-  readonly #range: RetainedRange;
-  readonly #signal: AbortSignal;
-  #scannedAfter = Infinity;
-  #revisions: number[] = [];
-
-  constructor(location: Location, range: RetainedRange, signal: AbortSignal) {
-    this.#location = location;
-    this.#range = range;
-    this.#signal = signal;
-  }
-
-  get isComplete(): boolean {
-    return this.#scannedAfter <= this.#range.compacted;
-  }
-
-  recent(upTo: number): Promise<number | undefined> {
-    const { compacted, current } = this.#range;
-    return this.#find(Math.max(compacted, current - QUICK_SCAN_REVISIONS), upTo);
-  }
-
-  any(upTo: number): Promise<number | undefined> {
-    return this.#find(this.#range.compacted, upTo);
-  }
-
-  async #find(after: number, upTo: number): Promise<number | undefined> {
-    if (after < this.#scannedAfter && after < upTo) await this.#scan(after);
-    this.#scannedAfter = Math.min(this.#scannedAfter, after);
-    return this.#revisions.findLast((revision) => revision <= upTo);
-  }
-
-  async #scan(after: number): Promise<void> {
-    const { resource, path } = this.#location;
-    const key = resource.keys.keyOf(path);
-    const startRevision = (after + 1) as Revision;
-    const options = { startRevision, noPuts: true, noPrevious: true, signal: this.#signal };
-    this.#revisions = [];
-    await consume(resource.kv.watch({ start: key, end: keyAfter(key) }, options), (batch) => {
-      if (batch.kind === 'progress') return batch.revision < this.#range.current;
-      for (const { keyValue } of batch.events) this.#revisions.push(keyValue.modRevision);
-      return true;
-    });
-    // An abort ends the watch quietly, and half a scan must not pass for a whole one.
-    if (this.#signal.aborted) throw serviceUnavailable('the request was cancelled');
-  }
 }

@@ -11,6 +11,7 @@ import { decodeStates, presentChange, presentPair } from './change';
 import { parseChangeFilter } from './change-filter';
 import { ChangeStream } from './change-stream';
 import type { Change, ObjectDetail, ObjectHistory, ObjectPair, TreePage } from './contract';
+import { Deletions } from './deletions';
 import { readHistory } from './history';
 import { findContent, findDependents, findOwners } from './relations';
 import { retainedRange, stateAt } from './revisions';
@@ -24,6 +25,7 @@ const PAGE_SIZES = { min: 1, max: 1000 };
 export class Inspector {
   readonly #dependencies: ControlDependencies;
   readonly #catalog: Catalog;
+  readonly #deletions = new Deletions();
 
   constructor(dependencies: ControlDependencies) {
     this.#dependencies = dependencies;
@@ -48,6 +50,7 @@ export class Inspector {
     const { changes, next, compactRevision } = await readHistory(location, {
       before: integerQuery(query, 'before') ?? Infinity,
       limit: rangeQuery(query, 'limit', PAGE_SIZES) ?? 100,
+      deletions: this.#deletions,
       signal,
     });
     const items: Change[] = [];

@@ -1,0 +1,89 @@
+/** What needs a fake clock or a special server. `testing/control` tests the routes end to end. */
+import t from 'tap';
+import { ciphers } from '../../../base/node';
+import { ManualClock } from '../../../base/testing/manual-clock';
+import { requestInfoOf, type RequestContext } from '../../http';
+import { Encryption, parseEncryptionConfig } from '../../storage';
+import { startTestApi } from '../../testing/test-api';
+import { ClusterMonitor } from './cluster-monitor';
+import type { Member } from './contract';
+import { writerEntry } from './field-manager';
+import { WriteStats } from './write-stats';
+import { yamlDiff } from './yaml-diff';
+
+const SECRETS = '/api/v1/namespaces/default/secrets';
+
+function keyConfig(name: string) {
+  const keys = [{ name, secret: Buffer.alloc(32, name).toString('base64') }];
+  const resources = [{ resources: ['secrets'], providers: [{ aesgcm: { keys } }] }];
+  const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
+  return parseEncryptionConfig(JSON.stringify({ ...type, resources }));
+}
+
+t.test('encrypted values are decrypted, or reported if their key is gone', async (t) => {
+  const encryption = new Encryption(ciphers, keyConfig('old'));
+  const api = await startTestApi(t, { encryption, withoutCache: true });
+  await api.post(SECRETS, { metadata: { name: 's' }, data: { a: 'aGk=' } });
+  const history = async () =>
+    (await api.get('/keelson/v1/history?resource=secrets&name=s&reveal=true')).json;
+  t.match(await history(), { items: [{ object: { data: { a: 'aGk=' } } }] });
+  encryption.use(keyConfig('new'));
+  t.match(await history(), { items: [{ problem: '/registry/secrets/default/s' }] });
+  t.match((await api.get('/keelson/v1/tree?resource=secrets')).json, { count: 1 });
+});
+
+t.test('within one second, the writer is the owner of what changed', (t) => {
+  const managedFields = ['a', 'b'].map((manager) => ({
+    manager,
+    time: '2026-01-01T00:00:00Z',
+    fieldsV1: { 'f:items': { [`k:{"name":"${manager}"}`]: { '.': {}, 'f:size': {} } } },
+  }));
+  const state = (a: number, b: number) => ({
+    metadata: { managedFields },
+    items: Object.entries({ a, b }).map(([name, size]) => ({ name, size })),
+  });
+  const writers = [state(1, 0), state(0, 1), state(1, 1)].map(
+    (next) => writerEntry(state(0, 0), next)?.['manager'],
+  );
+  t.same(writers, ['a', 'b', undefined]);
+  t.end();
+});
+
+t.test('a very large diff becomes a replacement', (t) => {
+  const state = (text: string) => ({ metadata: {}, lines: Array<string>(300).fill(text) });
+  const diff = yamlDiff({ previous: state('a'), object: state('b'), masked: false });
+  t.match(diff, /^@@ -1,302 \+1,302 @@\n(-.*\n){302}\+metadata/);
+  t.end();
+});
+
+t.test('the cluster report has writes per second and the elections it saw', async (t) => {
+  const clock = new ManualClock();
+  const writes = new WriteStats(clock);
+  const leader = { name: 'a', reachable: true, role: 'leader', term: 1 };
+  const poll = () => Promise.resolve([leader as Member]);
+  const monitor = new ClusterMonitor(clock, writes, { storage: 'keelson', poll });
+  for (const [method, status, ms] of [
+    ['POST', 201, 2],
+    ['POST', 504, 10],
+    ['POST', 409, 99],
+    ['GET', 200, 99],
+  ] as const) {
+    const request = { method, path: SECRETS, query: new URLSearchParams(), headers: {} };
+    writes.add({ request, info: requestInfoOf(request) } as RequestContext, status, ms);
+  }
+  t.same((await monitor.report()).elections, []);
+  clock.advance(2000);
+  leader.term = 2;
+  t.match(await monitor.report(), {
+    elections: [{ term: 2, leader: 'a', timeMs: clock.wallMs() }],
+    writes: [
+      { succeeded: 1, failed: 1, latencyMeanMs: 6, latencyMaxMs: 10 },
+      { succeeded: 0, latencyMaxMs: null },
+    ],
+  });
+  clock.advance(400_000);
+  leader.term = 3;
+  const later = await monitor.report();
+  t.same(later.elections, [], 'an election between distant polls has no known time');
+  t.equal(later.writes.filter(({ succeeded }) => succeeded === 0).length, 300);
+});
