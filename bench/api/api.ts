@@ -8,6 +8,7 @@ import { benchDefinitions } from './definitions';
 import { benchFairness } from './fairness';
 import { benchGrowth } from './growth';
 import { benchIdle } from './idle';
+import { benchInspection } from './inspection';
 import { benchList } from './lists';
 import type { ApiBenchOptions } from './options';
 import { benchNamespace } from './namespaces';
@@ -31,6 +32,7 @@ export const API_PARTS = {
   custom: benchCustom,
   definitions: benchDefinitions,
   'request-log': benchRequestLog,
+  inspection: benchInspection,
 } as const satisfies Record<string, (options: ApiBenchOptions) => Promise<void>>;
 
 /** Runs parts, one after the other. */

@@ -35,8 +35,9 @@ export async function benchRequestLog({ seconds }: ApiBenchOptions): Promise<voi
     const { requests } = await runH2load(target, LOAD, { seconds });
     const { profile } = await session.post('Profiler.stop');
     console.log(`  share of the CPU in ${requests} GETs on an in-memory server`);
-    console.log(`  request log: ${shareOf(profile, 'request-log.js')}`);
-    console.log(`  recording permissions: ${shareOf(profile, 'permission-usage.js')}`);
+    console.log(`  request log: ${shareOf(profile, 'observation/request-log.js')}`);
+    console.log(`  recording permissions: ${shareOf(profile, 'observation/permission-usage.js')}`);
+    console.log(`  write statistics: ${shareOf(profile, 'inspection/write-stats.js')}`);
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw error;
     console.log('  skipped: h2load is not on PATH');
@@ -55,7 +56,7 @@ function shareOf({ nodes }: Profiler.Profile, file: string): string {
   // Parents come before their children.
   for (const { id, callFrame, hitCount = 0, children = [] } of nodes) {
     if (callFrame.functionName !== '(idle)') total += hitCount;
-    if (!inside.has(id) && !callFrame.url.endsWith(`observation/${file}`)) continue;
+    if (!inside.has(id) && !callFrame.url.endsWith(`/control/${file}`)) continue;
     hits += hitCount;
     for (const child of children) inside.add(child);
   }
