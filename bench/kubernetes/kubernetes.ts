@@ -124,7 +124,7 @@ async function benchGet({ clusters, seconds }: Context): Promise<void> {
   for (const cluster of clusters) {
     const client = new ApiClient(cluster.target(USER));
     const status = await client
-      .send('POST', SCRATCH_PATH, configMap('one'))
+      .send('POST', SCRATCH_PATH, { ...configMap(''), metadata: { name: 'one' } })
       .finally(() => client.close());
     if (status !== 201) throw new Error(`Creating a ConfigMap returned status ${status}`);
   }

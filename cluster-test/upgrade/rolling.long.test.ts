@@ -83,7 +83,7 @@ t.test('old followers keep an idle new leader, and replace a stopped one (R15)',
   });
   const { term, revision } = await status();
   // The old API server renews its Lease every 1.5 s, and the log is idle in between.
-  await eventually('eight renewals', async () => (await status()).revision! >= revision! + 8);
+  await eventually('eight renewals', async () => (await status()).revision >= revision + 8);
   t.match(await status(), { role: 'leader', term });
   await upgraded.stop();
   await t.resolves(cluster.kubectl().ok(['create', 'configmap', 'after']));
