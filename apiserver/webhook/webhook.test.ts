@@ -51,6 +51,15 @@ t.test('calls over loopback', async (t) => {
     t.equal(server.connectionCount, 1);
   });
 
+  await t.test('a call succeeds although every idle connection is dead', async (t) => {
+    const old = new Set<unknown>();
+    const restarting = server.handle('/restart', (_, r) => ({ count: old.add(r.socket).size }));
+    await Promise.all([post(restarting), post(restarting), post(restarting)]);
+    t.equal(old.size, 3);
+    server.handle('/restart', ({ json }, r) => (old.has(r.socket) ? r.destroy() : json));
+    t.same(await post(restarting), body);
+  });
+
   await t.test('certificates', async (t) => {
     t.same(await post({ ...echo, caBundle: server.leafBundle }), body, 'a leaf as the bundle');
     t.same(await post(viaService('hook')), body);

@@ -18,6 +18,7 @@ import { fetchSelfIssued } from './self-issued';
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
 const IDLE_TIMEOUT_MS = 90_000;
+const CLOSED_BY_PEER = ['ECONNRESET', 'EPIPE'];
 
 /** The production {@link HttpsClient}. Idle connections do not keep the process alive. */
 export class NodeHttpsClient implements HttpsClient {
@@ -80,10 +81,14 @@ export class NodeHttpsClient implements HttpsClient {
       this.#pools.delete(oldestKey);
       // Requests in flight finish, and their connections are closed then.
       oldest.maxFreeSockets = 0;
-      for (const socket of Object.values(oldest.freeSockets).flat()) socket?.destroy();
+      closeIdle(oldest);
     }
     return pool;
   }
+}
+
+function closeIdle(pool: Agent): void {
+  for (const socket of Object.values(pool.freeSockets).flat()) socket?.destroy();
 }
 
 function createPool(trust: HttpsTrust, serverName: string): Agent {
@@ -146,8 +151,10 @@ function send(request: HttpsRequest, agent: Agent): Promise<IncomingMessage> {
     });
     outgoing.on('error', (error) => {
       if (response !== undefined) return;
-      const isStale = outgoing.reusedSocket && systemCode(error) === 'ECONNRESET';
+      const isStale = outgoing.reusedSocket && CLOSED_BY_PEER.includes(systemCode(error) ?? '');
       if (isStale && request.isIdempotent === true) {
+        // If the server restarted, the other idle connections are dead too.
+        closeIdle(agent);
         resolve(send({ ...request, isIdempotent: false }, agent));
       } else reject(error);
     });
