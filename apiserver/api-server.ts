@@ -80,7 +80,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const watches = new OpenWatches();
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
-  const forControl = { clock, limits, kv, keyPrefix, storages, resources, loopback };
+  const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
   const control = new Control(forControl, options.control);
   const state = { isStarted: false };
   const isReady = (): boolean =>
@@ -128,7 +128,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     },
     close: async () => {
       control.close();
-      await Promise.all([controllers.stop(), shutdown.run(watches)]);
+      await Promise.all([controllers.stop(), shutdown.run(watches, parts.webhooks)]);
       running.abort();
       await background.close();
     },

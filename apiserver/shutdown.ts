@@ -7,6 +7,7 @@ import { delay, type Clock } from '../base/ports/clock';
 import type { OpenWatches } from './http';
 import type { ApiServerLimits } from './limits';
 import type { ApiResponse } from './machinery/api-handler';
+import type { WebhookClient } from './webhook';
 
 /** Counts what is in flight, and ends it. */
 export class Shutdown {
@@ -37,7 +38,7 @@ export class Shutdown {
   }
 
   /** Resolves when all watches are ended and nothing is in flight, or the grace is over. */
-  async run(watches: OpenWatches): Promise<void> {
+  async run(watches: OpenWatches, webhooks: WebhookClient): Promise<void> {
     this.#hasBegun = true;
     const ends = watches.snapshot();
     const pauseMs = this.#limits.shutdownWatchSpreadMs / Math.max(1, ends.length);
@@ -46,6 +47,8 @@ export class Shutdown {
       await delay(this.#clock, pauseMs);
     }
     await this.#idleOrLate();
+    // A request that still waits for one would hold its connection through a second grace period.
+    webhooks.close();
     // A watch that was on its way when shutdown began has opened meanwhile.
     for (const end of watches.snapshot()) end();
   }

@@ -1,4 +1,5 @@
 /** Snapshots, resets and forks. Each check comes right after the call, without polling. */
+import { EventEmitter, once } from 'node:events';
 import t from 'tap';
 import { objectAt, textAt } from '../apiserver/machinery/fields';
 import { startKeelson, type Keelson, type WebhookServing } from './index';
@@ -208,6 +209,21 @@ t.test('a write that waits for a webhook during a reset is rejected', async (t) 
   await create(WEBHOOKS, localWebhook());
   await t.rejects(configMap('late'), /^409 .*the cluster was reset/);
   t.equal(await statusOf(k, `${CONFIG_MAPS}/late`), 404);
+});
+
+t.test('a reset frees clients and controllers that wait for a hanging webhook', async (t) => {
+  const calls = new EventEmitter();
+  const hang = (name: string) => new Promise<object>(() => calls.emit(name));
+  t.teardown(await serveReviews(k.webhooks, (request) => hang(textAt(request, 'name'))));
+  await create(WEBHOOKS, localWebhook());
+  const called = Promise.all([once(calls, 'late'), once(calls, 'kube-root-ca.crt')]);
+  const late = configMap('late').catch(String);
+  await create(NAMESPACES, { metadata: { name: 'team' } });
+  await called;
+  await k.reset();
+  await create(NAMESPACES, { metadata: { name: 'team' } });
+  t.strictSame(await namesIn(k, `${NAMESPACES}/team/configmaps`), ['kube-root-ca.crt']);
+  t.match(await late, /409 .*the cluster was reset/);
 });
 
 t.test('a reset clears faults, and snapshots outlive compaction', async (t) => {

@@ -5,6 +5,7 @@ import type { ResourceTable } from '../controllers';
 import type { ApiServerLimits } from '../limits';
 import type { Loopback } from '../loopback';
 import type { Storages } from '../served-resources';
+import type { WebhookClient } from '../webhook';
 
 /** Given to `Control` by `createApiServer`. */
 export interface ControlDependencies {
@@ -14,6 +15,7 @@ export interface ControlDependencies {
   readonly keyPrefix: string;
   readonly storages: Storages;
   readonly resources: ResourceTable;
+  readonly webhooks: WebhookClient;
   /** Its requests bypass faults and the request log. */
   readonly loopback: Loopback;
 }

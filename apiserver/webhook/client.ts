@@ -8,7 +8,7 @@ import { delay, type Clock } from '../../base/ports/clock';
 import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
 import { encodeJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
-import { isApiError, quoted } from '../machinery/status';
+import { isApiError, quoted, serviceUnavailable, type ApiError } from '../machinery/status';
 import { decodeResponse, WebhookError, type WholeResponse } from './response';
 import type { ServiceResolver } from './service-resolver';
 import { SlowCalls } from './slow-calls';
@@ -51,14 +51,20 @@ const DEADLINE_EXCEEDED = new Error('context deadline exceeded');
 export class WebhookClient {
   readonly slowCalls: SlowCalls;
   readonly #dependencies: Dependencies;
+  readonly #inFlight = new Map<AbortController, WebhookCall>();
+  #closed: ApiError | undefined;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
     this.slowCalls = new SlowCalls(dependencies.clock);
   }
 
-  /** Returns the webhook's response. Rejects with a `WebhookError`, or a 429 if overloaded. */
+  /**
+   * Returns the webhook's response. Rejects with a `WebhookError` if the webhook is at fault, and
+   * with an `ApiError`, which no failure policy ignores, if overloaded or canceled.
+   */
   async post(call: WebhookCall): Promise<JsonObject> {
+    if (this.#closed !== undefined) throw this.#closed;
     const { body, timeoutSeconds, signal } = call;
     const target = targetOf(call.clientConfig);
     const endCall = this.slowCalls.begin(urlOf({ target, path: target.path }), signal);
@@ -69,6 +75,7 @@ export class WebhookClient {
     const cancelTimeout = this.#dependencies.clock.after(timeoutSeconds * 1000, () =>
       controller.abort(DEADLINE_EXCEEDED),
     );
+    this.#inFlight.set(controller, call);
     try {
       const response = await this.#sendWithRetries({
         target,
@@ -79,10 +86,22 @@ export class WebhookClient {
       });
       return decodeResponse(response);
     } finally {
+      this.#inFlight.delete(controller);
       endCall();
       cancelTimeout();
       signal?.removeEventListener('abort', abort);
     }
+  }
+
+  /** Rejects the selected calls in flight with `error`. */
+  cancel(error: ApiError, selects: (call: WebhookCall) => boolean): void {
+    for (const [controller, call] of this.#inFlight) if (selects(call)) controller.abort(error);
+  }
+
+  /** Rejects all current and future calls with a 503. */
+  close(): void {
+    this.#closed = serviceUnavailable('the API server shut down while waiting for a webhook');
+    this.cancel(this.#closed, () => true);
   }
 
   async #sendWithRetries(attempt: Attempt): Promise<WholeResponse> {
@@ -166,6 +185,7 @@ function retryAfterSeconds({ status, headers }: WholeResponse): number | undefin
 
 function callError(cause: unknown, context: string, signal: AbortSignal): unknown {
   if (signal.aborted) {
+    if (isApiError(signal.reason)) return signal.reason;
     const why =
       signal.reason === DEADLINE_EXCEEDED ? DEADLINE_EXCEEDED.message : 'context canceled';
     return new WebhookError(`${context}: ${why}`, { cause });

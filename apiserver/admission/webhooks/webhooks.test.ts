@@ -86,6 +86,19 @@ t.test('an API server with webhooks', async (t) => {
     t.equal((await api.get(`${CONFIG_MAPS}/unchecked`)).status, 404);
   });
 
+  await t.test('shutdown cancels the call and does not fail open', async (t) => {
+    await configure({ clientConfig: hanging, failurePolicy: 'Ignore' });
+    const other = new TestApi(options, api.clock, api.kv);
+    await other.server.start();
+    const waiting = other.post(CONFIG_MAPS, ANY);
+    await once(calls, 'hang');
+    const closed = other.server.close();
+    api.clock.advance(other.server.limits.shutdownGraceMs);
+    await closed;
+    api.clock.advance(10_000);
+    t.match((await waiting).json, { code: 503, message: /shut down/ });
+  });
+
   await t.test('an oversized response or result is not stored', async (t) => {
     const body = { metadata: { name: 'big' } };
     await configure({ clientConfig: server.handle('/big', (_, r) => r.write(Buffer.alloc(11e6))) });

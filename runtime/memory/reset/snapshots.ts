@@ -66,7 +66,7 @@ export class Snapshots {
 
   /** Resolves once every part of the server has the restored state. Also clears faults. */
   reset(id?: string): Promise<{ readonly resourceVersion: string }> {
-    const { store, fence, clock, resetControl } = this.#server;
+    const { store, fence, clock, webhooks, resetControl } = this.#server;
     return this.whenSettled(async () => {
       const target = id === undefined ? this.#initial : this.#saved.get(id)?.state;
       if (target === undefined) {
@@ -78,6 +78,7 @@ export class Snapshots {
       fence.advance();
       await store.trimHistory();
       await restore(this.#server, target);
+      fence.cancelDoomed(webhooks);
       await settle(clock);
       return { resourceVersion: String(store.revision) };
     });

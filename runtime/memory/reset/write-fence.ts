@@ -4,6 +4,7 @@
  */
 import type { AdmissionAttributes, AdmissionPlugin } from '../../../apiserver/admission';
 import { ApiError } from '../../../apiserver/machinery/status';
+import type { WebhookClient } from '../../../apiserver/webhook';
 
 const NAME = 'ResetFence';
 
@@ -36,10 +37,22 @@ export class WriteFence {
     return [enter, ...plugins.toSpliced(quota < 0 ? plugins.length : quota, 0, leave)];
   }
 
-  #check({ signal }: AdmissionAttributes): Promise<void> {
-    const epoch = signal === undefined ? undefined : this.#entered.get(signal);
-    if (epoch === undefined || epoch === this.#epoch) return Promise.resolve();
-    const message = 'the cluster was reset while this request was in flight';
-    return Promise.reject(new ApiError({ code: 409, reason: 'Conflict', message }));
+  /** Ends the webhook calls of doomed writes, which could block a controller for 30 s. */
+  cancelDoomed(webhooks: WebhookClient): void {
+    webhooks.cancel(resetConflict(), ({ signal }) => this.#isDoomed(signal));
   }
+
+  #check({ signal }: AdmissionAttributes): Promise<void> {
+    return this.#isDoomed(signal) ? Promise.reject(resetConflict()) : Promise.resolve();
+  }
+
+  #isDoomed(signal: AbortSignal | undefined): boolean {
+    const epoch = signal === undefined ? undefined : this.#entered.get(signal);
+    return epoch !== undefined && epoch !== this.#epoch;
+  }
+}
+
+function resetConflict(): ApiError {
+  const message = 'the cluster was reset while this request was in flight';
+  return new ApiError({ code: 409, reason: 'Conflict', message });
 }
