@@ -13,6 +13,8 @@ export interface LogExtent {
   readonly lastTerm: Term;
   readonly term: Term;
   readonly commitIndex: Index;
+  /** Whether any entry changes the membership. */
+  readonly hasConfChange: boolean;
 }
 
 /**
@@ -35,5 +37,11 @@ export async function readLogExtent(
   const lastIndex = log.lastIndex();
   const lastTerm = log.termAt(lastIndex);
   assert(lastTerm !== undefined, 'a log knows the term of its end', { lastIndex });
-  return { firstIndex: log.firstIndex(), lastIndex, lastTerm, term, commitIndex };
+  const firstIndex = log.firstIndex();
+  const hasConfChange =
+    firstIndex <= lastIndex &&
+    log
+      .entries(firstIndex, (lastIndex + 1) as Index, Infinity)
+      .some(({ kind }) => kind === 'confChange');
+  return { firstIndex, lastIndex, lastTerm, term, commitIndex, hasConfChange };
 }

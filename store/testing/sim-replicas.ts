@@ -64,7 +64,7 @@ export class SimReplicas {
   }
 
   /** Starts a member that is not running. */
-  async start(member: SimMember): Promise<void> {
+  async start(member: SimMember, config: Partial<ReplicaConfig> = {}): Promise<void> {
     const { simulator, network } = this;
     const first = this.members.slice(0, this.#initial);
     const isJoining = !first.includes(member);
@@ -82,6 +82,7 @@ export class SimReplicas {
         raft: RAFT_UP,
         walSegmentBytes: 256 * 1024,
         ...this.#config,
+        ...config,
       },
       clock: process.clock,
       random: simulator.random.fork(`${member.name} life ${member.lives}`),

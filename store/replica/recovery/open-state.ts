@@ -1,7 +1,7 @@
 /** Opens the state of a replica, or has it built anew if it is damaged (S7). */
 import { nullLogger } from '../../../base/ports/logger';
 import type { KvEngine } from '../../engine';
-import { corrupt } from '../../mvcc';
+import { corrupt, META_KEYS } from '../../mvcc';
 import type { Parts } from '../join-parts';
 import type { ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
@@ -44,8 +44,11 @@ export async function openReplicaState(
     if (trust === 'replace')
       throw corrupt(engines.location, 'the process crashed while reading it');
     const engine = await engines.open();
+    // Checked first, because opening records `config.peers` as the founding members.
+    const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
+    if (!hasFounders) await checkReplay(options, engine, hasFounders);
     const state = await open(engine);
-    if (state.applied().index === 0) await checkEmpty(options, engine);
+    if (hasFounders && state.applied().index === 0) await checkReplay(options, engine, hasFounders);
     if (trust === 'checkFirst') {
       logger.warn('checking the whole state after repeated crashes at startup');
       await state.upkeep.scrub(() => Promise.resolve());
@@ -72,9 +75,21 @@ export async function openReplicaState(
   }
 }
 
-/** A state that lost everything looks like a new one; the log knows better. */
-async function checkEmpty(options: ReplicaOptions, { location }: KvEngine): Promise<void> {
+/**
+ * Throws unless replaying the log restores a state that has applied nothing. The log does not name
+ * the founding members, and after a membership change `config.peers` may list the current ones.
+ */
+async function checkReplay(
+  options: ReplicaOptions,
+  { location }: KvEngine,
+  hasFounders: boolean,
+): Promise<void> {
   const log = await logOf(options);
-  if (log === undefined || log.firstIndex === 1 || options.config.peers.length === 1) return;
-  throw corrupt(location, `it is empty, but the log begins at index ${log.firstIndex}`);
+  if (log === undefined || options.config.peers.length === 1) return;
+  if (log.firstIndex > 1) {
+    throw corrupt(location, `it is empty, but the log begins at index ${log.firstIndex}`);
+  }
+  if (log.hasConfChange && !hasFounders) {
+    throw corrupt(location, 'it is empty, and the members have changed since the log began');
+  }
 }

@@ -5,6 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
+import { MemoryHome } from '../../engine';
 import { isStoreError } from '../../errors';
 import type { MemberStatus, Revision } from '../../kv';
 import { corrupt } from '../../mvcc';
@@ -81,6 +82,20 @@ t.test('a damaged state is replaced by one of a peer at the next start (S7)', as
     t.ok((await statusOf(cluster, member)).rebuiltMs > 0, 'that is remembered');
     t.same(cluster.failures, []);
   }
+});
+
+t.test('an empty state is not replayed from the current members (R56)', async (t) => {
+  const cluster = await withKeys('emptied', 3, 1);
+  const { simulator } = cluster;
+  const leader = await cluster.leader();
+  const [member, removed] = cluster.members.filter((each) => each !== leader);
+  await simulator.runUntilSettled(cluster.client().kv.memberRemove(removed!.memberId));
+  await simulator.runFor(1_000);
+  for (const each of [member!, removed!]) cluster.kill(each);
+  member!.engines = new MemoryHome();
+  await cluster.start(member!, { peers: [leader, member!] });
+  await simulator.runFor(2_000);
+  t.ok((await statusOf(cluster, member!)).rebuiltMs > 0, 'a replay would forget the removed ID');
 });
 
 t.test('without a healthy peer it waits, says so, and serves nothing', async (t) => {
