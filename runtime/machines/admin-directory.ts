@@ -17,6 +17,7 @@ import {
   dataPaths,
   makePrivateDirectory,
   readClusterFile,
+  updateClusterFile,
   writeClusterFile,
   writePrivateFile,
   type ClusterFile,
@@ -68,6 +69,18 @@ export async function createBundle(
   const members = cluster.members.map((each) => (each.name === name ? member : each));
   writeClusterFile(bundle, { ...cluster, members, bundleOf: name });
   await new RealDisk(paths.root).syncDirectory('bundles');
+}
+
+/** Gives a member's bundle its new address, since the bundle may not have been copied yet. */
+export function moveBundle(paths: DataPaths, { name, memberId, address }: ClusterMember): void {
+  const bundle = dataPaths(bundleDirectory(paths.root, name));
+  if (readClusterFile(bundle) === undefined) return;
+  updateClusterFile(bundle, (cluster) => ({
+    ...cluster,
+    members: cluster.members.map((each) =>
+      each.memberId === memberId ? { ...each, address } : each,
+    ),
+  }));
 }
 
 /** Throws unless certificates can be issued here, under the CAs that the cluster trusts. */

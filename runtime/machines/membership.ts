@@ -3,7 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/ports/logger';
 import type { MemberList } from '../../store';
 import { requireClusterFile, updateClusterFile, type DataPaths } from '../data-dir/data-directory';
-import { createBundle, issueCredentials, writeAdminKubeconfig } from './admin-directory';
+import {
+  createBundle,
+  issueCredentials,
+  moveBundle,
+  writeAdminKubeconfig,
+} from './admin-directory';
 import { withMembers } from './plan';
 
 /** A change that the cluster has applied. */
@@ -27,6 +32,7 @@ export async function recordChange(
     writeAdminKubeconfig(paths, cluster);
   } else {
     if (kind === 'add') await createBundle(paths, cluster, { ...member, joins: true });
+    if (kind === 'move') moveBundle(paths, member);
     await issueCredentials(paths, cluster, { nowMs, members: [member] });
   }
   updateClusterFile(paths, (current) => withMembers(current, list.members));
