@@ -2,8 +2,11 @@
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import { createLog } from '../../raft';
+import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
-import { planRestore, restoreMember } from '../../store/backup/restore';
+import { planRestore, restoreState } from '../../store/backup/restore';
+import { deferLog } from '../../store/replica';
 import { LOOPBACK } from '../cluster/options';
 import { buildDirectory } from '../data-dir/build-directory';
 import {
@@ -55,11 +58,12 @@ export async function restoreCluster(
       const directory = parent.member(name);
       const identity = { clusterId: cluster.clusterId, memberId, name };
       makePrivateDirectory(directory);
-      await withMemberStorage(directory, identity, (member) =>
-        restoreMember(member, plan, cluster.members, (step, bytes) =>
+      await withMemberStorage(directory, identity, async (member) => {
+        const position = await restoreState(member, plan, cluster.members, (step, bytes) =>
           onProgress?.(`${step} ${name}`, bytes),
-        ),
-      );
+        );
+        await (isLocal ? createLog(walOptions(member), position) : deferLog(member.disk));
+      });
       writeMemberFile(directory, identity);
       await new RealDisk(parent.root).syncDirectory('');
     }

@@ -9,7 +9,9 @@ import { RealClock, systemRandom } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
 import { renewCertificates } from '../admin/certificates';
-import { addMember } from '../admin/members';
+import { addMember, listMembers, moveMember } from '../admin/members';
+import { restoreCluster } from '../admin/restore';
+import { saveSnapshot } from '../admin/snapshot';
 import { resolveAdvertised } from '../apiserver/advertised';
 import { loadServing } from '../apiserver/serving-certificates';
 import { dataPaths, freeAddress } from '../data-dir/data-directory';
@@ -165,6 +167,40 @@ t.test('an etcd client reaches a --listen address with its last good certificate
   kv.close();
   reloader.close();
   await replica.close();
+});
+
+t.test('the bundles of a moved and of a restored member', async (t) => {
+  const { options, dataDir, bundle } = await init(t);
+  const start = (root: string, existing = false) =>
+    startReplica(
+      { dataDir: root, name: 'a', profile: 'fast', existing },
+      { ...context, random: systemRandom().random },
+    );
+  const replica = await start(bundle.root);
+  const backup = join(dataDir, 'backup');
+  await saveSnapshot(backup, { dataDir });
+  const typo = await freeAddress('127.0.0.1', context.random, new Set());
+  const address = await freeAddress('127.0.0.1', context.random, new Set([typo]));
+  await addMember('b', { dataDir, address: typo });
+  await moveMember('b', { dataDir, address });
+  await replica.close();
+  const moved = checkBundle(dataPaths(bundleDirectory(dataDir, 'b')), Date.now());
+  t.match(moved, { address, joins: true }, 'a move corrects a bundle that was not copied yet');
+
+  const flags = { ...options, dataDir: join(dataDir, 'restored'), replicas: 1, bumpRevision: 1 };
+  const { root } = await restoreCluster(backup, flags);
+  const logIds = new Set<string>();
+  for (const copy of [join(root, 'first'), join(root, 'second')]) {
+    cpSync(bundleDirectory(root, 'a'), copy, { recursive: true });
+    const restored = await start(copy, true);
+    let logId;
+    while (logId === undefined) logId = (await listMembers({ dataDir: root })).members[0]!.logId;
+    logIds.add(logId);
+    await restored.close();
+    rmSync(join(copy, 'a', 'wal'), { recursive: true });
+    await t.rejects(start(copy, true), /WAL .* is missing/, 'only the first start creates a log');
+  }
+  t.equal(logIds.size, 2, 'peers can tell two copies of a restored bundle apart (R66)');
 });
 
 const verified = spawnSync(

@@ -1,9 +1,9 @@
-/** Builds the state and WAL of a new cluster's members from a snapshot file. */
+/** Builds the state of a new cluster's members from a snapshot file. */
 import { CommandError } from '../../base/failure';
-import { createLog, type SnapshotMeta } from '../../raft';
+import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
 import { StateRestore } from '../state';
-import { walOptions, type OfflineMember } from './offline-member';
+import type { OfflineMember } from './offline-member';
 import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
 import type { OnProgress } from './progress';
 
@@ -32,13 +32,13 @@ export async function planRestore(
   return { file, keys, revision: revision as Revision };
 }
 
-/** Fills the empty storage of `member`, which is one of `members`. */
-export async function restoreMember(
+/** Fills the empty state of `member`, one of `members`. Returns where its log must begin. */
+export async function restoreState(
   member: OfflineMember,
   { file, revision }: RestorePlan,
   members: ConstructorParameters<typeof StateRestore>[0]['members'],
   onProgress?: OnProgress,
-): Promise<void> {
+): Promise<SnapshotMeta> {
   const restore = new StateRestore({
     engine: await member.engines.open(),
     header: file.header,
@@ -52,5 +52,5 @@ export async function restoreMember(
     bytes += piece.length;
     onProgress?.('restoring', bytes);
   }
-  await createLog(walOptions(member), (await restore.finish()) as SnapshotMeta);
+  return (await restore.finish()) as SnapshotMeta;
 }

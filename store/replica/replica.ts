@@ -10,11 +10,12 @@ import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { Listener } from '../../base/ports/network';
-import { openWal, type Index, type Wal } from '../../raft';
+import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { LeaderHealth, ServedStore } from '../wire';
 import { joinParts, type Parts } from './join-parts';
+import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
 import { lastRebuiltMs } from './recovery/rebuild-note';
 import type { ReplicaFigures } from './replica-figures';
@@ -182,11 +183,11 @@ export class Replica {
   }
 }
 
-function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {
+async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {
   const { config, clock, random, disk, logger = nullLogger, faults } = options;
   const { clusterId, memberId, walSegmentBytes, walBatchEntriesMax, isLogCreationAllowed } = config;
   const installedSnapshot = state.installedSnapshot();
-  return openWal({
+  const log = {
     disk,
     directory: 'wal',
     clusterId,
@@ -194,6 +195,10 @@ function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {
     clock,
     random: random.fork('wal'),
     logger,
+  };
+  await createDeferredLog(log, state.applied() as SnapshotMeta);
+  return openWal({
+    ...log,
     durableAppliedIndex: state.durableAppliedIndex() as Index,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),

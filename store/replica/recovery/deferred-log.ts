@@ -1,0 +1,30 @@
+/**
+ * A restored member that is copied to its machine creates its log there, at its first start. A
+ * second copy then has another log ID, and peers reject it (R66). With the same ID it could rejoin
+ * without the votes and the acknowledged entries of the first.
+ */
+import type { Disk } from '../../../base/ports/disk';
+import { createLog, readLogExtent, type SnapshotMeta } from '../../../raft';
+
+const MARKER = 'never-started';
+/** Where every restored state begins. */
+const RESTORED_INDEX = 1;
+
+/** Permits the next start to create the log of a restored state. */
+export function deferLog(disk: Disk): Promise<void> {
+  return disk.replaceFile(MARKER, new Uint8Array());
+}
+
+/** Creates the log if it was deferred. Can be repeated after a crash at any point. */
+export async function createDeferredLog(
+  options: Parameters<typeof createLog>[0],
+  applied: SnapshotMeta,
+): Promise<void> {
+  const { disk, directory } = options;
+  if (applied.index !== RESTORED_INDEX || (await disk.readFile(MARKER)) === undefined) return;
+  await disk.makeDirectory(directory);
+  const log = await readLogExtent(options);
+  if (log === undefined || log.lastIndex === 0) await createLog(options, applied);
+  await disk.remove(MARKER);
+  await disk.syncDirectory('');
+}
