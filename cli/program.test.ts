@@ -57,6 +57,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['up --storage mysql', /--storage.*Allowed choices are keelson, etcd/],
     ['apiserver --etcd-servers a:1', /--etcd-servers.*http:\/\/host:port/],
     ['up --port 65536', /--port.*from 0 to 65535/],
+    ['init --members a=h:1 --members b=h:2', /Give --members once/],
     ['up --port -1', /--port/],
     ['up --bind-address a/b', /--bind-address.*IP address or a host name/],
     ['up --tls-san a,,b', /--tls-san/],

@@ -1,5 +1,5 @@
 /** Flags for clusters on several machines. */
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { address, memberList, nameList, wholeNumber } from './parsers';
 
 /** The members of a new cluster. */
@@ -7,7 +7,10 @@ export function membersOption(): Option {
   return new Option(
     '--members <name=host:port,...>',
     'one member per machine, with the address at which the others reach its replica',
-  ).argParser(memberList);
+  ).argParser((text, before: unknown) => {
+    if (before === undefined) return memberList(text);
+    throw new InvalidArgumentError('Give --members once, with commas between the members.');
+  });
 }
 
 /** How the API servers of a new cluster are reached. */

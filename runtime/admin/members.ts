@@ -48,9 +48,9 @@ export async function addMember(
   name: string,
   options: StoreOptions & { readonly address?: string },
 ): Promise<AddedMember> {
-  const layout = layoutOf(options);
   // What can fail on this machine fails before the cluster knows the member.
-  if (layout === 'local') checkMemberName(name);
+  if (options.endpoints === undefined) checkMemberName(name);
+  const layout = layoutOf(options);
   if (layout === 'machines') await checkMachine(name, options);
   return withClient(options, async (client) => {
     const { clusterId } = await client.status();
@@ -63,10 +63,11 @@ export async function addMember(
   });
 }
 
-/** Gives a learner its vote. */
+/** Gives a learner its vote. `onWait` gets the reason for each retry. */
 export async function promoteMember(
   name: string,
   options: StoreOptions & { readonly wait?: boolean },
+  onWait?: (reason: string) => void,
 ): Promise<MemberList> {
   return withClient(options, async (client) => {
     const { memberId } = memberOf(await client.memberList(), name);
@@ -75,6 +76,7 @@ export async function promoteMember(
         return await untilFree(() => client.memberPromote(memberId));
       } catch (error) {
         if (options.wait !== true || !isNotCaughtUp(error)) throw error;
+        onWait?.(error.message);
       }
       await delay(new RealClock(), CAUGHT_UP_POLL_MS);
     }
@@ -221,7 +223,7 @@ async function untilFree(change: () => Promise<MemberList>): Promise<MemberList>
   }
 }
 
-function isNotCaughtUp(error: unknown): boolean {
+function isNotCaughtUp(error: unknown): error is Error {
   return isStoreError(error) && error.details['reason'] === 'notCaughtUp';
 }
 

@@ -70,7 +70,7 @@ t.test('a cluster is written once and read back; members keep their ports', asyn
     JSON.stringify({ ...made, members: [{}] }),
   ]) {
     writeFileSync(paths.cluster, text);
-    t.throws(() => readClusterFile(paths), /is corrupt.*--data-dir/, text);
+    t.throws(() => readClusterFile(paths), /is corrupt \(.+\).*--data-dir/, text);
   }
 });
 

@@ -140,9 +140,10 @@ export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
   const text = readOptionalFile(paths.cluster);
   if (text === undefined) return undefined;
   const cluster = parseClusterFile(text);
-  if (cluster === undefined) {
+  if (cluster instanceof Error) {
     throw new CommandError(
-      `${paths.cluster} is corrupt: restore it from a backup, or use a different --data-dir.`,
+      `${paths.cluster} is corrupt (${cluster.message}): correct it, restore it from a backup, ` +
+        'or use a different --data-dir.',
     );
   }
   return cluster;
@@ -232,7 +233,7 @@ export function probePort(host: string, port: number): Promise<string> {
   });
 }
 
-function parseClusterFile(text: string): ClusterFile | undefined {
+function parseClusterFile(text: string): ClusterFile | Error {
   try {
     const value = JSON.parse(text) as Partial<ClusterFile>;
     const isWhole =
@@ -254,9 +255,8 @@ function parseClusterFile(text: string): ClusterFile | undefined {
           (member.joins === undefined || typeof member.joins === 'boolean')
         );
       });
-    return isWhole ? (value as ClusterFile) : undefined;
-  } catch {
-    // Not JSON: the caller says so with the path.
-    return undefined;
+    return isWhole ? (value as ClusterFile) : new Error('a field is missing or invalid');
+  } catch (error) {
+    return error as Error;
   }
 }

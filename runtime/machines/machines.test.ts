@@ -9,7 +9,7 @@ import { RealClock, systemRandom } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
 import { renewCertificates } from '../admin/certificates';
-import { addMember, listMembers, moveMember } from '../admin/members';
+import { addMember, listMembers, moveMember, promoteMember } from '../admin/members';
 import { restoreCluster } from '../admin/restore';
 import { saveSnapshot } from '../admin/snapshot';
 import { resolveAdvertised } from '../apiserver/advertised';
@@ -56,6 +56,7 @@ t.test('members that could not work are rejected', (t) => {
     [Array.from({ length: 10 }, (_, i) => `m${i}=h${i}:1`).join(), /at most 9/],
   ] as const;
   for (const [members, message] of cases) t.throws(() => plan(members), message);
+  t.throws(() => planCluster('', { members: [], tlsSan: ['::1', 'lb:443'] }), /--tls-san lb:443/);
   t.end();
 });
 
@@ -183,6 +184,10 @@ t.test('the bundles of a moved and of a restored member', async (t) => {
   const address = await freeAddress('127.0.0.1', context.random, new Set([typo]));
   await addMember('b', { dataDir, address: typo });
   await moveMember('b', { dataDir, address });
+  const giveUp = (reason: string) => {
+    throw new Error(`waiting: ${reason}`);
+  };
+  await t.rejects(promoteMember('b', { dataDir, wait: true }, giveUp), /waiting: .*has 0 of/);
   await replica.close();
   const moved = checkBundle(dataPaths(bundleDirectory(dataDir, 'b')), Date.now());
   t.match(moved, { address, joins: true }, 'a move corrects a bundle that was not copied yet');

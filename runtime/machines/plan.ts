@@ -29,6 +29,10 @@ export function planCluster(clusterId: string, options: MachinesOptions): Cluste
     throw new CommandError(`A cluster has at most ${MEMBERS_MAX} members.`);
   }
   if (loadBalancer !== undefined) checkDialable('the load balancer', loadBalancer);
+  const withPort = tlsSan.find((name) => name.includes(':') && isIP(name) === 0);
+  if (withPort !== undefined) {
+    throw new CommandError(`Invalid --tls-san ${withPort}: give a host name or IP without a port.`);
+  }
   const members = options.members.map(({ name, address, memberId }) => {
     if (memberId !== undefined) {
       throw new CommandError(`Members of a new cluster get new IDs: write ${name}=${address}.`);

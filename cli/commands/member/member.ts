@@ -13,6 +13,9 @@ import type { MemberInfo, MemberList } from '../../../store';
 import { print, printJson, printTable } from '../../output/print';
 import { joinInstructions } from './join-instructions';
 
+/** About 5 s. */
+const RETRIES_PER_NOTICE = 25;
+
 /** Flags of every `keelson member` command. */
 export interface MemberFlags extends StoreOptions {
   readonly output: 'json' | 'table' | 'text';
@@ -45,7 +48,12 @@ export async function runMemberPromote(
   name: string,
   flags: MemberFlags & { readonly wait?: boolean },
 ): Promise<void> {
-  const list = await promoteMember(name, flags);
+  let retries = 0;
+  const list = await promoteMember(name, flags, (reason) => {
+    retries += 1;
+    if (retries % RETRIES_PER_NOTICE !== 0) return;
+    process.stderr.write(`Still waiting; check that ${name} is running and reachable. ${reason}\n`);
+  });
   printResult(flags, list, `Promoted ${name} to voter (${votersOf(list).length} in total)`);
 }
 
