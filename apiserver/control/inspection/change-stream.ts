@@ -29,8 +29,8 @@ export interface ChangeStreamOptions extends Pick<
   readonly signal: AbortSignal;
 }
 
-/** How far back a stream resumes, or looks for recent changes. */
-const REPLAY_REVISIONS_MAX = 5000;
+const RESUME_REVISIONS_MAX = 5000;
+const RECENT_REVISIONS = 2000;
 const BATCH_CHANGES_MAX = 100;
 const BATCH_INTERVAL_MS = 250;
 const HEARTBEAT_MS = 5000;
@@ -47,11 +47,10 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
 
   constructor(options: ChangeStreamOptions) {
     const { after = -1, recent, range } = options;
-    const oldest = Math.max(range.compacted, range.current - REPLAY_REVISIONS_MAX);
+    const back = (count: number): number => Math.max(range.compacted, range.current - count);
     this.#options = options;
-    this.#isResumed = after >= oldest && after <= range.current;
-    if (this.#isResumed) this.#revision = after;
-    else this.#revision = recent === 0 ? range.current : oldest;
+    this.#isResumed = after >= back(RESUME_REVISIONS_MAX) && after <= range.current;
+    this.#revision = this.#isResumed ? after : back(recent === 0 ? 0 : RECENT_REVISIONS);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ChangeLine> {

@@ -1,13 +1,16 @@
 /** What needs a fake clock or a special server. `testing/control` tests the routes end to end. */
 import t from 'tap';
+import { BoundedQueue } from '../../../base/async/bounded-queue';
 import { ciphers } from '../../../base/node';
 import { ManualClock } from '../../../base/testing/manual-clock';
+import { storeError, type KvWatch, type Revision, type WatchBatch } from '../../../store';
 import { requestInfoOf, type RequestContext } from '../../http';
 import { Encryption, parseEncryptionConfig } from '../../storage';
 import { startTestApi } from '../../testing/test-api';
 import { ClusterMonitor } from './cluster-monitor';
 import type { Member } from './contract';
 import { writerEntry } from './field-manager';
+import { consume } from './revisions';
 import { WriteStats } from './write-stats';
 import { yamlDiff } from './yaml-diff';
 
@@ -86,4 +89,21 @@ t.test('the cluster report has writes per second and the elections it saw', asyn
   const later = await monitor.report();
   t.same(later.elections, [], 'an election between distant polls has no known time');
   t.equal(later.writes.filter(({ succeeded }) => succeeded === 0).length, 300);
+});
+
+t.test('a replay outlasts the timeout of its progress request', async (t) => {
+  const batches = new BoundedQueue<WatchBatch>({ capacity: 1 });
+  const revision = 7 as Revision;
+  let requests = 0;
+  const watch: KvWatch = {
+    [Symbol.asyncIterator]: () => batches[Symbol.asyncIterator](),
+    close: () => batches.end(),
+    requestProgress: () => {
+      if (++requests < 3) return Promise.reject(storeError('STORE_TIMEOUT', 'still replaying'));
+      batches.push({ kind: 'progress', revision });
+      return Promise.resolve(revision);
+    },
+  };
+  await consume(watch, (batch) => batch.revision < revision);
+  t.equal(requests, 3);
 });

@@ -53,10 +53,18 @@ export async function consume(
   const read = async (): Promise<void> => {
     for await (const batch of watch) if (!onBatch(batch)) return;
   };
+  let isOpen = true;
+  // The request times out while a long replay is ahead of it.
+  const awaitProgress = (): Promise<unknown> =>
+    watch.requestProgress().catch((error: unknown) => {
+      if (isOpen && hasCode(error, 'STORE_TIMEOUT')) return awaitProgress();
+      throw error;
+    });
   const reading = read();
   try {
-    await Promise.race([reading, watch.requestProgress().then(() => reading)]);
+    await Promise.race([reading, awaitProgress().then(() => reading)]);
   } finally {
+    isOpen = false;
     watch.close();
   }
 }
