@@ -370,8 +370,7 @@ export class ObservedCluster implements TapSink {
       this.raft.sent(message);
       this.logs.sent(message);
       this.trace.add(this.#moment(), sender.name, () => sayMessage(message));
-      const { isCrashingAfterVote } = sender;
-      if (!isCrashingAfterVote || message.kind !== 'requestVoteResponse') continue;
+      if (!sender.isCrashingAfterVote || message.kind !== 'requestVoteResponse') continue;
       if (!message.isGranted) continue;
       sender.isCrashingAfterVote = false;
       // The vote leaves, and reaches its candidate.
