@@ -15,6 +15,7 @@ import {
   NAMESPACES,
   namesIn,
   send,
+  watch,
   widget,
   widgetCrd,
   WIDGETS,
@@ -75,6 +76,18 @@ t.test('snapshots share their objects, and stopped forks are freed', async (t) =
     if (grown > 15) throw new Error(`${grown} MB more`);
   });
   t.equal(snapshots.list().length, 50);
+});
+
+t.test('the watch of a removed CRD gets more deletions than the store sends at once', async (t) => {
+  const { api, snapshots } = await start(t);
+  await send(api, 'POST', CRDS, widgetCrd('string'));
+  for (let i = 0; i < 12; i++) await send(api, 'POST', WIDGETS, widget(`w${i}`, 'x'.repeat(1e6)));
+  const read = await watch(api, WIDGETS);
+  await snapshots.reset();
+  t.strictSame(
+    (await read()).map(({ type }) => type),
+    Array(12).fill('DELETED'),
+  );
 });
 
 t.test('the caches have a reset of 12,000 objects when it resolves', async (t) => {

@@ -41,7 +41,7 @@ export async function restore(server: RestoreDependencies, target: State): Promi
     // Deleting a CRD ends its watches for good, so they must have their DELETED events first.
     if (custom.length > 0) {
       await store.write(custom, new Map());
-      await drainCaches(server);
+      await drainCaches(server, prefixes);
     }
     const { deletes, updates, creates } = await plan();
     await store.write(deletes, new Map([...updates, ...creates]));
@@ -62,7 +62,15 @@ function doomedPrefixes(
     });
 }
 
-/** Resolves when every watch cache has queued all events so far for its watchers. */
-async function drainCaches({ storages }: RestoreDependencies): Promise<void> {
-  await Promise.all(storages.readyCaches().map((cache) => cache.list(CONSISTENT_LIST)));
+/** Resolves when the watch caches of these prefixes have queued all events for their watchers. */
+async function drainCaches(
+  { storages, keyPrefix }: RestoreDependencies,
+  prefixes: readonly string[],
+): Promise<void> {
+  const caches = storages
+    .readyCaches()
+    .filter(({ resource: { group, resource } }) =>
+      prefixes.includes(`${keyPrefix}/${group}/${resource}/`),
+    );
+  await Promise.all(caches.map((cache) => cache.list(CONSISTENT_LIST)));
 }
