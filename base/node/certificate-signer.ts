@@ -38,11 +38,11 @@ export function signAuthority(
     issuer: name,
     validity: validityOf(request),
     subjectPublicKeyInfo: keyInfo,
-    extensions: [
+    extensions: new x509.Extensions([
       extension(x509.id_ce_basicConstraints, constraints, { critical: true }),
       extension(x509.id_ce_keyUsage, usage, { critical: true }),
       extension(x509.id_ce_subjectKeyIdentifier, keyIdOf(keyInfo)),
-    ],
+    ]),
   });
 }
 
@@ -67,7 +67,7 @@ export function signLeaf(
     issuer: issuer.subject,
     validity: validityOf(request),
     subjectPublicKeyInfo: keyInfo,
-    extensions: [
+    extensions: new x509.Extensions([
       extension(x509.id_ce_basicConstraints, new x509.BasicConstraints(), { critical: true }),
       extension(x509.id_ce_keyUsage, usage, { critical: true }),
       extension(x509.id_ce_extKeyUsage, purposes),
@@ -77,7 +77,7 @@ export function signLeaf(
         new x509.AuthorityKeyIdentifier({ keyIdentifier }),
       ),
       ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names)]),
-    ],
+    ]),
   });
 }
 
@@ -91,7 +91,6 @@ function signed(key: KeyObject, content: Partial<x509.TBSCertificate>): string {
     // The first byte makes it a positive integer in its shortest form.
     serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
     signature: ECDSA_WITH_SHA256,
-    extensions: new x509.Extensions(content.extensions),
   });
   const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), key);
   const certificate = new x509.Certificate({

@@ -100,7 +100,7 @@ export async function serveApi(
   context: ServiceContext,
   defer: Defer,
 ): Promise<ServedApi> {
-  const { wrapAdmission = (plugins) => plugins } = backend;
+  const { wrapAdmission = (plugins: readonly AdmissionPlugin[]) => plugins } = backend;
   const shared = apiServerOptions(options, backend, context, defer);
   const api = createApiServer({
     ...shared,
