@@ -17,7 +17,8 @@ export interface RaftConfig extends RaftTiming {
   readonly incarnation: number;
   /**
    * The heartbeat interval while the log is idle (R15); no effect unless above `heartbeatTicks`.
-   * `RaftNode` defaults it to 250 ms if its transport reports disconnects.
+   * It needs an election timeout of at least four heartbeats. With that, `RaftNode` defaults it to
+   * 250 ms if its transport reports disconnects.
    */
   readonly quietHeartbeatTicks?: number;
   /** Ask before campaigning (Raft §9.6). Off only in tests. */

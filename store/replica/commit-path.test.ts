@@ -1,5 +1,6 @@
 /** Shortcuts on the way of a write: followers without clients, and clients at the leader. */
 import t from 'tap';
+import { RAFT_UP } from '../../raft';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../kv';
 import { SimReplicas } from '../testing/sim-replicas';
@@ -20,6 +21,26 @@ async function start() {
   };
   return { cluster, simulator, leader, follower, put };
 }
+
+t.test('an election timeout of few heartbeats causes no campaign (R15)', async (t) => {
+  for (const electionTimeoutTicks of [13, 20, 40]) {
+    const raft = { ...RAFT_UP, heartbeatTicks: 10, electionTimeoutTicks };
+    const cluster = new SimReplicas('tight', 3, { raft });
+    const { simulator } = cluster;
+    await cluster.startAll();
+    await simulator.runFor(5_000);
+    const { kv } = cluster.client();
+    let changes = 0;
+    for (const { replica } of cluster.members) replica!.onLeadershipChange(() => (changes += 1));
+    for (let gapMs = 0; gapMs < 400; gapMs += 13) {
+      await simulator.runUntilSettled(
+        kv.optimisticPut(utf8(`k${gapMs}`), utf8('v'), 0 as Revision),
+      );
+      await simulator.runFor(gapMs);
+    }
+    t.equal(changes, 0, `${electionTimeoutTicks} ticks`);
+  }
+});
 
 t.test('a follower applies in batches until it has a client (R16)', async (t) => {
   const { cluster, simulator, leader, follower, put } = await start();
