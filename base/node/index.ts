@@ -28,6 +28,7 @@ export { LineWriter, type LineWriterOptions } from './line-writer';
 export { installNativeCrc32 } from './native-crc32';
 export { lockDirectory, lockName } from './directory-lock';
 export { withFileLock } from './file-lock';
+export { openFilesLimit } from './open-files-limit';
 export { RealClock } from './real-clock';
 export { realCredentials } from './real-credentials';
 export { RealDisk } from './real-disk';

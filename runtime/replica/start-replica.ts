@@ -3,7 +3,13 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import { RealDisk, WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
+import {
+  openFilesLimit,
+  RealDisk,
+  WsNetwork,
+  type TlsIdentity,
+  type WsNetworkOptions,
+} from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
@@ -107,7 +113,12 @@ async function assemble(
     disk,
     network,
     hasDirectClients: () => etcd.isUsed,
-    engines: new LevelHome({ disk, root: directory, onWrite: metrics.onWrite }),
+    engines: new LevelHome({
+      disk,
+      root: directory,
+      onWrite: metrics.onWrite,
+      openFilesLimit: openFilesLimit(),
+    }),
     logger,
   });
   defer(() => replica.close());

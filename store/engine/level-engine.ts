@@ -73,6 +73,8 @@ export interface LevelEngineOptions {
    * says so, which is after the merge that happens to run.
    */
   readonly files?: LevelFiles;
+  /** The process's limit on file descriptors, of which `checkUsedFiles` holds a share. */
+  readonly openFilesLimit?: number;
   /** Called when a batch is written; the function it returns, when that is done. */
   readonly onWrite?: () => () => void;
 }
@@ -150,7 +152,7 @@ class LevelEngine implements KvEngine {
   constructor(database: Database, options: LevelEngineOptions) {
     this.#database = database;
     this.#options = options;
-    this.#guard = options.files && new LevelGuard(options.files);
+    this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
   }
 
   get location(): string {

@@ -232,9 +232,10 @@ t.test('a growing manifest is read incrementally, across its blocks', async (t) 
 
 t.test('open tables are released when descriptors run out, and at close', async (t) => {
   let openFiles = 0;
+  let available = 4;
   const limited = new RealDisk(root);
   limited.open = async (...args) => {
-    if (openFiles === 4) throw Object.assign(new Error('open'), { code: 'EMFILE' });
+    if (openFiles >= available) throw Object.assign(new Error('open'), { code: 'EMFILE' });
     const file = await disk.open(...args);
     const close = file.close.bind(file);
     openFiles += 1;
@@ -248,8 +249,21 @@ t.test('open tables are released when descriptors run out, and at close', async 
   await engine.reclaim({ start: utf8('') });
   await engine.checkUsedFiles(noPause);
   t.equal(openFiles, 2);
+
+  engine.getSync(utf8('a'));
+  available = 2;
+  await t.rejects(engine.checkUsedFiles(noPause), { code: 'EMFILE' });
+  t.equal(openFiles, 1, 'also when connections took the last one');
+  t.ok((await engine.checkUsedFiles(noPause)) > 0, 'the read is checked later');
   await engine.close();
   t.equal(openFiles, 0);
+
+  available = 12;
+  const directory = join(root, 'limited');
+  const again = await openLevelEngine({ directory, files, openFilesLimit: available });
+  await again.checkUsedFiles(noPause);
+  t.equal(openFiles, 3, 'a quarter of a known limit');
+  await again.close();
 });
 
 t.test('the hint of text keys changes no result, whatever the keys are', async (t) => {

@@ -21,16 +21,19 @@ interface KeySpan {
 const SPANS_MAX = 512;
 /** File descriptors for the default quota, at 1 MiB per table. */
 const OPEN_TABLES_MAX = 2048;
+/** The share of the process's descriptors. The WAL and LevelDB fail if they cannot get one. */
+const DESCRIPTOR_SHARE = 0.25;
 
 /** Tracks the use of one open database. */
 export class LevelGuard {
   readonly #files: LevelFiles;
   readonly #manifest = new LevelManifest();
   readonly #open = new Map<number, { readonly table: LevelTable; readonly file: DiskFile }>();
-  #openMax = OPEN_TABLES_MAX;
+  #openMax: number;
   #spans: KeySpan[] = [];
 
-  constructor(files: LevelFiles) {
+  constructor(files: LevelFiles, openFilesLimit = Infinity) {
+    this.#openMax = Math.min(OPEN_TABLES_MAX, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
     this.#files = files;
   }
 
@@ -47,6 +50,20 @@ export class LevelGuard {
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
     const spans = this.#spans;
     this.#spans = [];
+    try {
+      return await this.#check(spans, pause);
+    } catch (error) {
+      // The next call must cover these reads.
+      this.#spans = [...spans, ...this.#spans].slice(0, SPANS_MAX);
+      if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
+      throw error;
+    }
+  }
+
+  async #check(
+    spans: readonly KeySpan[],
+    pause: (bytes: number) => Promise<void>,
+  ): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);
     let bytes = 0;
@@ -73,10 +90,9 @@ export class LevelGuard {
     try {
       this.#open.set(table.number, { table, file: await this.#files.openTable(table) });
     } catch (error) {
-      const code = error instanceof Error && 'code' in error ? error.code : undefined;
       // Connections and LevelDB need descriptors more urgently.
-      if (code === 'EMFILE' || code === 'ENFILE') await this.#limitOpenTables(this.#open.size >> 1);
-      else if (code !== 'ENOENT') throw error;
+      if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
+      else if (codeOf(error) !== 'ENOENT') throw error;
     }
     // The guard may have been closed meanwhile.
     await this.#limitOpenTables(this.#openMax);
@@ -90,6 +106,14 @@ export class LevelGuard {
       await file.close();
     }
   }
+}
+
+function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
+}
+
+function isOutOfDescriptors(error: unknown): boolean {
+  return codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
 }
 
 function overlaps({ first, last }: KeySpan, table: LevelTable): boolean {

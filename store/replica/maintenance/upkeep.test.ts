@@ -114,6 +114,23 @@ t.test('a corrupt table in use ends the member within seconds (S7)', async (t) =
   t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
 });
 
+t.test('a corrupt member that started alone exits once it has a peer (S7)', async (t) => {
+  const cluster = new SimReplicas('grown', 2, {}, { initial: 1 });
+  const { simulator } = cluster;
+  const [first, joiner] = [cluster.members[0]!, cluster.members[1]!];
+  const { memberId, name, address } = joiner;
+  await cluster.start(first);
+  const { kv } = cluster.client([first.address]);
+  await simulator.runUntilSettled(kv.memberAdd({ memberId, name, address }));
+  await cluster.start(joiner);
+  await simulator.runFor(2_000);
+  await simulator.runUntilSettled(kv.memberPromote(memberId));
+  first.engines.current.checkUsedFiles = () =>
+    Promise.reject(storeError('STORE_CORRUPT', 'bad block'));
+  await simulator.runFor(5_100);
+  t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
+});
+
 t.test('a single member with a corrupt table serves only serializable reads (S7)', async (t) => {
   const cluster = new SimReplicas('corrupt and alone', 1);
   const { simulator } = cluster;
