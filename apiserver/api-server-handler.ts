@@ -173,7 +173,7 @@ function nonResourceEndpoints(
   const { kv, clock, serviceAccountTokens: tokens } = options;
   const { types, requestMetrics } = assembly;
   return [
-    healthEndpoint(healthChecks({ ...assembly, kv, clock })),
+    healthEndpoint(healthChecks({ ...assembly, kv, clock, undecodable: options.undecodable })),
     metricsEndpoint(requestMetrics.registry),
     versionEndpoint(types.kubernetesVersion),
     discoveryEndpoint(discovery),

@@ -87,6 +87,11 @@ export interface ApiServerOptions {
   readonly withoutCache?: boolean;
   /** Encrypts what it names before it is stored (K78). */
   readonly encryption?: Encryption;
+  /**
+   * Built-in objects that cannot be decoded fail `/readyz` (K81). With `reject` they also fail
+   * `start`; with `allow` only the requests that read them.
+   */
+  readonly undecodable?: 'reject' | 'allow' | undefined;
   /** Where requests are written down, and which. */
   readonly auditLog?: AuditLog;
 }

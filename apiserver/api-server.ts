@@ -36,6 +36,7 @@ import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
 import { storageMetrics, type StorageMetrics } from './storage';
+import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
 
 export type { ApiServerOptions, ApiServerParts } from './api-server-options';
@@ -119,10 +120,11 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     start: async (address) => {
       background.add(storages.run(running.signal));
       await storages.whenReady();
+      checkDecodable(storages, options);
       for (const loop of loops) background.add(loop(running.signal));
-      const { logger, bootstrap: steps } = options;
+      const { logger, bootstrap: steps, undecodable } = options;
       const toCreate = { steps, loopback, keptObjects: kept, definitions, clock, logger };
-      await bootstrap(toCreate, running.signal);
+      await bootstrap({ ...toCreate, undecodable }, running.signal);
       background.add(controllers.run(address));
       state.isStarted = true;
     },

@@ -16,6 +16,7 @@ import {
   type KeptObject,
   type ResourceDefinition,
 } from './registry';
+import { isDecodeFailure } from './storage';
 
 /** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
 export type BootstrapStep = 'defaults' | 'keptObjects';
@@ -24,6 +25,8 @@ export type BootstrapStep = 'defaults' | 'keptObjects';
 export interface BootstrapParts {
   /** All by default. */
   readonly steps?: readonly BootstrapStep[] | undefined;
+  /** With `allow`, defaults that depend on an undecodable object are skipped. */
+  readonly undecodable?: 'reject' | 'allow' | undefined;
   readonly loopback: Loopback;
   readonly keptObjects: readonly KeptObject[];
   /** All that is built in. */
@@ -59,15 +62,13 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
  * Namespaces first, since everything else may live in one; then all at once, so that a new cluster
  * waits for two writes and not for two hundred.
  */
-async function createDefaults(
-  { loopback, definitions }: BootstrapParts,
-  signal: AbortSignal,
-): Promise<void> {
+async function createDefaults(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
+  const { loopback, definitions } = parts;
   const create = (path: string, objects: readonly KubernetesObject[]): Promise<void> =>
-    createMissing(collection(loopback, path, signal), objects);
+    unlessUndecodable(parts, createMissing(collection(loopback, path, signal), objects));
   await create('/api/v1/namespaces', BOOTSTRAP_NAMESPACES);
   await Promise.all([
-    bootstrapRbac(loopback, signal),
+    unlessUndecodable(parts, bootstrapRbac(loopback, signal)),
     create('/apis/scheduling.k8s.io/v1/priorityclasses', BOOTSTRAP_PRIORITY_CLASSES),
     create(`${FLOW_CONTROL}/prioritylevelconfigurations`, BOOTSTRAP_PRIORITY_LEVELS),
     create(`${FLOW_CONTROL}/flowschemas`, BOOTSTRAP_FLOW_SCHEMAS),
@@ -76,15 +77,23 @@ async function createDefaults(
 }
 
 /** The first namespaces have these before the server is ready; a controller does the rest. */
-async function createKept(
-  { loopback, keptObjects }: BootstrapParts,
-  signal: AbortSignal,
-): Promise<void> {
+async function createKept(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   await Promise.all(
-    keptObjects.flatMap((kept) =>
-      namespacesOf(kept).map((namespace) => keepObject(loopback, kept, namespace, signal)),
+    parts.keptObjects.flatMap((kept) =>
+      namespacesOf(kept).map((namespace) =>
+        unlessUndecodable(parts, keepObject(parts.loopback, kept, namespace, signal)),
+      ),
     ),
   );
+}
+
+async function unlessUndecodable(parts: BootstrapParts, step: Promise<void>): Promise<void> {
+  try {
+    await step;
+  } catch (error) {
+    const isUndecodable = isApiError(error) && isDecodeFailure(error.message);
+    if (!isUndecodable || parts.undecodable !== 'allow') throw error;
+  }
 }
 
 function namespacesOf({ object }: KeptObject): readonly string[] {

@@ -4,7 +4,7 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { ciphers } from '../base/node';
 import { Encryption, parseEncryptionConfig } from './storage';
-import { startTestApi, type TestApi } from './testing/test-api';
+import { startTestApi, TestApi } from './testing/test-api';
 
 const SECRETS = '/api/v1/namespaces/default/secrets';
 const KEYS = { old: Buffer.alloc(32, 1), new: Buffer.alloc(16, 2) };
@@ -149,6 +149,36 @@ t.test(
     t.same(names, ['s'], 'with the key back, all is as before');
   },
 );
+
+t.test('undecodable objects fail a start before it writes, unless allowed (K81)', async (t) => {
+  const all = config('old').replace('secrets', '*.*');
+  const encryption = new Encryption(ciphers, parseEncryptionConfig(all));
+  const source = new TestApi({ encryption });
+  await source.server.start();
+  const { kv, clock } = source;
+  await source.close();
+  const pod = JSON.stringify({ metadata: { name: 'p', namespace: 'default' } });
+  await kv.commit([
+    { key: utf8('/registry/pods/default/p'), value: utf8(pod) },
+    { key: utf8('/registry/secrets/default/s'), value: utf8('not JSON') },
+  ]);
+  const revision = await kv.currentRevision();
+  for (const [options, message] of [
+    [{}, /\(namespaces: \d.*\.\.\.\), such as \/registry\/namespaces.* no provider is configured/],
+    [{ encryption }, /\(pods: 1, secrets: 1\), such as \/registry\/pods\/default\/p/],
+  ] as const) {
+    const strict = new TestApi({ ...options, undecodable: 'reject' }, clock, kv);
+    await t.rejects(strict.server.start(), message);
+    await strict.close();
+  }
+  const api = new TestApi({ undecodable: 'allow' }, clock, kv);
+  t.teardown(() => api.close());
+  await api.server.start();
+  t.equal((await api.get('/readyz')).status, 200);
+  t.equal((await api.get('/api/v1/pods')).json.items.length, 1);
+  t.equal((await api.get(SECRETS)).status, 500, 'a list never omits an object');
+  t.equal(await kv.currentRevision(), revision, 'no encrypted default is overwritten');
+});
 
 t.test('keys are exchanged on two servers, one after the other, unseen (K78)', async (t) => {
   const open = async (options = {}): Promise<{ api: TestApi; encryption: Encryption }> => {

@@ -2,12 +2,14 @@
 import { delay, type Clock } from '../base/ports/clock';
 import { utf8 } from '../base/encoding/bytes';
 import type { Kv } from '../store/index';
+import type { ApiServerOptions } from './api-server-options';
 import type { HealthCheck } from './http';
 import type { Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
+import { isDecodeFailure } from './storage';
 
 /** What is asked. */
-export interface HealthParts {
+export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
   readonly kv: Kv;
   readonly clock: Clock;
   readonly storages: Storages;
@@ -31,7 +33,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
     {
       name: 'informer-sync',
       paths: ['readyz'],
-      check: () => Promise.resolve(cacheProblem(parts.storages)),
+      check: () => Promise.resolve(cacheProblem(parts)),
     },
     {
       name: 'poststarthook/bootstrap',
@@ -64,11 +66,12 @@ export async function storeProblem({
 }
 
 /** K21, K81: every cache is filled and every key of it could be decoded. */
-function cacheProblem(storages: Storages): string | undefined {
+function cacheProblem({ storages, undecodable }: HealthParts): string | undefined {
   for (const storage of storages.all()) {
     if (!storage.isReady()) return `the cache of ${storage.resource.resource} is not ready`;
     const problem = storage.problem();
-    if (problem !== undefined) return problem;
+    if (problem === undefined) continue;
+    if (undecodable !== 'allow' || !isDecodeFailure(problem)) return problem;
   }
   return undefined;
 }

@@ -57,6 +57,8 @@ export interface ApiFeatureOptions {
   readonly controllers?: readonly string[];
   /** Serves the fault routes of `/keelson/v1/`. An in-memory server always does. */
   readonly enableFaults?: boolean;
+  /** Starts and is ready although stored objects cannot be decoded. Reads of those fail. */
+  readonly allowUndecodable?: boolean;
   /** A CIDR, or two with a comma for dual stack. */
   readonly serviceClusterIpRange?: string;
   /** Where the Services of webhooks and APIServices run, each as `NAMESPACE/NAME=HOST:PORT`. */

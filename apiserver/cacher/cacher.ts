@@ -41,7 +41,7 @@ import { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
 import { Reflector } from './reflector';
-import { WatchCache } from './watch-cache';
+import { WatchCache, type DecodeFailure } from './watch-cache';
 import { WatchStreams } from './watch-streams';
 
 /** What a cacher is made of. */
@@ -112,6 +112,11 @@ export class Cacher implements Storage {
   problem(): string | undefined {
     if (this.#reflector.isStale) return `the watch of ${this.resource.resource} has stalled`;
     return this.#cache.problem();
+  }
+
+  /** The values that cannot be decoded (K81). */
+  undecodable(): readonly DecodeFailure[] {
+    return this.#cache.undecodable();
   }
 
   /** Forgets all history, so that every watch from an older revision gets 410 (K14). */

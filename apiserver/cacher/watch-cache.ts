@@ -34,6 +34,12 @@ interface Undecodable {
   readonly error: ApiError;
 }
 
+/** The storage key of a value that cannot be decoded, and why. */
+export interface DecodeFailure {
+  readonly key: string;
+  readonly reason: string;
+}
+
 /** What became of a batch: changes for the watchers, and values that could not be decoded. */
 export interface Processed {
   readonly events: readonly ChangeEvent[];
@@ -83,6 +89,13 @@ export class WatchCache {
   problem(): string | undefined {
     for (const { error } of this.#undecodable.values()) return error.message;
     return undefined;
+  }
+
+  undecodable(): readonly DecodeFailure[] {
+    return [...this.#undecodable].map(([path, { error }]) => ({
+      key: this.#resource.keys.nameOf(path),
+      reason: (error.cause instanceof Error ? error.cause : error).message,
+    }));
   }
 
   /** Whether something that could not be decoded could be now: the key it needs is back. */

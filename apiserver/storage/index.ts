@@ -14,7 +14,7 @@ export { translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { Encryption, type Sealer, type SealKey } from './encryption';
 export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';
-export { decodePair, type KvResource, type KvStorageOptions } from './kv-resource';
+export { decodePair, isDecodeFailure, type KvResource, type KvStorageOptions } from './kv-resource';
 export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
 export {

@@ -49,9 +49,16 @@ export function kvResource(options: KvStorageOptions): KvResource {
   return { ...options, transformer, format, keys: new ObjectKeys({ keyPrefix, keySegment }) };
 }
 
+const UNDECODABLE = 'unable to decode the stored value of key';
+
+/** Whether a message is that of {@link corruptValue}, which is all that a response keeps of it. */
+export function isDecodeFailure(message: string): boolean {
+  return message.includes(UNDECODABLE);
+}
+
 /** The 500 of an undecodable value, naming its key (K81). */
 export function corruptValue(resource: KvResource, path: string, cause: unknown): ApiError {
-  const message = `unable to decode the stored value of key ${resource.keys.nameOf(path)}`;
+  const message = `${UNDECODABLE} ${resource.keys.nameOf(path)}`;
   return internalError(message, cause);
 }
 

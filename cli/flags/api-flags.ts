@@ -37,6 +37,10 @@ export function apiFeatureOptions(): readonly Option[] {
     ).argParser(commaList),
     new Option('--enable-faults', 'allow `keelson fault`; for test clusters only'),
     new Option(
+      '--allow-undecodable',
+      'start although some stored objects cannot be decrypted or decoded; reads of those fail',
+    ),
+    new Option(
       '--service-cluster-ip-range <cidr>',
       'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',
     ),

@@ -22,6 +22,8 @@ import {
 } from '../../apiserver/auth';
 import { selectControllers } from '../../apiserver/controllers';
 import { ApiHttpServer } from '../../apiserver/http';
+import { isDecodeFailure } from '../../apiserver/storage';
+import { UndecodableObjectsError } from '../../apiserver/undecodable';
 import { CommandError } from '../../base/failure';
 import {
   formatAddress,
@@ -123,13 +125,14 @@ export async function serveApi(
   return { api, http, address };
 }
 
-/** A default object that cannot be decoded is usually a matter of encryption keys, not a bug. */
+/** Without a watch cache, only the bootstrap notices an undecodable object. */
 function explainStartFailure(error: unknown): never {
-  if (!(error instanceof Error && error.message.includes('unable to decode the stored value')))
-    throw error;
+  if (!(error instanceof Error)) throw error;
+  if (!(error instanceof UndecodableObjectsError) && !isDecodeFailure(error.message)) throw error;
   throw new CommandError(
-    `${error.message}. Check that --encryption-provider-config has the key that encrypted it, or ` +
-      'the identity provider if it is not encrypted.',
+    `${error.message}. Check that --encryption-provider-config has the key of each encrypted ` +
+      'object, and the identity provider for the others. To serve what can be read, pass ' +
+      '--allow-undecodable.',
   );
 }
 
@@ -181,6 +184,7 @@ function apiServerOptions(
     frontProxy: openFrontProxy(options, frontProxy, certificates),
     emptyNamespaces: options.emptyNamespaces,
     control: { faults: options.enableFaults },
+    undecodable: options.allowUndecodable === true ? 'allow' : 'reject',
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),

@@ -32,6 +32,7 @@ export function apiFeatureArguments(options: ApiFeatureOptions): string[] {
     ...flag('--disable-admission-plugins', options.disableAdmissionPlugins?.join(',')),
     ...flag('--controllers', options.controllers?.join(',')),
     ...(options.enableFaults === true ? ['--enable-faults'] : []),
+    ...(options.allowUndecodable === true ? ['--allow-undecodable'] : []),
     ...flag('--service-cluster-ip-range', options.serviceClusterIpRange),
     ...flag('--service-address', options.serviceAddress?.join(',')),
   ];
