@@ -8,8 +8,10 @@ import { utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
+import { verifyMember } from '../../store/backup/verify';
 import { renewCertificates } from '../admin/certificates';
 import { addMember, listMembers, moveMember, promoteMember } from '../admin/members';
+import { withStoppedMember } from '../admin/offline-member';
 import { restoreCluster } from '../admin/restore';
 import { saveSnapshot } from '../admin/snapshot';
 import { resolveAdvertised } from '../apiserver/advertised';
@@ -194,6 +196,8 @@ t.test('the bundles of a moved and of a restored member', async (t) => {
 
   const flags = { ...options, dataDir: join(dataDir, 'restored'), replicas: 1, bumpRevision: 1 };
   const { root } = await restoreCluster(backup, flags);
+  const unstarted = join(bundleDirectory(root, 'a'), 'a');
+  await t.resolves(withStoppedMember(unstarted, 'verify', verifyMember));
   const logIds = new Set<string>();
   for (const copy of [join(root, 'first'), join(root, 'second')]) {
     cpSync(bundleDirectory(root, 'a'), copy, { recursive: true });

@@ -4,6 +4,7 @@ import { CommandError } from '../../base/failure';
 import { inspectLog, type LogReport } from '../../raft';
 import { isStoreError } from '..';
 import { META_KEYS } from '../mvcc';
+import { isLogDeferred } from '../replica';
 import { SnapshotCheck, StateStore } from '../state';
 import type { OfflineMember } from './offline-member';
 import type { OnProgress } from './progress';
@@ -33,7 +34,7 @@ export async function verifyMember(
     throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
   }
   const state = await verifyState(member, onProgress);
-  checkBothFit(log, state);
+  if (!(await isLogDeferred(member.disk, state.index))) checkBothFit(log, state);
   return { revision: state.revision, keys: state.keys, lastIndex: log.log.lastIndex() };
 }
 

@@ -4,4 +4,4 @@ export { openLocalStore, type LocalStore, type LocalStoreOptions } from './local
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from './replica-options';
-export { deferLog } from './recovery/deferred-log';
+export { deferLog, isLogDeferred } from './recovery/deferred-log';

@@ -15,13 +15,18 @@ export function deferLog(disk: Disk): Promise<void> {
   return disk.replaceFile(MARKER, new Uint8Array());
 }
 
+/** Whether a state is restored and has never run, so that it may lack a log. */
+export async function isLogDeferred(disk: Disk, appliedIndex: number): Promise<boolean> {
+  return appliedIndex === RESTORED_INDEX && (await disk.readFile(MARKER)) !== undefined;
+}
+
 /** Creates the log if it was deferred. Can be repeated after a crash at any point. */
 export async function createDeferredLog(
   options: Parameters<typeof createLog>[0],
   applied: SnapshotMeta,
 ): Promise<void> {
   const { disk, directory } = options;
-  if (applied.index !== RESTORED_INDEX || (await disk.readFile(MARKER)) === undefined) return;
+  if (!(await isLogDeferred(disk, applied.index))) return;
   await disk.makeDirectory(directory);
   const log = await readLogExtent(options);
   if (log === undefined || log.lastIndex === 0) await createLog(options, applied);
