@@ -117,13 +117,14 @@ async function probe(cluster: ApiCluster, endMs: number): Promise<readonly numbe
 }
 
 async function readChanges(control: ControlClient, endMs: number): Promise<string> {
-  let [shown, skipped] = [0, 0];
+  let [shown, skipped, gaps] = [0, 0, 0];
   for await (const line of control.stream<ChangeLine>('changes')) {
-    if (line.type === 'SKIPPED') skipped += line.count ?? 0;
+    if (line.type === 'SKIPPED' && line.reason === 'expired') gaps += 1;
+    else if (line.type === 'SKIPPED') skipped += line.count ?? 0;
     else if (line.type !== 'PROGRESS') shown += 1;
     if (performance.now() >= endMs) break;
   }
-  return `${shown} changes shown, ${skipped} skipped`;
+  return `${shown} changes shown, ${skipped} skipped, ${gaps} uncounted gaps`;
 }
 
 async function browse(control: ControlClient, endMs: number): Promise<string> {

@@ -133,6 +133,9 @@ t.test('with --persistent, data survives a restart of both on a new port', { ski
   const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
   await Promise.all([start.etcd(url), start.apiServer(`--etcd-servers=${url}`)]);
   t.equal(await send('GET', `${DEFAULT}/configmaps/a`), 200);
+  for (const route of ['cluster', 'history?resource=cm&name=a', 'object?resource=cm&name=a']) {
+    t.equal(await send('GET', `/keelson/v1/${route}`), 200);
+  }
 });
 
 t.test('the folder links kubectl, and real binaries are never overwritten', (t) => {

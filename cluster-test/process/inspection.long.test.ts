@@ -80,6 +80,8 @@ t.test('a flood is accounted for, and does not hide an old deletion', async (t) 
   };
   for (let first = 0; first < total; first += 500) {
     await Promise.all(Array.from({ length: 500 }, (_, i) => put(`m${first + i}`)));
+    // Keeps pace with the API server: a stream that falls behind the store cannot count.
+    await send(cluster, 'GET', CONFIG_MAPS);
   }
   const last = await store.currentRevision();
   let accounted = 0;

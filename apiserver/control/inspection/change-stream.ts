@@ -2,9 +2,10 @@
  * One client's stream of changes. A store watch fills a bounded backlog at the store's pace, and
  * the client drains it at a limited rate, so neither a slow nor a fast reader burdens the server.
  */
+import { childSignal } from '../../../base/async/child-signal';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
-import type { Revision, WatchBatch, WatchEvent } from '../../../store/index';
+import type { KvWatch, Revision, WatchBatch, WatchEvent } from '../../../store/index';
 import { translated } from '../../storage';
 import { Condition } from '../condition';
 import type { ControlDependencies } from '../dependencies';
@@ -34,6 +35,8 @@ const RECENT_REVISIONS = 2000;
 const BATCH_CHANGES_MAX = 100;
 const BATCH_INTERVAL_MS = 250;
 const HEARTBEAT_MS = 5000;
+const LAG_CHECK_MS = 2000;
+const LAG_REVISIONS_MAX = 2000;
 
 /** Iterate once. Nothing runs before that. */
 export class ChangeStream implements AsyncIterable<ChangeLine> {
@@ -43,6 +46,8 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
   readonly #isResumed: boolean;
   /** All changes up to this revision have entered the backlog. */
   #revision: number;
+  /** Revisions were passed over, and the client has not been told yet. */
+  #hasGap: boolean;
   #hasEnded = false;
 
   constructor(options: ChangeStreamOptions) {
@@ -50,14 +55,19 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
     const back = (count: number): number => Math.max(range.compacted, range.current - count);
     this.#options = options;
     this.#isResumed = after >= back(RESUME_REVISIONS_MAX) && after <= range.current;
+    this.#hasGap = options.after !== undefined && !this.#isResumed;
     this.#revision = this.#isResumed ? after : back(recent === 0 ? 0 : RECENT_REVISIONS);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ChangeLine> {
-    const { clock, signal, range, after, recent } = this.#options;
+    const { clock, signal, range, recent } = this.#options;
     const watching = this.#watch();
+    const end = (): void => {
+      this.#hasEnded = true;
+      this.#changed.notify();
+    };
+    watching.then(end, end);
     await this.#changed.until(() => this.#hasEnded || this.#revision >= range.current, signal);
-    if (after !== undefined && !this.#isResumed) yield { type: 'SKIPPED', reason: 'expired' };
     const hasNews = (): boolean => this.#hasEnded || this.#backlog.oldestRevision !== undefined;
     let size = Math.max(recent, BATCH_CHANGES_MAX);
     while (!this.#hasEnded && !signal.aborted) {
@@ -73,27 +83,52 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
     const { dropped, changes } = this.#backlog.take(size);
     const unsent = this.#backlog.oldestRevision;
     const revision = unsent === undefined ? this.#revision : unsent - 1;
+    if (this.#hasGap) {
+      this.#hasGap = false;
+      yield { type: 'SKIPPED', reason: 'expired' };
+    }
     if (dropped > 0) yield { type: 'SKIPPED', reason: 'overflow', count: dropped };
     for (const change of changes) yield lineOf(change);
     yield { type: 'PROGRESS', revision };
   }
 
-  #watch(): Promise<void> {
-    const { kv, keyPrefix, signal } = this.#options;
+  /**
+   * Jumps to the present when the watch falls behind. The store replays for its oldest watcher
+   * first, so on an overloaded server a lagging stream would starve the watch caches.
+   */
+  async #watch(): Promise<void> {
+    const { kv, keyPrefix } = this.#options;
     const start = utf8(`${keyPrefix}/`);
-    const options = { startRevision: (this.#revision + 1) as Revision, fragments: true, signal };
-    const watch = kv.watch({ start, end: prefixRangeEnd(start) }, options);
-    const watching = consume(watch, (batch) => {
-      this.#receive(batch);
-      this.#changed.notify();
-      return true;
-    });
-    const end = (): void => {
-      this.#hasEnded = true;
-      this.#changed.notify();
-    };
-    watching.then(end, end);
-    return watching;
+    for (;;) {
+      const { signal, end } = childSignal(this.#options.signal);
+      const options = { startRevision: (this.#revision + 1) as Revision, fragments: true, signal };
+      const watch = kv.watch({ start, end: prefixRangeEnd(start) }, options);
+      const reading = consume(watch, (batch) => {
+        if (!signal.aborted) this.#receive(batch);
+        this.#changed.notify();
+        return true;
+      });
+      const present = await Promise.race([reading, this.#whenBehind(watch, signal)]).finally(end);
+      if (typeof present !== 'number') return;
+      this.#backlog.keepNewest(0);
+      this.#revision = Math.max(this.#revision, present);
+      this.#hasGap = true;
+    }
+  }
+
+  /** Resolves with the store's revision, or with undefined when the signal aborts. */
+  async #whenBehind(watch: KvWatch, signal: AbortSignal): Promise<number | undefined> {
+    const { kv, clock } = this.#options;
+    for (let previous = 0; ;) {
+      await delay(clock, LAG_CHECK_MS, signal);
+      if (signal.aborted) return undefined;
+      // An unavailable store accepts no writes to fall behind on.
+      const current = await kv.currentRevision().catch(() => previous);
+      if (previous - this.#revision > LAG_REVISIONS_MAX) return current;
+      // Moves the watch past writes outside the key prefix. The next check shows a failure.
+      watch.requestProgress().catch(() => undefined);
+      previous = current;
+    }
   }
 
   #receive(batch: WatchBatch): void {

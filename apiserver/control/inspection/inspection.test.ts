@@ -1,4 +1,5 @@
 /** What needs a fake clock or a special server. `testing/control` tests the routes end to end. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { BoundedQueue } from '../../../base/async/bounded-queue';
 import { ciphers } from '../../../base/node';
@@ -7,6 +8,7 @@ import { storeError, type KvWatch, type Revision, type WatchBatch } from '../../
 import { requestInfoOf, type RequestContext } from '../../http';
 import { Encryption, parseEncryptionConfig } from '../../storage';
 import { startTestApi } from '../../testing/test-api';
+import { ChangeStream, type ChangeStreamOptions } from './change-stream';
 import { ClusterMonitor } from './cluster-monitor';
 import type { Member } from './contract';
 import { writerEntry } from './field-manager';
@@ -106,4 +108,31 @@ t.test('a replay outlasts the timeout of its progress request', async (t) => {
   };
   await consume(watch, (batch) => batch.revision < revision);
   t.equal(requests, 3);
+});
+
+t.test('a stream that falls behind the store jumps to the present, and says so', async (t) => {
+  const clock = new ManualClock();
+  const watches: { startRevision: number; signal: AbortSignal }[] = [];
+  const never = () => new Promise(() => undefined);
+  const kv = {
+    currentRevision: () => Promise.resolve(9000),
+    watch: (_: unknown, options: (typeof watches)[0]) => {
+      watches.push(options);
+      return { requestProgress: never, [Symbol.asyncIterator]: () => ({ next: never }) };
+    },
+  };
+  const range = { compacted: 0, current: 10 };
+  const options = { kv, clock, range, recent: 0, signal: new AbortController().signal };
+  const lines = new ChangeStream(options as unknown as ChangeStreamOptions)[Symbol.asyncIterator]();
+  t.same((await lines.next()).value, { type: 'PROGRESS', revision: 10 });
+  const gap = lines.next();
+  for (let second = 0; second < 10; second++) {
+    await nextTurn();
+    clock.advance(1000);
+  }
+  t.same((await gap).value, { type: 'SKIPPED', reason: 'expired' });
+  t.same(
+    watches.map(({ startRevision, signal }) => `${startRevision} ${String(signal.aborted)}`),
+    ['11 true', '9001 false'],
+  );
 });
