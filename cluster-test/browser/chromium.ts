@@ -1,0 +1,66 @@
+/** Drives the Chromium on PATH. */
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
+import type { Test } from 'tap';
+
+const executablePath = (process.env['PATH'] ?? '')
+  .split(delimiter)
+  .flatMap((folder) => [join(folder, 'chromium'), join(folder, 'chromium-browser')])
+  .find((path) => existsSync(path));
+
+/** The reason to skip a browser test, or false. */
+export const missingChromium = executablePath === undefined && 'not on PATH: chromium';
+
+/** Starts a headless browser that can reach only loopback, until the test ends. */
+export async function launchChromium(t: Test): Promise<Browser> {
+  if (executablePath === undefined) throw new Error('chromium is not on PATH');
+  const browser = await chromium.launch({
+    executablePath,
+    args: [
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-proxy-server',
+      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+    ],
+  });
+  t.teardown(() => browser.close());
+  return browser;
+}
+
+/** A tab, and its uncaught errors, CSP violations and requests to other origins. */
+export interface WatchedPage {
+  readonly page: Page;
+  readonly problems: readonly string[];
+}
+
+/** Opens a link in a fresh profile. */
+export async function openPage(browser: Browser, link: string): Promise<WatchedPage> {
+  const page = await browser.newPage();
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(String(error.stack)));
+  page.on('console', (message) => {
+    if (/Content.Security.Policy/.test(message.text())) problems.push(message.text());
+  });
+  page.on('request', (request) => {
+    if (new URL(request.url()).origin !== new URL(link).origin) problems.push(request.url());
+  });
+  await page.goto(link);
+  return { page, problems };
+}
+
+/** Follows a link within the page, such as `#/cluster`. */
+export async function visit(page: Page, hash: string): Promise<void> {
+  await page.goto(new URL(hash, page.url()).href);
+}
+
+/** Asserts that an element becomes visible. A failure reports the text of the page. */
+export async function sees(t: Test, locator: Locator): Promise<void> {
+  try {
+    await locator.first().waitFor();
+  } catch (cause) {
+    const text = await locator.page().locator('body').innerText();
+    throw new Error(`${locator.toString()} did not appear in:\n${text.slice(0, 2000)}`, { cause });
+  }
+  t.pass(locator.toString());
+}
