@@ -81,6 +81,7 @@ t.test('a diff shows the path to a change and names its list item', (t) => {
     words.filter(({ isChanged }) => isChanged).map(({ text }) => text),
     ['1', '2'],
   );
+  t.same(diff({ a: { x: 1 }, b: 2 }, { a: { x: 1, z: 3 } }), [' a:', '-b: 2', '+  z: 3']);
   const script = (last: string) => ({ run: `a\n\n${last}\n` });
   t.same(diff(script('b'), script('c')), [' run: |', '-  b', '+  c']);
   t.end();

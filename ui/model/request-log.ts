@@ -62,7 +62,11 @@ export function resourceOf({ resource, group }: RequestSubject): string {
 export function targetOf(subject: RequestSubject): string {
   if (subject.resource === '') return subject.path;
   const resource = [resourceOf(subject), subject.subresource].filter(Boolean).join('/');
-  return `${resource} ${qualifiedName(subject)}`.trim();
+  const { name } = subject;
+  // A request for a Namespace has its name in both fields.
+  const namespace = resourceOf(subject) === 'namespaces' ? '' : subject.namespace;
+  if (name !== '') return `${resource} ${qualifiedName({ namespace, name })}`;
+  return namespace === '' ? resource : `${resource} in ${namespace}`;
 }
 
 function hasOutcome({ failure }: LoggedRequest, outcome: string): boolean {

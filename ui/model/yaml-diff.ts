@@ -46,6 +46,13 @@ interface Ancestor {
 
 /** The changed lines, their parent keys, and the `name` or `type` of the list items they are in. */
 export function changedPaths(lines: readonly DiffLine[]): DiffLine[] {
+  const before = lines.filter(({ kind }) => kind !== 'added');
+  const after = lines.filter(({ kind }) => kind !== 'removed');
+  const kept = new Set([before, after].flatMap(changedPathsOfSide));
+  return lines.filter((line) => kept.has(line));
+}
+
+function changedPathsOfSide(lines: readonly DiffLine[]): DiffLine[] {
   const affected = new Set<Ancestor>();
   let path: Ancestor[] = [];
   for (const line of lines) {
@@ -57,8 +64,7 @@ export function changedPaths(lines: readonly DiffLine[]): DiffLine[] {
     path.push({ indent, lines: [line], isListItem: line.text.startsWith('- ', indent) });
     if (line.kind !== 'same') for (const ancestor of path) affected.add(ancestor);
   }
-  const kept = new Set([...affected].flatMap((ancestor) => ancestor.lines));
-  return lines.filter((line) => kept.has(line));
+  return [...affected].flatMap((ancestor) => ancestor.lines);
 }
 
 /** Splits a line by the words in which it differs from its counterpart. */

@@ -24,8 +24,8 @@ const TITLES: Readonly<Record<View, string>> = {
 export function App(): VNode {
   const route = useRoute();
   const { url, servers = [] } = usePoll('session', {}, 10_000).value ?? {};
-  // Polled in every view: it is the heartbeat, and the server notices elections only when asked.
-  const cluster = usePoll('cluster', { server: route.server }, 1000);
+  // Always polled: it is the heartbeat, and the server notices elections only when asked.
+  const cluster = usePoll('cluster', { server: route.server }, 1000, { runsHidden: true });
   const problem = clusterProblem(cluster.value?.members ?? []);
   const isPerServer = route.view === 'requests' || route.view === 'cluster';
   const connection = cluster.error ? 'Disconnected' : cluster.value ? 'Connected' : 'Connecting';

@@ -61,7 +61,7 @@ function ChangeFilters({ route }: RouteProps): VNode {
         route={route}
         name="resource"
         label="Kinds"
-        placeholder="Kinds: deploy, cm"
+
         suggestions={resources?.map(({ resource }) => resource)}
       />
       <Filter
@@ -70,7 +70,7 @@ function ChangeFilters({ route }: RouteProps): VNode {
         label="Namespace"
         suggestions={namespaces?.map(({ name }) => name)}
       />
-      <Filter route={route} name="labels" label="Labels" placeholder="Labels: app=web" />
+      <Filter route={route} name="labels" label="Label selector" />
       <Toggle route={route} name="leases" label="Leases" hint="Include Lease renewals" />
     </>
   );

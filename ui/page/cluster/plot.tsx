@@ -71,6 +71,9 @@ function optionsOf(spec: PlotSpec, width: number, report: () => ClusterReport): 
     height: HEIGHT,
     ms: 1,
     cursor: { y: false, drag: { x: false }, sync: { key: 'writes' } },
+    legend: {
+      markers: { stroke: (_, index) => `var(${spec.series[index - 1]?.color ?? '--text'})` },
+    },
     scales: {
       x: { range: timeRange },
       y: { range: (_plot, _min, max) => [0, Math.max(max * 1.15, 5)] },

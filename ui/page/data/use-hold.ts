@@ -27,6 +27,8 @@ export function useHold(key: string): Hold {
   const [isPointing, setPointing] = useState(false);
   const resume = (): void => {
     pane.current?.scrollTo(0, 0);
+    // A row that kept the focus would pause again when the window is next activated.
+    pane.current?.querySelector<HTMLElement>(':focus')?.blur();
     setRequested(false);
     setScrolled(false);
     setPointing(false);

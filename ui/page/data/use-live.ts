@@ -12,17 +12,27 @@ export interface Live<T> {
 /** One poll or one connection. */
 export type Source<T> = (previous: Live<T>, signal: AbortSignal) => AsyncIterable<T>;
 
+interface LiveOptions {
+  /** Continues in a hidden tab. */
+  readonly runsHidden?: boolean;
+}
+
 const RETRY_MS = 1000;
 
 /** Reruns `source` after `intervalMs`, which may be infinite. A new `key` starts from nothing. */
-export function useLive<T>(key: string, intervalMs: number, source: Source<T>): Live<T> {
+export function useLive<T>(
+  key: string,
+  intervalMs: number,
+  source: Source<T>,
+  { runsHidden = false }: LiveOptions = {},
+): Live<T> {
   const [state, setState] = useState<{ key: string; live: Live<T> }>({ key, live: {} });
   const current = state.key === key ? state.live : {};
-  const isVisible = useIsVisible();
+  const isActive = useIsVisible() || runsHidden;
 
   useEffect(() => {
     // A browser has six connections per host, which the streams of hidden tabs would use up.
-    if (!isVisible) return undefined;
+    if (!isActive) return undefined;
     const stop = new AbortController();
     let timer: number | undefined;
     let live = current;
@@ -45,7 +55,7 @@ export function useLive<T>(key: string, intervalMs: number, source: Source<T>): 
       stop.abort();
       clearTimeout(timer);
     };
-  }, [key, intervalMs, isVisible]);
+  }, [key, intervalMs, isActive]);
 
   return current;
 }
@@ -55,14 +65,12 @@ export function usePoll<R extends RouteName>(
   route: R,
   query: Query<R>,
   intervalMs: number,
+  options?: LiveOptions,
 ): Live<Result<R>> {
-  return useLive<Result<R>>(
-    JSON.stringify([route, query]),
-    intervalMs,
-    async function* (_, signal) {
-      yield await get(route, query, signal);
-    },
-  );
+  const source: Source<Result<R>> = async function* (_previous, signal) {
+    yield await get(route, query, signal);
+  };
+  return useLive(JSON.stringify([route, query]), intervalMs, source, options);
 }
 
 function useIsVisible(): boolean {

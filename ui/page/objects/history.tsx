@@ -18,7 +18,7 @@ interface HistoryProps extends RouteProps {
   readonly reveal: boolean;
 }
 
-/** Follows the newest change until a revision is selected. */
+/** Follows the newest change until a revision is selected or the diff is clicked. */
 export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }): VNode {
   const { resource, namespace, name } = route;
   const before = parseRevision(route.before);
@@ -117,8 +117,9 @@ function Comparison({ route, reveal, range }: HistoryProps & { range: RevisionRa
   const pair = live.value;
   const showsBookkeeping = route.bookkeeping !== '';
   const isOneState = range.from === range.to;
+  const pin = (): void => updateRoute({ to: String(range.to) });
   return (
-    <>
+    <section class="comparison" onPointerDown={pin} onFocusIn={pin}>
       <h3>Revision {isOneState ? range.to : `${range.from} → ${range.to}`}</h3>
       <LoadState live={live} />
       {isOneState && pair?.object ? (
@@ -126,6 +127,6 @@ function Comparison({ route, reveal, range }: HistoryProps & { range: RevisionRa
       ) : (
         pair && <Diff pair={pair} showsBookkeeping={showsBookkeeping} />
       )}
-    </>
+    </section>
   );
 }

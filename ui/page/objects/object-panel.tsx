@@ -23,6 +23,7 @@ export function ObjectPanel({ route }: RouteProps): VNode {
   const live = useHeld(usePoll('object', { resource, namespace, name, reveal }, POLL_MS), hold);
   const isAbsent = live.error?.code === 404;
   const detail = isAbsent ? undefined : live.value;
+  const showsHistory = isAbsent || route.tab === 'history';
   const isSecret = resource === 'secrets' || detail?.masked === true || reveal;
   return (
     <>
@@ -32,7 +33,7 @@ export function ObjectPanel({ route }: RouteProps): VNode {
         </a>
         <h2>
           <span class="muted">{live.value?.kind ?? resource}</span>{' '}
-          <bdi>{qualifiedName(route)}</bdi>{' '}
+          <bdi>{qualifiedName(live.value ?? route)}</bdi>{' '}
           {detail?.deletionTimestamp && <span class="badge warn">terminating</span>}
         </h2>
         <p class="muted">
@@ -59,10 +60,14 @@ export function ObjectPanel({ route }: RouteProps): VNode {
         )}
         <PauseControl hold={hold} />
       </div>
-      <div class="pane sections">
+      <div
+        class="pane sections"
+        ref={hold.pane}
+        onScroll={showsHistory ? hold.onScroll : undefined}
+      >
         {!isAbsent && <LoadState live={live} />}
         {detail && <Relations detail={detail} />}
-        {isAbsent || route.tab === 'history' ? (
+        {showsHistory ? (
           <History route={route} reveal={reveal} hold={hold} />
         ) : (
           detail && <Yaml object={detail.object} showsBookkeeping={route.bookkeeping !== ''} />

@@ -67,6 +67,18 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
   );
 }
 
+function Label({ node }: { node: TreeNode }): VNode {
+  const label = labelOf(node);
+  const groupStart = node.type === 'resource' ? label.indexOf('.') : -1;
+  if (groupStart < 0) return <bdi>{label}</bdi>;
+  return (
+    <bdi>
+      {label.slice(0, groupStart)}
+      <span class="muted">{label.slice(groupStart)}</span>
+    </bdi>
+  );
+}
+
 function Branch({ route, node }: RouteProps & { node: TreeNode }): VNode {
   const isLeaf = node.type === 'object';
   const isOpen = isOnPath(node, route);
@@ -85,7 +97,7 @@ function Branch({ route, node }: RouteProps & { node: TreeNode }): VNode {
         aria-expanded={isLeaf ? undefined : isOpen}
         aria-current={isLeaf && isOpen}
       >
-        <bdi>{labelOf(node)}</bdi>
+        <Label node={node} />
         {!isLeaf && <span>{formatCount(node.count)}</span>}
         <span>{formatBytes(node.bytes)}</span>
       </a>

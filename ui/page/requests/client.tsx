@@ -4,9 +4,10 @@ import type { RequestSubject } from '../../../apiserver/control/inspection/contr
 
 /** The user, and the program from the user agent. */
 export function Client({ subject: { user, userAgent } }: { subject: RequestSubject }): VNode {
+  const [program] = userAgent.split(/[/ ]/);
   return (
     <span title={userAgent}>
-      <bdi>{user || 'unauthenticated'}</bdi> <bdi class="muted">{userAgent.split(/[/ ]/)[0]}</bdi>
+      <bdi>{user || 'unauthenticated'}</bdi> <bdi class="muted">{program !== user && program}</bdi>
     </span>
   );
 }
