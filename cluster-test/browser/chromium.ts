@@ -54,13 +54,14 @@ export async function visit(page: Page, hash: string): Promise<void> {
   await page.goto(new URL(hash, page.url()).href);
 }
 
-/** Asserts that an element becomes visible. A failure reports the text of the page. */
+/** Asserts that an element becomes visible. A failure logs the text of the page. */
 export async function sees(t: Test, locator: Locator): Promise<void> {
   try {
-    await locator.first().waitFor();
+    await locator.filter({ visible: true }).first().waitFor();
   } catch (cause) {
     const text = await locator.page().locator('body').innerText();
-    throw new Error(`${locator.toString()} did not appear in:\n${text.slice(0, 2000)}`, { cause });
+    t.comment(text.slice(0, 2000));
+    throw cause;
   }
   t.pass(locator.toString());
 }

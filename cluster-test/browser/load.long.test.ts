@@ -1,12 +1,23 @@
 /** The inspection page with 100,000 objects, and changes as fast as the server takes them. */
+import { once } from 'node:events';
+import { connect, type ClientHttp2Session } from 'node:http2';
 import t from 'tap';
 import { startKeelson } from '../../testing';
-import { CONFIG_MAPS, send } from '../../testing/testing';
+import { CONFIG_MAPS } from '../../testing/testing';
 import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
 
 const OBJECTS = 100_000;
 const WRITERS = 32;
 const CHANGES_PER_ROUND = 10_000;
+
+/** Costs the client far less than `fetch`, which leaves the CPU to the server and the page. */
+async function send(session: ClientHttp2Session, method: string, path: string, body: object) {
+  const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+  const stream = session.request({ ':method': method, ':path': path, 'content-type': type });
+  stream.end(JSON.stringify(body)).resume();
+  const [{ ':status': status }] = (await once(stream, 'response')) as [{ ':status': number }];
+  if (status >= 300) throw new Error(`${method} ${path} returned ${status}`);
+}
 
 async function writeWhile(goesOn: (index: number) => boolean, write: (index: number) => unknown) {
   let next = 0;
@@ -19,9 +30,11 @@ async function writeWhile(goesOn: (index: number) => boolean, write: (index: num
 t.test('the inspection page under load', { skip: missingChromium }, async (t) => {
   const k = await startKeelson();
   t.teardown(() => k.stop());
+  const session = connect(k.url, k.tls);
+  t.teardown(() => session.close());
   await writeWhile(
     (index) => index < OBJECTS,
-    (index) => send(k, 'POST', CONFIG_MAPS, { metadata: { name: `item-${index}` } }),
+    (index) => send(session, 'POST', CONFIG_MAPS, { metadata: { name: `item-${index}` } }),
   );
   const { page, problems } = await openPage(await launchChromium(t), await k.ui());
   await sees(t, page.locator('.change'));
@@ -35,10 +48,13 @@ t.test('the inspection page under load', { skip: missingChromium }, async (t) =>
   };
   let changes = 0;
   const change = (index: number) =>
-    send(k, 'PATCH', `${CONFIG_MAPS}/item-${index % OBJECTS}`, { data: { n: `${changes++}` } });
+    send(session, 'PATCH', `${CONFIG_MAPS}/item-${index % OBJECTS}`, {
+      data: { n: `${changes++}` },
+    });
 
   await t.test('memory stays bounded, and skipped changes are reported', async (t) => {
     const round = () => writeWhile((index) => index < CHANGES_PER_ROUND, change).then(measure);
+    const snapshot = await k.snapshot();
     const first = await round();
     const last = await round();
     const seconds = last.Timestamp - first.Timestamp;
@@ -48,6 +64,8 @@ t.test('the inspection page under load', { skip: missingChromium }, async (t) =>
     const heaps = `heap: ${first.JSHeapUsedSize}, then ${last.JSHeapUsedSize} bytes`;
     t.ok(last.JSHeapUsedSize < first.JSHeapUsedSize + 2e6, heaps);
     t.ok(last.Nodes < 20_000, `${last.Nodes} DOM nodes`);
+    // A burst that overflows the stream however slow the machine is.
+    await k.reset(snapshot);
     await sees(t, page.getByText(/\d skipped/));
   });
 

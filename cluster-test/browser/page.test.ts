@@ -103,6 +103,16 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     }
   });
 
+  await t.test('a 64-bit integer is not rounded', async (t) => {
+    const body = '{"metadata":{"name":"big"},"data":{},"revision":9007199254740993}';
+    await cluster.fetch('/apis/apps/v1/namespaces/default/controllerrevisions', {
+      method: 'POST',
+      body,
+    });
+    await visit(page, '#/objects?resource=controllerrevisions.apps&namespace=default&name=big');
+    await sees(t, having('.yaml', 'revision: 9007199254740993'));
+  });
+
   await t.test('a Secret is masked until it is revealed', async (t) => {
     const values = [btoa('old-password'), btoa('new-password')];
     for (const password of values) {
