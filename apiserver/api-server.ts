@@ -35,7 +35,7 @@ import {
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
-import { storageMetrics, type StorageMetrics } from './storage';
+import { storageMetrics } from './storage';
 import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
 
@@ -71,10 +71,9 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const types = loadTypes(options);
   const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
-  const forStorage = storageMetrics(metrics);
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
-  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, forStorage });
+  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics });
   const loops: Loop[] = [];
   const parts = createParts(options, { metrics, storages, loops });
   const shutdown = new Shutdown(options.clock, limits);
@@ -189,11 +188,11 @@ function openStorages(
     readonly keyPrefix: string;
     readonly definitions: readonly ResourceDefinition[];
     readonly metrics: MetricsRegistry;
-    readonly forStorage: StorageMetrics;
   },
 ): Storages {
   const { clock, logger } = options;
   const { kv, keyPrefix } = facts;
+  const forStorage = storageMetrics(facts.metrics);
   const storages = new Storages(facts.definitions, {
     kv,
     clock,
@@ -202,7 +201,7 @@ function openStorages(
     cacheLimits: options.cacheLimits ?? {},
     withoutCache: options.withoutCache ?? false,
     encryption: options.encryption,
-    metrics: facts.forStorage,
+    metrics: forStorage,
   });
   // K65: the name before Kubernetes 1.34, which dashboards still ask for.
   facts.metrics
@@ -214,7 +213,7 @@ function openStorages(
     .onExpose((gauge) => {
       for (const { resource } of storages.all()) {
         const { group, resource: name } = resource;
-        gauge.set([name], facts.forStorage.objects.value([group, name]));
+        gauge.set([name], forStorage.objects.value([group, name]));
       }
     });
   return storages;
