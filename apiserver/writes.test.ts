@@ -325,3 +325,9 @@ t.test(
     });
   },
 );
+
+t.test('a dry run accepts a new object that has a resourceVersion', async (t) => {
+  const api = await startTestApi(t);
+  const copy = configMap('copy', { metadata: { resourceVersion: '1' } });
+  t.equal((await api.post(`${CM}?dryRun=All`, copy)).status, 201);
+});

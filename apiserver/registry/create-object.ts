@@ -48,7 +48,8 @@ async function createNamed(
     const prepared = await prepareNew(parts, { object: admitted, name }, context);
     // The request keeps the name that it was sent with, even if admission renamed the object.
     await admitValidating(parts, context, { name: sent.metadata.name ?? name, object: prepared });
-    checkNoResourceVersion(admitted);
+    // In Kubernetes the check is in the storage layer, which a dry run does not reach.
+    if (!context.isDryRun) checkNoResourceVersion(admitted);
     try {
       return await storage.create(objectPath(definition, context.namespace, name), prepared, {
         ...ttlOf(parts),
