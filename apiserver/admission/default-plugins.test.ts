@@ -241,3 +241,17 @@ t.test('owner references need the permissions that they stand in for', async (t)
     message: /cannot set an ownerRef on a resource you can't delete/,
   });
 });
+
+t.test('a quota without usage rejects a write, which no other quota is charged for', async (t) => {
+  const quotas = `${NS}/resourcequotas`;
+  const hard = { secrets: '1' };
+  for (const [name, used] of Object.entries({ a: { secrets: '0' }, b: {} })) {
+    await send('POST', quotas, { metadata: { name }, spec: { hard } });
+    await send('PATCH', `${quotas}/${name}/status`, { status: { hard, used } });
+  }
+  t.match(await send('POST', `${NS}/secrets`, { metadata: { name: 's' } }), {
+    code: 403,
+    message: /status unknown for quota: b, resources: secrets$/,
+  });
+  t.has(await send('GET', `${quotas}/a`), { status: { used: { secrets: '0' } } });
+});

@@ -10,7 +10,7 @@ import { objectAt } from '../../machinery/fields';
 import { groupResourceName, isEventResource, type KubernetesObject } from '../../machinery/object';
 import { formatQuantity } from '../../machinery/quantity';
 import type { Storage } from '../../storage';
-import { isInScope, unsaidAmounts, usageOf } from '../limits';
+import { isInScope, unsaidAmounts, usageOf, usersOf } from '../limits';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { findAll } from './lookup';
 import { refusal } from './refusal';
@@ -41,9 +41,13 @@ export class ResourceQuota implements AdmissionPlugin {
     if (object === undefined || namespace === '' || isEventResource(resource)) return;
     const isResize = groupResourceName(resource) === 'pods' && subresource === 'resize';
     if (subresource !== '' && !isResize) return;
-    for (const quota of await findAll(this.#parts.quotas, namespace)) {
-      if (isInScope(quota, resource, object)) await this.#charge(quota, { ...attributes, object });
+    const all = await findAll(this.#parts.quotas, namespace);
+    const quotas = all.filter((quota) => isInScope(quota, resource, object));
+    // A write that a later quota rejects must not stay charged to an earlier one.
+    for (const quota of quotas.length > 1 ? quotas : []) {
+      await this.#charge(quota, { ...attributes, object, isDryRun: true });
     }
+    for (const quota of quotas) await this.#charge(quota, { ...attributes, object });
   }
 
   async #charge({ metadata }: KubernetesObject, write: Write): Promise<void> {
@@ -89,6 +93,11 @@ function chargedQuota(
   const more = new Map([...asked].filter(([each, { nanos }]) => nanos > 0n && limited.has(each)));
   if (more.size === 0) return undefined;
   const before = amountsAt(quota, 'status', 'used');
+  if ([...more.keys()].some((each) => !before.has(each))) {
+    const resource = groupResourceName(write.resource);
+    const names = [...limited.keys()].filter((each) => usersOf(each) === resource).sort();
+    throw refusal(write, `status unknown for quota: ${name}, resources: ${names.join()}`);
+  }
   const used = sumOf([before, more]);
   const exceeded = [...more.keys()]
     .filter((each) => (used.get(each)?.nanos ?? 0n) > (limited.get(each)?.nanos ?? 0n))
