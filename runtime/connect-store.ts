@@ -2,14 +2,23 @@
 import { CommandError } from '../base/failure';
 import { parseAddress, RealClock, systemRandom } from '../base/node';
 import { createKvClient, type KvClient } from '../store/wire';
-import type { StoreOptions } from './options';
 import { openStoreAccess } from './store-access';
 
 /**
  * Either the `dataDir` of a local cluster, or `endpoints` with the files `ca`, `cert` and `key`
  * and the `peerName` in the replicas' certificates.
  */
-export interface ConnectStoreOptions extends Partial<StoreOptions> {
+export interface ConnectStoreOptions {
+  // Not derived from `StoreOptions`, whose declarations need `@types/ws`.
+  readonly dataDir?: string;
+  /** Each is `host:port`. */
+  readonly endpoints?: readonly string[];
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly peerName?: string;
+  /** For replicas that run without TLS. */
+  readonly insecurePlaintext?: boolean;
   /** How long a request may take, failover included. Default 10 s. */
   readonly requestTimeoutMs?: number;
 }

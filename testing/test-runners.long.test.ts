@@ -14,6 +14,9 @@ import { findKubectl } from '../cluster-test/process/kubectl';
 
 const PROGRAM = `
   import { startKeelson, type Snapshot } from 'keelson/testing';
+  import type {} from 'keelson';
+  import type {} from 'keelson/raft';
+  import type {} from 'keelson/store';
   async function main() {
     await using k = await startKeelson({ webhooks: true });
     const snapshot: Snapshot = await k.snapshot();
@@ -86,14 +89,16 @@ for (const [name, file, args] of RUNS) {
 t.test('await using compiles against the types, and runs as ESM and as CommonJS', (t) => {
   const project = newProject();
   for (const file of ['main.mts', 'main.cts']) writeFileSync(join(project, file), PROGRAM);
-  const typeRoots = [join(packageRoot(), 'node_modules', '@types')];
+  // A user has no other types, such as those of ws.
+  const types = join(project, 'node_modules', '@types');
+  mkdirSync(types, { recursive: true });
+  symlinkSync(join(packageRoot(), 'node_modules', '@types', 'node'), join(types, 'node'));
   const compilerOptions = {
     module: 'nodenext',
     target: 'es2022',
     lib: ['es2022', 'esnext.disposable'],
     strict: true,
     types: ['node'],
-    typeRoots,
   };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
   node(project, [require.resolve('typescript/bin/tsc')]);
