@@ -1,5 +1,7 @@
 /** Snapshots, resets and forks. Each check comes right after the call, without polling. */
 import { EventEmitter, once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
 import t from 'tap';
 import { objectAt, textAt } from '../apiserver/machinery/fields';
 import { startKeelson, type Keelson, type WebhookServing } from './index';
@@ -209,6 +211,19 @@ t.test('a write that waits for a webhook during a reset is rejected', async (t) 
   await create(WEBHOOKS, localWebhook());
   await t.rejects(configMap('late'), /^409 .*the cluster was reset/);
   t.equal(await statusOf(k, `${CONFIG_MAPS}/late`), 404);
+});
+
+t.test('a write whose body arrives after a reset does not outlive its CRD', async (t) => {
+  await create(CRDS, widgetCrd());
+  const headers = { 'content-type': 'application/json', expect: '100-continue' };
+  const outgoing = request(k.url + WIDGETS, { ...k.tls, method: 'POST', headers });
+  await once(outgoing, 'continue');
+  await k.reset();
+  outgoing.end(JSON.stringify(widget('late')));
+  const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
+  t.equal(response.resume().statusCode, 409);
+  await create(CRDS, widgetCrd());
+  t.strictSame(await namesIn(k, WIDGETS), []);
 });
 
 t.test('a reset frees clients and controllers that wait for a hanging webhook', async (t) => {

@@ -17,6 +17,7 @@ import { faultRoutes } from './faults/routes';
 import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
 import { inspectionRoutes } from './inspection/routes';
 import { WriteStats } from './inspection/write-stats';
+import { WRITE_VERBS } from './match';
 import { followRoute } from './observation/follow';
 import { PermissionUsage } from './observation/permission-usage';
 import { RequestLog } from './observation/request-log';
@@ -38,6 +39,8 @@ export interface ControlOptions {
   /** Absent if the store runs in this process. */
   readonly members?: MemberSource;
   readonly routes?: (parts: ControlParts) => readonly ControlRoute[];
+  /** Called with the signal of each write, before it is queued and its body is read. */
+  readonly onWrite?: (signal: AbortSignal) => void;
 }
 
 /** The control routes of one API server, and their state. */
@@ -50,10 +53,12 @@ export class Control implements Interceptor {
   readonly #watches = new Set<TrackedWatch>();
   readonly #faults: FaultSet;
   readonly #usage: PermissionUsage | undefined;
+  readonly #onWrite: ControlOptions['onWrite'];
   #lastWatchId = 0;
 
   constructor(dependencies: ControlDependencies, options: ControlOptions = {}) {
     this.#dependencies = dependencies;
+    this.#onWrite = options.onWrite;
     this.#log = new RequestLog(dependencies.clock);
     this.#faults = new FaultSet(dependencies, this.#watches);
     this.#writes = new WriteStats(dependencies.clock);
@@ -61,16 +66,13 @@ export class Control implements Interceptor {
     this.#routes = [
       requestsRoute(this.#log, dependencies),
       watchesRoute(this.#watches, dependencies),
+      followRoute(dependencies),
       ...inspectionRoutes(dependencies, cluster),
       ...(options.routes?.({ ...dependencies, resetControl: () => this.#reset() }) ?? []),
     ];
     if (options.faults !== true) return;
     this.#usage = new PermissionUsage();
-    this.#routes.push(
-      ...faultRoutes(this.#faults, dependencies.clock),
-      followRoute(dependencies),
-      rbacRoute(this.#usage),
-    );
+    this.#routes.push(...faultRoutes(this.#faults, dependencies.clock), rbacRoute(this.#usage));
   }
 
   /** The router's entry for `/keelson/v1/`. */
@@ -85,6 +87,7 @@ export class Control implements Interceptor {
   }
 
   intercept(context: OpenContext, next: Handler): Promise<ApiResponse> {
+    if (WRITE_VERBS.some((verb) => verb === context.info.verb)) this.#onWrite?.(context.signal);
     const isWatch = context.info.verb === 'watch';
     const hasFaults = this.#faults.all.length > 0;
     if ((!isWatch && !hasFaults) || this.#isExempt(context)) return next(context);

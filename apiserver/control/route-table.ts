@@ -21,14 +21,14 @@ import type { ControlRoute } from './route';
 
 const BODY_BYTES_MAX = 3 * 1024 * 1024;
 
-const NEEDS_FLAG = 'restart the server with --enable-faults, or use `keelson up --memory`';
+const NEEDS_FLAG =
+  'use --enable-faults, `keelson up --memory` or startCluster({ enableFaults: true })';
 const NEEDS_MEMORY =
   'a durable cluster never serves it; use `keelson up --memory`, `keelson envtest` or startKeelson()';
 
 /** How to turn on the optional routes, by their first path segment. */
 const HOW_TO_ENABLE: ReadonlyMap<string, string> = new Map([
   ['faults', NEEDS_FLAG],
-  ['follow', NEEDS_FLAG],
   ['rbac', NEEDS_FLAG],
   ['reset', NEEDS_MEMORY],
   ['snapshots', NEEDS_MEMORY],

@@ -121,7 +121,7 @@ async function assemble(
       leadership: leader,
       whenPopulated: store.whenPopulated,
       bootstrap: parent === undefined ? await preload(store, options, context) : [],
-      control: { faults: true, routes },
+      control: { faults: true, routes, onWrite: (signal) => fence.enter(signal) },
     },
   };
   const { api, address } = await serveApi(options, backend, context, defer);

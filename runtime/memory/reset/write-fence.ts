@@ -1,6 +1,7 @@
 /**
- * Rejects writes that were waiting for a webhook during a reset. They were checked against the old
- * state, and would leak into the next test, perhaps in a namespace that no longer exists.
+ * Rejects writes that were waiting for a webhook or for their body during a reset. They were
+ * checked against the old state, and would leak into the next test, perhaps with a namespace or a
+ * CRD that no longer exists.
  */
 import type { AdmissionAttributes, AdmissionPlugin } from '../../../apiserver/admission';
 import { ApiError } from '../../../apiserver/machinery/status';
@@ -8,33 +9,28 @@ import type { WebhookClient } from '../../../apiserver/webhook';
 
 const NAME = 'ResetFence';
 
-/** Brackets the admission chain. */
+/** Checks at the end of admission that no reset has happened since a write arrived. */
 export class WriteFence {
-  /** The epoch in which a request, identified by its signal, entered admission. */
+  /** The epoch in which a request, identified by its signal, arrived. */
   readonly #entered = new WeakMap<AbortSignal, number>();
   #epoch = 0;
 
-  /** Dooms every write that is in admission now. */
+  /** Records the arrival of a write. */
+  enter(signal: AbortSignal): void {
+    this.#entered.set(signal, this.#epoch);
+  }
+
+  /** Dooms every write that is in flight now. */
   advance(): void {
     this.#epoch += 1;
   }
 
-  /** The plugins, with the fence before the first mutation and after the last webhook. */
+  /** The plugins, with the fence after the last webhook. */
   around(plugins: readonly AdmissionPlugin[]): readonly AdmissionPlugin[] {
-    const enter: AdmissionPlugin = {
-      name: NAME,
-      mutate: ({ signal, object }) => {
-        // A patch that loses a race is admitted again, but still belongs to its first epoch.
-        if (signal !== undefined && !this.#entered.has(signal)) {
-          this.#entered.set(signal, this.#epoch);
-        }
-        return Promise.resolve(object);
-      },
-    };
     const leave: AdmissionPlugin = { name: NAME, validate: (write) => this.#check(write) };
     // ResourceQuota comes last and writes, so a doomed write must not reach it.
     const quota = plugins.findIndex(({ name }) => name === 'ResourceQuota');
-    return [enter, ...plugins.toSpliced(quota < 0 ? plugins.length : quota, 0, leave)];
+    return plugins.toSpliced(quota < 0 ? plugins.length : quota, 0, leave);
   }
 
   /** Ends the webhook calls of doomed writes, which could block a controller for 30 s. */
