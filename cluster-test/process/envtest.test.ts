@@ -92,6 +92,8 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   t.match(server.log, 'flags without effect: --event-ttl\n');
   t.equal(await send('POST', `${DEFAULT}/serviceaccounts`, { metadata: { name: 'default' } }), 201);
   t.equal(await send('GET', `${DEFAULT}/services/kubernetes`), 200);
+  t.equal(await send('POST', '/keelson/v1/faults', { action: 'error', code: 503 }), 201);
+  t.equal(await send('GET', DEFAULT), 503);
   t.equal(await send('POST', '/keelson/v1/reset', {}), 200);
   t.equal(await send('GET', `${DEFAULT}/serviceaccounts/default`), 404);
 

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { startKeelson, type ApiAccess, type Keelson } from '..';
+import { CRDS, widget, widgetCrd, WIDGETS } from '../testing';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const RBAC = '/apis/rbac.authorization.k8s.io/v1';
@@ -124,6 +125,29 @@ t.test(
     await t.rejects(k.waitFor(mapA, isDone, { timeout: 5 } as never), /unknown option "timeout"/);
   },
 );
+
+t.test('waitFor outlasts an outage, and reports it at the timeout', async (t) => {
+  const apiService = '/apis/apiregistration.k8s.io/v1/apiservices/v1.example.com';
+  const target = { resource: 'widgets', name: 'a' };
+  await send(k, 'POST', CRDS, widgetCrd());
+  await send(k, 'POST', WIDGETS, widget('a'));
+  await send(k, 'PATCH', apiService, {
+    metadata: { labels: null },
+    spec: { service: { namespace: 'default', name: 'absent' } },
+  });
+  const found = k.waitFor(target, undefined, { timeoutMs: 20_000 });
+  await t.rejects(k.waitFor(target, 'deleted', { timeoutMs: 50 }), /read failed: .*seen: none/s);
+  await send(k, 'DELETE', apiService);
+  t.match(await found, { kind: 'Widget' });
+});
+
+t.test('a filter that a query cannot carry is rejected', async (t) => {
+  for (const filter of [() => false, 'dev', { user: [] }, { name: /a/ }, { user: k }]) {
+    await t.rejects(k.requests(filter as never), TypeError);
+    await t.rejects(k.watches(filter as never), TypeError);
+  }
+  await t.rejects(k.waitFor({ ...mapA, namespace: {} as never }, 'deleted'), /"namespace" must/);
+});
 
 t.test('a streaming route is not buffered for compression', { timeout: 20_000 }, async (t) => {
   const headers = { 'accept-encoding': 'gzip' };

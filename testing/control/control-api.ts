@@ -12,6 +12,7 @@ import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
 import { isRecord } from '../check-fields';
 import { faultsOf, type Faults } from './faults';
+import { queryOf } from './query';
 import { waitForOn, type WaitFor } from './wait-for';
 
 /** Selects entries of the request log. */
@@ -67,12 +68,13 @@ export function controlApi(
   return {
     faults: faultsOf(clientFor),
     waitFor: waitForOn(clientFor),
-    requests: (filter) => items('requests', 'requests', { ...filter }),
-    watches: (match) => items('watches', 'watches', { ...match }),
-    minimalRoles: (user, options) => items('minimalRoles', 'rbac', { ...options, user }),
+    requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
+    watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
+    minimalRoles: async (user, options) =>
+      items('minimalRoles', 'rbac', queryOf('minimalRoles', { ...options, user })),
     history: async (object) => {
       if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
-      return fetchHistory(clientFor('history'), { query: { ...(object as ObjectQuery) } });
+      return fetchHistory(clientFor('history'), { query: queryOf('history', object) });
     },
     ui: async () => {
       checkRunning('ui');

@@ -2,6 +2,8 @@
 import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
+import { isRecord } from '../check-fields';
+import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */
 export type ClientFor = (method: string) => ControlCalls;
@@ -80,18 +82,23 @@ async function waitFor(
   options?: WaitOptions,
 ): Promise<State> {
   const isMet = predicateOf(target, condition);
-  const query = { ...target, ...waitQuery(options) };
+  const query = queryOf('waitFor', { ...target, ...waitQuery(options) });
   const objects = new Map<string, Seen>();
   let state: State;
+  let hasRead = false;
   let thrown = '';
+  const lastSeen = (): string =>
+    `Last state seen: ${hasRead ? describeState(state) : 'none, no read succeeded'}`;
   for await (const event of client.stream<FollowEvent>('follow', { query })) {
     if (event.type === 'TIMEOUT') {
       const awaited = inspect(target, { breakLength: Infinity });
+      const failed = event.error === undefined ? '' : `\nThe last read failed: ${event.error}`;
       throw new Error(
-        `Timed out after ${event.timeoutMs} ms waiting for ${awaited}.${thrown}\n` +
-          `Last state seen: ${describeState(state)}`,
+        `Timed out after ${event.timeoutMs} ms waiting for ${awaited}.${thrown}${failed}\n` +
+          lastSeen(),
       );
     }
+    hasRead = true;
     applyEvent(objects, event);
     const all = [...objects.values()];
     state = target.name === undefined ? all : all[0];
@@ -102,11 +109,11 @@ async function waitFor(
       thrown = `\nThe condition threw ${String(error)}`;
     }
   }
-  throw new Error(`keelson stopped during waitFor(). Last state seen: ${describeState(state)}`);
+  throw new Error(`keelson stopped during waitFor(). ${lastSeen()}`);
 }
 
 function predicateOf(target: Target, condition: unknown): (state: State) => unknown {
-  if (typeof target !== 'object' || ('name' in target && typeof target.name !== 'string')) {
+  if (!isRecord(target) || ('name' in target && typeof target.name !== 'string')) {
     const example = "{ resource: 'configmaps', name: 'settings' }";
     throw new TypeError(`waitFor() needs a target such as ${example}, got ${inspect(target)}.`);
   }

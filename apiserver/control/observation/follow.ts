@@ -15,15 +15,17 @@ import { integerQuery, requiredQuery } from '../query';
 import { resolveResource } from '../resource-names';
 import type { ControlRequest, ControlRoute } from '../route';
 
-/** A line of the stream. `SYNC` replaces all objects seen so far. */
+/** A line of the stream. `SYNC` replaces all objects seen so far; `error` is of the last read. */
 export type FollowEvent =
   | { readonly type: 'SYNC'; readonly items: readonly KubernetesObject[] }
   | WatchEvent
-  | { readonly type: 'TIMEOUT'; readonly timeoutMs: number };
+  | { readonly type: 'TIMEOUT'; readonly timeoutMs: number; readonly error?: string };
 
 type Selection = Required<Pick<LoopbackRequest, 'path' | 'query'>>;
 
 const RELIST_PAUSE_MS = 20;
+/** A list may outlast the timeout, so that a short wait has a state to report. */
+const LIST_TIMEOUT_MS_MIN = 1000;
 
 /** `GET follow`. */
 export function followRoute(dependencies: ControlDependencies): ControlRoute {
@@ -59,6 +61,7 @@ async function selectionOf(
   };
 }
 
+/** Retries through an outage, such as a failover, until the timeout. */
 async function* follow(
   { clock, loopback }: ControlDependencies,
   { path, query }: Selection,
@@ -67,35 +70,38 @@ async function* follow(
 ): AsyncGenerator<FollowEvent> {
   const { signal, end } = childSignal(client);
   const cancelTimer = clock.after(timeoutMs, end);
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const request = { path, mayProxy: true };
+  let failure: { readonly error: string } | undefined;
   try {
     while (!signal.aborted) {
       try {
-        // The timeout does not cancel the list, so there is always a last state to report.
+        const listMs = Math.max(LIST_TIMEOUT_MS_MIN, Math.ceil(deadlineMs - clock.monotonicMs()));
         const list = await loopback.send({
+          ...request,
           method: 'GET',
-          path,
-          query,
-          mayProxy: true,
+          query: { ...query, timeout: `${listMs}ms` },
           signal: client,
         });
+        failure = undefined;
         yield { type: 'SYNC', items: itemsOf(list) };
         const resourceVersion = textAt(list, 'metadata', 'resourceVersion');
-        yield* loopback.watch({
-          path,
-          query: { ...query, resourceVersion },
-          mayProxy: true,
-          signal,
-        });
+        yield* loopback.watch({ ...request, query: { ...query, resourceVersion }, signal });
       } catch (error) {
-        if (!isApiError(error) || (error.code !== 410 && error.code !== 429)) throw error;
+        if (!isApiError(error) || !isTransient(error.code)) throw error;
+        failure = { error: error.message };
       }
       await delay(clock, RELIST_PAUSE_MS, signal);
     }
-    if (!client.aborted) yield { type: 'TIMEOUT', timeoutMs };
+    if (!client.aborted) yield { type: 'TIMEOUT', timeoutMs, ...failure };
   } finally {
     cancelTimer();
     end();
   }
+}
+
+function isTransient(code: number): boolean {
+  return code === 410 || code === 429 || code >= 500;
 }
 
 /** The items of a built-in list lack the `kind` and `apiVersion` that watch events have. */
