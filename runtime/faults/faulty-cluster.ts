@@ -36,6 +36,9 @@ export class FaultyCluster {
   readonly #partitions: Partition[] = [];
   /** PIDs by name. A paused process cannot notice that its parent died, so the guard kills it. */
   readonly #paused = new Map<string, number>();
+  /** The last kill and restart of each process, which overlapping calls wait for. */
+  readonly #exits = new Map<string, Promise<void>>();
+  readonly #starts = new Map<string, Promise<void>>();
 
   private constructor(cluster: Cluster, options: ClusterOptions, guard: Guard) {
     this.#cluster = cluster;
@@ -68,15 +71,16 @@ export class FaultyCluster {
   /** Sends SIGKILL, and waits for the exit. */
   async kill(name: string): Promise<void> {
     this.#checkName(name);
-    await this.#cluster.control.kill(name);
+    const exit = this.#cluster.control.kill(name);
+    this.#exits.set(name, exit);
+    await exit;
     this.resume(name);
   }
 
   /** Kills the process if it runs, starts it again, and waits until it is ready. */
-  async restart(name: string): Promise<void> {
+  async restart(name: string, timeoutMs: number): Promise<void> {
     await this.kill(name);
-    const { failure } = await this.#cluster.control.revive(name);
-    if (failure !== undefined) throw new CommandError(`Cannot restart ${name}: ${failure}`);
+    await this.#ensureStarted(name, timeoutMs);
   }
 
   pause(name: string): void {
@@ -115,11 +119,11 @@ export class FaultyCluster {
   }
 
   /** Lifts all partitions, resumes the paused processes and restarts the dead ones. */
-  async heal(): Promise<void> {
+  async heal(timeoutMs: number): Promise<void> {
     for (const { lift } of this.#partitions.splice(0)) lift();
     for (const name of this.#names) this.resume(name);
-    const dead = this.#names.filter((name) => this.#pidOf(name) === undefined);
-    await Promise.all(dead.map((name) => this.restart(name)));
+    await Promise.all(this.#exits.values());
+    await Promise.all(this.#names.map((name) => this.#ensureStarted(name, timeoutMs)));
   }
 
   /** Waits for a leader that a connected quorum follows, and returns its name. */
@@ -158,6 +162,25 @@ export class FaultyCluster {
 
   #pidOf(name: string): number | undefined {
     return this.#cluster.control.processes.find((each) => each.name === name && each.pid > 0)?.pid;
+  }
+
+  /** Starts the process unless it runs. After a timeout it keeps trying to get ready. */
+  async #ensureStarted(name: string, timeoutMs: number): Promise<void> {
+    if (this.#pidOf(name) === undefined) this.#starts.set(name, this.#revive(name));
+    const start = this.#starts.get(name);
+    if (start === undefined) return;
+    await new Promise((resolve, reject) => {
+      const cancel = this.#clock.after(timeoutMs, () => {
+        const hint = this.apiServers.includes(name) ? ': it needs a quorum of replicas' : '';
+        reject(new CommandError(`${name} is not ready after ${timeoutMs} ms${hint}.`));
+      });
+      start.finally(cancel).then(resolve, reject);
+    });
+  }
+
+  async #revive(name: string): Promise<void> {
+    const { failure } = await this.#cluster.control.revive(name);
+    if (failure !== undefined) throw new CommandError(`Cannot restart ${name}: ${failure}`);
   }
 
   async #openLinks(from: string): Promise<LinkPorts> {

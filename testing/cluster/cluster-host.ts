@@ -84,8 +84,12 @@ export class ClusterHost {
     return this.#started.cluster.leader(timeoutMs);
   }
 
-  async act(action: 'kill' | 'restart' | 'pause' | 'resume', member: string): Promise<void> {
+  async act(action: 'kill' | 'pause' | 'resume', member: string): Promise<void> {
     await this.#started.cluster[action](member);
+  }
+
+  restart(member: string, timeoutMs: number = RECOVERY_TIMEOUT_MS): Promise<void> {
+    return this.#started.cluster.restart(member, timeoutMs);
   }
 
   partition(members: readonly string[]): void {
@@ -94,7 +98,7 @@ export class ClusterHost {
 
   async heal(): Promise<void> {
     const { cluster, info } = this.#started;
-    await cluster.heal();
+    await cluster.heal(RECOVERY_TIMEOUT_MS);
     await this.leader();
     for (const url of info.apiServerUrls) await this.#whenReady(url, info.admin);
   }

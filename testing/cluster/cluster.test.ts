@@ -36,6 +36,7 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
     await cluster[fault](leader);
     t.not(await cluster.leader(), leader, `another member leads after ${fault}`);
     await create(cluster, fault);
+    await cluster.waitFor({ resource: 'cm', name: fault }, undefined, { timeoutMs: 30_000 });
     await cluster.heal();
   }
   for (const name of faults) {
@@ -45,7 +46,8 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
 
   await cluster.kill('apiserver-1');
   await t.rejects(cluster.fetch('/readyz'));
-  await cluster.heal();
+  await Promise.all([cluster.kill('replica-1'), cluster.heal(), cluster.heal()]);
+  t.equal(pidsOf(cluster).length, 4, 'calls may overlap');
   t.equal((await cluster.fetch(`${CONFIG_MAPS}/kill`)).status, 200, 'it keeps its URL');
   const dev = await cluster.addUser({ name: 'dev' });
   t.equal((await dev.fetch(CONFIG_MAPS)).status, 403);
@@ -56,6 +58,8 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await cluster.pause('replica-1');
   await cluster.partition(['replica-2']);
   await t.rejects(cluster.leader({ timeoutMs: 0 }), /No leader has a quorum .*replica-1: down/);
+  await t.rejects(cluster.waitFor({ resource: 'pods' }, undefined, { timeoutMs: 1 }), /Timed out/);
+  await t.rejects(cluster.restart('apiserver-1', { timeoutMs: 1 }), /not ready .*needs a quorum/);
 
   const pids = pidsOf(cluster);
   t.equal(pids.length, 4);

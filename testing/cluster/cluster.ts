@@ -20,8 +20,11 @@ export interface Cluster extends ApiAccess, ControlApi {
   leader(options?: { readonly timeoutMs?: number }): Promise<string>;
   /** Sends SIGKILL and waits for the exit. The member stays down until `restart` or `heal`. */
   kill(member: string): Promise<void>;
-  /** Kills the member if it runs, and starts it. An API server needs a quorum to get ready. */
-  restart(member: string): Promise<void>;
+  /**
+   * Kills the member if it runs, starts it, and waits until it is ready, for 30 s by default. An
+   * API server needs a quorum for that.
+   */
+  restart(member: string, options?: { readonly timeoutMs?: number }): Promise<void>;
   /** Sends SIGSTOP. Its connections stay open. */
   pause(member: string): Promise<void>;
   resume(member: string): Promise<void>;

@@ -10,7 +10,7 @@ export interface ClusterOptions extends Pick<KeelsonOptions, keyof typeof API_OP
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
-  /** Allows `faults`. Requires a single API server. */
+  /** Allows `faults` and `minimalRoles`. Requires a single API server. */
   readonly enableFaults?: boolean;
 }
 

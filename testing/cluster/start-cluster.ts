@@ -73,7 +73,11 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       return thread.call('leader', options.timeoutMs);
     },
     kill: action('kill'),
-    restart: action('restart'),
+    restart: async (member, options = {}) => {
+      checkRunning('restart');
+      checkFields('restart', options, { timeoutMs: DURATION });
+      await thread.call('restart', memberName('restart', member), options.timeoutMs);
+    },
     pause: action('pause'),
     resume: action('resume'),
     partition: async (...given) => {
