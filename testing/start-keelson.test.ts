@@ -213,3 +213,18 @@ t.test('an ES module without timers prints nothing, loads no addon, and exits', 
   t.strictSame(result, { stdout: '', stderr: '', exitCode: 0 });
   t.strictSame(readdirSync(env.TMPDIR), []);
 });
+
+t.test('a fork that is never stopped works, but does not keep the process alive', async (t) => {
+  const program = `
+    import { startKeelson } from '${pathToFileURL(builtPath('testing/index.ts')).href}';
+    const k = await startKeelson();
+    const other = await k.fork();
+    await k.stop();
+    await other.reset();
+    await other.waitFor({ resource: 'namespaces' });
+    process.stdout.write(await (await other.fetch('/readyz')).text());`;
+  const env = { TMPDIR: t.testdir() };
+  const result = await run(process.execPath, ['--input-type=module', '-e', program], { env });
+  t.strictSame(result, { stdout: 'ok', stderr: '', exitCode: 0 });
+  t.strictSame(readdirSync(env.TMPDIR), []);
+});

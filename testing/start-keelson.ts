@@ -6,7 +6,7 @@ import type { TempFolder } from './client/temp-folder';
 import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
 import { checkUser, encodeOptions, type KeelsonOptions, type WebhookOptions } from './options';
-import { ServerThread } from './server-thread';
+import { ServerThread, type Reservation } from './server-thread';
 import type { ServerInfo } from './worker/protocol';
 
 /** One server's place in the thread. */
@@ -28,19 +28,21 @@ export function startKeelson(options?: KeelsonOptions): Promise<Keelson>;
 export async function startKeelson(options: KeelsonOptions = {}): Promise<Keelson> {
   const encoded = encodeOptions(options);
   const thread = ServerThread.current();
-  return launch(thread, options.log, (id) => thread.call('start', id, encoded));
+  return launch(thread, { log: options.log, isFork: false }, (id) =>
+    thread.call('start', id, encoded),
+  );
 }
 
 async function launch(
   thread: ServerThread,
-  log: KeelsonOptions['log'],
+  server: Reservation,
   start: (id: number) => Promise<ServerInfo>,
 ): Promise<Keelson> {
-  const id = thread.reserve(log);
+  const id = thread.reserve(server);
   let info: ServerInfo | undefined;
   try {
     info = await start(id);
-    return handleOf({ thread, id, log }, info);
+    return handleOf({ thread, id, log: server.log }, info);
   } catch (error) {
     if (info !== undefined) await thread.call('stop', id);
     await thread.release(id);
@@ -89,7 +91,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     },
     fork: async () => {
       checkRunning('fork');
-      return launch(thread, log, (forkId) => thread.call('fork', forkId, id));
+      return launch(thread, { log, isFork: true }, (forkId) => thread.call('fork', forkId, id));
     },
     stop,
     [Symbol.asyncDispose]: stop,

@@ -10,6 +10,7 @@ export class CallThread<Calls extends Methods<Calls>> {
   readonly #exited: Promise<void>;
   readonly #pending = new Map<number, (outcome: Outcome) => void>();
   #lastCallId = 0;
+  #keepsProcessAlive = true;
   #failure: Error | undefined;
 
   /** `script` calls `serveCalls`. */
@@ -44,8 +45,10 @@ export class CallThread<Calls extends Methods<Calls>> {
     if (this.#failure !== undefined) throw this.#failure;
     const callId = ++this.#lastCallId;
     this.#worker.postMessage({ callId, method, args } satisfies Call);
+    this.#worker.ref();
     const outcome = await new Promise<Outcome>((resolve) => this.#pending.set(callId, resolve));
     this.#pending.delete(callId);
+    this.#updateRef();
     // A new error, whose stack leads to the test.
     if ('error' in outcome) throw new Error(outcome.error.message, { cause: outcome.error });
     return outcome.value as Awaited<ReturnType<Calls[Method]>>;
@@ -53,8 +56,20 @@ export class CallThread<Calls extends Methods<Calls>> {
 
   /** Resolves when the thread has ended. Pending calls reject. */
   exit(): Promise<void> {
+    this.keepProcessAlive(true);
     this.#worker.postMessage('exit');
     return this.#exited;
+  }
+
+  /** Sets whether the thread keeps the process alive between calls. It does by default. */
+  protected keepProcessAlive(keeps: boolean): void {
+    this.#keepsProcessAlive = keeps;
+    this.#updateRef();
+  }
+
+  #updateRef(): void {
+    if (this.#keepsProcessAlive || this.#pending.size > 0) this.#worker.ref();
+    else this.#worker.unref();
   }
 
   #fail(error: Error): void {
