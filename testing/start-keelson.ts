@@ -65,8 +65,8 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
       await thread.call('stop', id);
     } finally {
       await thread.release(id);
+      await clients.close();
       control.close();
-      clients.close();
     }
   };
   const stop = (): Promise<void> => (stopping ??= shutDown());

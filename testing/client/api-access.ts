@@ -1,4 +1,5 @@
 /** A test's access to any Kubernetes API by client certificate: a kubeconfig and a `fetch`. */
+import { rm } from 'node:fs/promises';
 import { Agent } from 'node:https';
 import { renderKubeconfig } from '../../runtime/kubeconfig-text';
 import { fetchThrough, type FetchInit } from './fetch';
@@ -62,7 +63,10 @@ export class ApiClients {
   }
 
   /** Closes all connections, including open watches, and removes the files. */
-  close(): void {
+  async close(): Promise<void> {
+    // The stopped server's last responses may still be in the sockets. This takes several turns of
+    // the event loop, which reads them, and uses no timer that the test could have faked.
+    await Promise.allSettled([rm(this.folder.path, { recursive: true })]);
     for (const agent of this.#agents) agent.destroy();
     this.folder.remove();
   }

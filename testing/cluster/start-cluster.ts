@@ -48,9 +48,9 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
   const clients = new ApiClients(info.url, checkRunning);
   const control = new ControlClient({ url: info.apiServerUrls[0] ?? info.url, tls: info.admin });
   const stop = (): Promise<void> =>
-    (stopping ??= stopThread(thread).finally(() => {
+    (stopping ??= stopThread(thread).finally(async () => {
+      await clients.close();
       control.close();
-      clients.close();
     }));
   const action = (name: Parameters<ClusterHost['act']>[0]) => async (member: string) => {
     checkRunning(name);
