@@ -80,7 +80,7 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     },
     pause: action('pause'),
     resume: action('resume'),
-    partition: async (...given) => {
+    partition: async (...given: readonly unknown[]) => {
       checkRunning('partition');
       if (given.length > 1) throw new TypeError('partition: expected one name or one array');
       const members = given.flat().map((member) => memberName('partition', member));
