@@ -86,7 +86,9 @@ t.test('held requests are released one by one, and by reset and stop', async (t)
   await new Promise((isFollowing) => {
     waiting = t.rejects(fork.waitFor({ resource: 'pods' }, isFollowing), /keelson stopped/);
   });
-  await fork.stop();
+  // Blocking in one reply of the thread lets the reply to stop() overtake the sockets.
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  await Promise.all([k.snapshot().then(block), fork.stop()]);
   await waiting;
   t.equal(await third, 503);
   await t.rejects(fork.faults.list(), /faults.list\(\) was called after stop/);
