@@ -189,6 +189,17 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     t.equal(await page.locator('.change').count(), rows + 1);
   });
 
+  await t.test('a change can be compared with a state from before the compaction', async (t) => {
+    await create('later');
+    await cluster.faults.add({ action: 'compact' });
+    await setSize('compacted');
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=web&tab=history');
+    await sees(t, text(/up to revision \d+ were compacted/));
+    await sees(t, having('.diff', /size: restored\s+size: compacted/));
+    await having('tr', 'baseline').getByRole('link').press('Enter');
+    await sees(t, having('.yaml', 'size: restored'));
+  });
+
   await t.test('follows dark mode, and every view fits a phone', async (t) => {
     await page.emulateMedia({ colorScheme: 'dark' });
     await page.setViewportSize({ width: 390, height: 800 });

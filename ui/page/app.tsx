@@ -48,7 +48,7 @@ export function App(): VNode {
             options={servers.map((name, index) => [index === 0 ? '' : name, name])}
           />
         )}
-        <span class="muted wide-only">{url}</span>
+        <span class="muted server-url">{url}</span>
         <span role="status" class={`connection ${connection.toLowerCase()}`} title={connection}>
           <span class="wide-only">{connection}</span>
         </span>

@@ -105,7 +105,7 @@ function HistoryEnd({ route, history }: RouteProps & { history: ObjectHistory })
         <a href={formatRoute({ ...route, before: String(next) })}>Older revisions</a>
       )}
       {next === undefined && compactRevision > 0 && (
-        <span class="muted">Changes before revision {compactRevision} were compacted.</span>
+        <span class="muted">Changes up to revision {compactRevision} were compacted.</span>
       )}
     </p>
   );

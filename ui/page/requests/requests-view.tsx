@@ -41,7 +41,7 @@ export function RequestsView({ route }: RouteProps): VNode {
             Log
           </Tab>
           <Tab route={route} tab="watches" shortcut="w">
-            Watches <span class="muted">{formatCount(matching.length)}</span>{' '}
+            Watches <span class="muted">{watches.value && formatCount(matching.length)}</span>{' '}
             {behind > 0 && <span class="badge warn">{formatCount(behind)} behind</span>}
           </Tab>
         </nav>
