@@ -268,6 +268,19 @@ t.test('S38, S39 a slow watcher and a long catch-up delay nobody', (t) => {
   t.end();
 });
 
+t.test('S39 a watcher near the present does not wait for a long replay', (t) => {
+  const bench = new Bench();
+  for (let i = 0; i < 100; i++) bench.write(['a']);
+  const replay = bench.watch(all, 2);
+  const near = bench.watch(all, 100);
+  for (let slice = 0; slice < 4; slice++) bench.catchUp(5);
+  t.same(near.sink.seen, ['100:a', '101:a']);
+  t.equal(replay.sink.seen.length, 15);
+  while (bench.catchUp(5));
+  t.equal(replay.sink.seen.length, 100);
+  t.end();
+});
+
 t.test('a batch is cut between revisions when it gets large', (t) => {
   const bench = new Bench();
   const big = utf8('x'.repeat(700_000));

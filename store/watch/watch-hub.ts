@@ -40,6 +40,12 @@ export interface HubRevisions {
 /** So many watchers get a slice of history at once; the others wait for the next one (S39). */
 const WATCHERS_PER_SLICE = 512;
 
+/**
+ * Serving the furthest behind first lets watchers share reads. One slice in so many goes to the
+ * least behind instead, or a long replay would stall a cache that has just reconnected (S39).
+ */
+const SLICES_PER_ROUND = 4;
+
 /** Takes events in, says who needs which old events; never waits for anybody. */
 export class WatchHub {
   readonly #watchers = new Set<WatcherState>();
@@ -50,6 +56,7 @@ export class WatchHub {
   #revision: Revision;
   #compactRevision: Revision;
   #lastId = 0;
+  #slicesProvided = 0;
 
   constructor(revisions: HubRevisions) {
     this.#revision = revisions.revision;
@@ -123,9 +130,10 @@ export class WatchHub {
 
   /** Whether someone needs old events; undefined if all others are synced or blocked. */
   nextCatchUp(): CatchUp | undefined {
+    const pick = (this.#slicesProvided + 1) % SLICES_PER_ROUND === 0 ? Math.max : Math.min;
     let fromRevision: Revision | undefined;
     for (const { cursor } of this.#catchingUp) {
-      if (fromRevision === undefined || cursor < fromRevision) fromRevision = cursor;
+      fromRevision = pick(fromRevision ?? cursor, cursor) as Revision;
     }
     return fromRevision === undefined ? undefined : { fromRevision };
   }
@@ -143,6 +151,7 @@ export class WatchHub {
       throughRevision,
       revision: this.#revision,
     });
+    this.#slicesProvided += 1;
     const due = [...this.#catchingUp]
       .filter(({ cursor }) => cursor >= fromRevision && cursor <= throughRevision)
       .sort((a, b) => a.cursor - b.cursor)
