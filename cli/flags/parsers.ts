@@ -17,6 +17,15 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   };
 }
 
+/** A number that may have a fraction, such as `0.5`. */
+export function decimalNumber(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d+(\.\d+)?$/.test(text) ? Number(text) : NaN;
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`Must be a number from ${min} to ${max}.`);
+  };
+}
+
 /** A size of at least `min` bytes: `1048576`, `2GiB`, `500MB`, or as in Kubernetes `2Gi`. */
 export function byteSize(min: number): (text: string) => number {
   return (text) => {

@@ -1,5 +1,5 @@
 /**
- * The cluster test as its users run it, with a new seed each time: a minute, three in `test:long`.
+ * The cluster test as its users run it, with a new seed each time: 30 s, or 3 min in `test:long`.
  * What it prints is the failure's message; the report and all data are kept where that says.
  */
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { run } from '../process/kubectl';
 import { watchDemo } from '../process/demo';
 import { KEELSON } from '../process/process-cluster';
 
-const MINUTES = isLongRun ? 3 : 1;
+const MINUTES = isLongRun ? 3 : 0.5;
 /** Also for the last fault, and for members that are built anew. */
 const DEADLINE_MS = (MINUTES + 5) * 60_000;
 

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson cluster-test`. */
 import { Option, type Command } from 'commander';
-import { replicaCount, wholeNumber } from '../../flags/parsers';
+import { decimalNumber, replicaCount, wholeNumber } from '../../flags/parsers';
 import type { ClusterTestFlags } from './cluster-test';
 
 const test = (): typeof import('./cluster-test') =>
@@ -15,7 +15,7 @@ export function registerClusterTest(program: Command): void {
         'Runs real processes under client load, with their data in --directory. The report lists ' +
         'each fault, how long writes were unavailable, and any violated guarantee.',
     )
-    .option('--minutes <n>', 'duration of the run', wholeNumber(1, 100_000), 10)
+    .option('--minutes <n>', 'duration of the run', decimalNumber(0.5, 100_000), 10)
     .option('--seed <text>', 'seed that reproduces the faults and operations (default: random)')
     .option('--scenario <names>', 'comma-separated faults or fault groups to inject')
     .option('--replicas <n>', 'number of replicas: 3, 5 or 7', replicaCount, 3)
