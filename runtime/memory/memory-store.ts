@@ -12,7 +12,7 @@ import type { Entry, State } from './reset/changes';
 /** kube-apiserver's compaction interval. */
 const HISTORY_KEPT_MS = 5 * 60_000;
 
-/** What {@link MemoryStore.trimHistory} keeps, for watches that resume and lists that continue. */
+/** Kept whatever their age, for watches that resume, lists that continue and paused tests. */
 const REVISIONS_KEPT = 1_000;
 
 /** An open store. */
@@ -34,6 +34,7 @@ export class MemoryStore {
       random: context.random.fork('store'),
       logger: context.logger,
       historyKeptMs: HISTORY_KEPT_MS,
+      historyKeptRevisionsMin: REVISIONS_KEPT,
       fail,
     });
     return new MemoryStore(engine, local, failed);

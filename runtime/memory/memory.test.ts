@@ -7,6 +7,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
+import { ManualClock } from '../../base/testing/manual-clock';
 import type { Revision } from '../../store';
 import { IMAGE_FILE, loadBootstrapImage } from './bootstrap-image';
 import { MemoryStore } from './memory-store';
@@ -74,5 +75,19 @@ t.test('a large state is read whole, and trimming keeps the last 1,000 revisions
   const readBack = (count: number) =>
     store.kv.get(utf8('/0'), { revision: (store.revision - count) as Revision });
   await t.resolves(readBack(1_000));
+  await t.rejects(readBack(1_001), { code: 'STORE_COMPACTED' });
+});
+
+t.test('a paused test keeps its last 1,000 revisions, however old', async (t) => {
+  const clock = new ManualClock();
+  const store = await MemoryStore.open({ ...context, clock });
+  t.teardown(() => store.close());
+  const none = 0 as Revision;
+  for (let i = 0; i < 1_010; i++) await store.kv.optimisticPut(utf8(`${i}`), utf8(''), none);
+  clock.advance(3_600_000);
+  await settle(context.clock);
+  const readBack = (count: number) =>
+    store.kv.get(utf8('0'), { revision: (store.revision - count) as Revision });
+  t.ok((await readBack(1_000)).keyValue);
   await t.rejects(readBack(1_001), { code: 'STORE_COMPACTED' });
 });

@@ -37,6 +37,8 @@ export interface AssemblyOptions {
   readonly electionTimeoutMs: number;
   /** 0: no compaction of its own accord. */
   readonly historyKeptMs: number;
+  /** This many revisions outlast `historyKeptMs`. */
+  readonly historyKeptRevisionsMin?: number | undefined;
   /** In place of `historyKeptMs`. */
   readonly historyKeptRevisions?: number | undefined;
   /** How often idle watches hear how far they are. Default 10 min. */
@@ -234,6 +236,7 @@ function compactorOf(options: AssemblyOptions, store: ReplicatedStore): AutoComp
     clock,
     keptMs: historyKeptMs,
     keptRevisions: historyKeptRevisions,
+    keptRevisionsMin: options.historyKeptRevisionsMin,
     logger,
     isLeader: () => proposer.leadership().isLeader,
     revision: () => state.revision(),

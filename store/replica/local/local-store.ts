@@ -23,6 +23,8 @@ export interface LocalStoreOptions {
   readonly memberId?: string;
   /** How much history is kept; 0 (the default) keeps all. */
   readonly historyKeptMs?: number;
+  /** This many revisions outlast `historyKeptMs`. */
+  readonly historyKeptRevisionsMin?: number | undefined;
   /** Told of what must end the process (R95); throws it by default. */
   readonly fail?: (error: unknown) => void;
 }
@@ -65,6 +67,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     incarnation: 1,
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     historyKeptMs,
+    historyKeptRevisionsMin: options.historyKeptRevisionsMin,
     commitApplyGap: () => 0,
     askLeader: (ask) => ask(assembled.store.atLeader),
     status: async () => ({

@@ -16,6 +16,8 @@ export interface AutoCompactorOptions {
   readonly keptMs: number;
   /** In place of `keptMs`: so many revisions before the current one are kept. */
   readonly keptRevisions?: number | undefined;
+  /** With `keptMs`: this many revisions stay whatever their age, unless the store is full. */
+  readonly keptRevisionsMin?: number | undefined;
   readonly logger: Logger;
   readonly isLeader: () => boolean;
   readonly revision: () => Revision;
@@ -70,12 +72,14 @@ export class AutoCompactor {
     const old = this.#notes.filter((note) => note.atMs <= nowMs - keptMs);
     this.#notes = this.#notes.filter((note) => note.atMs > nowMs - keptMs);
     this.#notes.push({ atMs: nowMs, revision: revision() });
-    const target = old.at(-1)?.revision;
-    if (target === undefined) return;
+    const last = old.at(-1);
+    if (last === undefined) return;
+    const { keptRevisionsMin = 0, isFull } = this.#options;
+    const newest = revision() - (isFull() ? 0 : keptRevisionsMin);
+    const target = Math.min(last.revision, newest) as Revision;
     if (target <= compactRevision() || !isLeader()) {
       // Kept in mind: a leader that comes to office now compacts there with its next look.
-      const last = old.at(-1);
-      if (last !== undefined && target > compactRevision()) this.#notes.unshift(last);
+      if (target > compactRevision()) this.#notes.unshift(last);
       return;
     }
     void this.#propose(target);
