@@ -77,6 +77,19 @@ t.test('expressions that are true', (t) => {
   t.end();
 });
 
+t.test('a presence test or optional selection finds nothing in null or a scalar', (t) => {
+  for (const value of ['dyn(null)', 'self.port', 'dyn(1)']) {
+    t.equal(
+      evaluate(`has(${value}.a) || ${value}.?a.b.hasValue() || ${value}[?0].hasValue()`),
+      false,
+    );
+    t.throws(() => evaluate(`${value}.a`), { name: 'EvaluationError' });
+    t.throws(() => evaluate(`has(${value}.a.b)`), { name: 'EvaluationError' });
+  }
+  t.equal(evaluate("{'k': dyn(null)}.?k.deeper.hasValue()"), false);
+  t.end();
+});
+
 t.test('the function libraries of Kubernetes', (t) => {
   const expressions = [
     // Quantities, URLs and patterns.

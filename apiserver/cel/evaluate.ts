@@ -141,6 +141,8 @@ export class Evaluator {
         return container.value === undefined ? none : this.#select(container.value, key, true);
       }
     }
+    // cel-go: null and scalars have no fields, which is an error only for a plain selection.
+    if (isOptional && !hasMembers(container)) return none;
     const found = isList(container) ? itemOf(container, key) : fieldOf(container, key);
     if (isOptional) return found === undefined ? none : { kind: 'optional', value: found };
     if (found !== undefined) return found;
@@ -243,6 +245,10 @@ function valueOfName(name: string, scope: Scope): CelValue {
   if (value !== undefined) return value;
   if (typeNames.includes(name)) return { kind: 'type', name };
   throw new EvaluationError(`no such attribute: ${name}`);
+}
+
+function hasMembers(value: CelValue): boolean {
+  return ['list', 'map', 'Authorizer'].includes(kindOf(value));
 }
 
 function itemOf(list: CelList, index: CelValue): CelValue | undefined {
