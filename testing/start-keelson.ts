@@ -1,6 +1,6 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../runtime/control/client';
-import { isRecord } from './check-fields';
+import { isRecord } from '../base/arguments/check-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
 import { controlApi } from './control/control-api';

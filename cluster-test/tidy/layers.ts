@@ -7,6 +7,7 @@
 const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
   ['base/http/', 2],
+  ['base/arguments/', 2],
   ['base/', 0],
   ['raft/core/', 1],
   ['raft/testing/', 1],
@@ -15,6 +16,8 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['raft/', 2],
   ['store/engine/', 2],
   ['store/wire/', 2],
+  ['store/lock/', 2],
+  ['store/client/', 3],
   ['store/etcd/client/', 3],
   ['store/etcd/', 2],
   ['store/state/', 3],

@@ -1,5 +1,5 @@
 /** The options of `startCluster`. */
-import { checkFields, oneOf, STRING } from '../check-fields';
+import { checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
 import { API_OPTION_RULES, type KeelsonOptions } from '../options';
 
 /** Options of `startCluster`. Those of the API are the same as for `startKeelson`. */

@@ -1,7 +1,7 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
 import { builtPath } from '../../base/node/package-info';
 import { ControlClient } from '../../runtime/control/client';
-import { checkFields, type Rule } from '../check-fields';
+import { checkFields, type Rule } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';

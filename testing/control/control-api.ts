@@ -10,7 +10,7 @@ import type {
 } from '../../apiserver/control';
 import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
-import { isRecord } from '../check-fields';
+import { isRecord } from '../../base/arguments/check-fields';
 import { faultsOf, type Faults } from './faults';
 import { queryOf } from './query';
 import { waitForOn, type WaitFor } from './wait-for';

@@ -1,6 +1,6 @@
 /** Turns a test's filter into query parameters. The server validates their names and values. */
 import type { Query } from '../../runtime/control/client';
-import { isRecord } from '../check-fields';
+import { isRecord } from '../../base/arguments/check-fields';
 
 const SCALARS = ['string', 'number', 'boolean'];
 

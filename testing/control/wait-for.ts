@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
-import { isRecord } from '../check-fields';
+import { isRecord } from '../../base/arguments/check-fields';
 import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */

@@ -1,4 +1,4 @@
-/** Validates the option objects of the test kit, for callers without a type checker. */
+/** Validates the arguments of public functions, for callers without a type checker. */
 import { inspect } from 'node:util';
 
 /** What one option must be. */
