@@ -1,7 +1,15 @@
 /** The options of `startKeelson` and `addUser`. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkFields, isRecord, oneOf, PORT, STRING, STRINGS, type Rule } from '../base/arguments/check-fields';
+import {
+  checkFields,
+  isRecord,
+  oneOf,
+  PORT,
+  STRING,
+  STRINGS,
+  type Rule,
+} from '../base/arguments/check-fields';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {

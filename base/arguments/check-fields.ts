@@ -27,6 +27,32 @@ export const PORT: Rule = {
   accepts: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 65_535,
 };
 
+/** True or false. */
+export const BOOLEAN: Rule = oneOf(true, false);
+
+/** A function. */
+export const FUNCTION: Rule = {
+  expected: 'a function',
+  accepts: (value) => typeof value === 'function',
+};
+
+/** A timeout. */
+export const DURATION: Rule = {
+  expected: 'a number of milliseconds',
+  accepts: (value) => typeof value === 'number' && value >= 0,
+};
+
+/** An `AbortSignal`, also that of another realm or a polyfill. */
+export const SIGNAL: Rule = {
+  expected: 'an AbortSignal',
+  accepts: (value) => isRecord(value) && 'aborted' in value && 'addEventListener' in value,
+};
+
+/** The same rule, for an option that must be present. */
+export function required(rule: Rule): Rule {
+  return { ...rule, isRequired: true };
+}
+
 /** One of a few values. */
 export function oneOf(...values: readonly unknown[]): Rule {
   return {
@@ -40,13 +66,25 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** Like {@link isRecord}, but false for a Promise, Map, Buffer, AbortSignal and the like. */
+export function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
+  // Not `instanceof`: under jest, the caller and Node's classes are of different realms.
+  return /^\[object (Object|Module)\]$/.test(Object.prototype.toString.call(value));
+}
+
+/** Throws a `TypeError` that starts with `caller`, unless the rule accepts the value. */
+export function checkArgument(caller: string, name: string, value: unknown, rule: Rule): void {
+  if (rule.accepts(value)) return;
+  throw new TypeError(`${caller}: "${name}" must be ${rule.expected}, but is ${show(value)}`);
+}
+
 /** Throws a `TypeError` that starts with `caller`. An undefined option counts as absent. */
 export function checkFields<Options>(
   caller: string,
   options: Options,
   rules: Readonly<Record<keyof Options, Rule>>,
 ): void {
-  if (!isRecord(options)) {
+  if (!isOptions(options)) {
     throw new TypeError(`${caller}: expected an object of options, but got ${show(options)}`);
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
@@ -54,13 +92,13 @@ export function checkFields<Options>(
     const available = Object.keys(rules).join(', ');
     throw new TypeError(`${caller}: unknown option "${unknown}". Available: ${available}.`);
   }
-  for (const [name, { expected, accepts, isRequired = false }] of Object.entries<Rule>(rules)) {
+  for (const [name, rule] of Object.entries<Rule>(rules)) {
     const value = options[name];
-    if (value === undefined ? !isRequired : accepts(value)) continue;
-    throw new TypeError(`${caller}: "${name}" must be ${expected}, but is ${show(value)}`);
+    if (value !== undefined || rule.isRequired === true) checkArgument(caller, name, value, rule);
   }
 }
 
-function show(value: unknown): string {
-  return inspect(value, { depth: 0, breakLength: Infinity });
+/** A value in one short line, for an error message. */
+export function show(value: unknown): string {
+  return inspect(value, { depth: 0, breakLength: Infinity, maxStringLength: 80 });
 }

@@ -1,7 +1,7 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
 import { builtPath } from '../../base/node/package-info';
 import { ControlClient } from '../../runtime/control/client';
-import { checkFields, type Rule } from '../../base/arguments/check-fields';
+import { checkFields, DURATION } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
@@ -11,11 +11,6 @@ import type { ClusterHost, ClusterInfo } from './cluster-host';
 import { checkClusterOptions, type ClusterOptions } from './options';
 
 type Thread = CallThread<ClusterHost>;
-
-const DURATION: Rule = {
-  expected: 'a number of milliseconds',
-  accepts: (value) => typeof value === 'number' && value >= 0,
-};
 
 /**
  * Starts what `keelson up` does, on free loopback ports, and resolves when it is ready. If it
