@@ -13,15 +13,15 @@ import type { Alarms } from './alarm';
 /** Rises by one per mutating transaction. An empty store has 1, the first write makes 2. */
 export type Revision = Brand<number, 'Revision'>;
 
-/** A key's current or past state. */
-export interface KeyValue {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+/** A key's current or past state. For the client of `connectStore`, `Bytes` is `Buffer`. */
+export interface KeyValue<Bytes extends Uint8Array = Uint8Array> {
+  readonly key: Bytes;
+  readonly value: Bytes;
   readonly createRevision: Revision;
   readonly modRevision: Revision;
   /** Counts writes since creation, from 1. */
   readonly version: number;
-  /** 16 hex digits; `NO_ID` of `base/encoding/hex-id` for none. */
+  /** 16 hex digits; `NO_ID`, which is all zeros, for none. */
   readonly leaseId: string;
 }
 
@@ -71,16 +71,16 @@ export interface ListOptions extends ReadOptions {
 }
 
 /** An answer about one key. */
-export interface GetResult {
+export interface GetResult<Bytes extends Uint8Array = Uint8Array> {
   readonly revision: Revision;
-  readonly keyValue: KeyValue | undefined;
+  readonly keyValue: KeyValue<Bytes> | undefined;
 }
 
 /** An answer about a range: pairs in the order asked for, all of one revision. */
-export interface ListResult {
+export interface ListResult<Bytes extends Uint8Array = Uint8Array> {
   /** The store's current revision, not the one read at. */
   readonly revision: Revision;
-  readonly keyValues: readonly KeyValue[];
+  readonly keyValues: readonly KeyValue<Bytes>[];
   /**
    * More pairs follow the last one. In key order go on at `keyAfter` of it, at the same revision;
    * in another order only a larger limit or a narrower selection shows them.
@@ -97,35 +97,35 @@ export interface CountResult {
 }
 
 /** The outcome of a compare-and-set: done, or the state that was found instead. */
-export type OptimisticResult =
+export type OptimisticResult<Bytes extends Uint8Array = Uint8Array> =
   | {
       readonly succeeded: true;
       readonly revision: Revision;
       /** What was there before; undefined if nothing was. */
-      readonly previous: KeyValue | undefined;
+      readonly previous: KeyValue<Bytes> | undefined;
     }
   | {
       readonly succeeded: false;
       readonly revision: Revision;
       /** What is there instead; undefined if the key does not exist. */
-      readonly keyValue: KeyValue | undefined;
+      readonly keyValue: KeyValue<Bytes> | undefined;
     };
 
 /** A change of a key. */
-export interface WatchEvent {
+export interface WatchEvent<Bytes extends Uint8Array = Uint8Array> {
   readonly kind: 'put' | 'delete';
   /** After a put the new state; after a delete key and modRevision of the deletion, no value. */
-  readonly keyValue: KeyValue;
+  readonly keyValue: KeyValue<Bytes>;
   /** The state before: present for every event but a creation (S31), unless filtered out. */
-  readonly previous: KeyValue | undefined;
+  readonly previous: KeyValue<Bytes> | undefined;
 }
 
 /** What a watch delivers, in order. */
-export type WatchBatch =
+export type WatchBatch<Bytes extends Uint8Array = Uint8Array> =
   | {
       readonly kind: 'events';
       readonly revision: Revision;
-      readonly events: readonly WatchEvent[];
+      readonly events: readonly WatchEvent<Bytes>[];
       /** The rest of the same batch follows: only where {@link WatchOptions.fragments} allow it. */
       readonly more?: boolean;
     }
@@ -246,26 +246,26 @@ export interface Txn {
 }
 
 /** The answer to one operation, in the order of the operations. */
-export type OperationResult =
-  | { readonly kind: 'put'; readonly previous: KeyValue | undefined }
+export type OperationResult<Bytes extends Uint8Array = Uint8Array> =
+  | { readonly kind: 'put'; readonly previous: KeyValue<Bytes> | undefined }
   | {
       readonly kind: 'deleteRange';
       readonly deleted: number;
-      readonly previous: readonly KeyValue[];
+      readonly previous: readonly KeyValue<Bytes>[];
     }
   | {
       readonly kind: 'range';
-      readonly keyValues: readonly KeyValue[];
+      readonly keyValues: readonly KeyValue<Bytes>[];
       readonly more: boolean;
       readonly count: number;
     }
-  | { readonly kind: 'txn'; readonly result: TxnResult };
+  | { readonly kind: 'txn'; readonly result: TxnResult<Bytes> };
 
 /** The answer to a transaction. */
-export interface TxnResult {
+export interface TxnResult<Bytes extends Uint8Array = Uint8Array> {
   readonly revision: Revision;
   readonly succeeded: boolean;
-  readonly results: readonly OperationResult[];
+  readonly results: readonly OperationResult<Bytes>[];
 }
 
 /** Why leadership did not move (Raft §3.10). */
@@ -335,7 +335,7 @@ export interface LeaseRenewal {
 }
 
 /** How long a lease has left. */
-export interface LeaseTimeToLive {
+export interface LeaseTimeToLive<Bytes extends Uint8Array = Uint8Array> {
   readonly revision: Revision;
   readonly leaseId: string;
   /** As granted; 0 if there is no such lease. */
@@ -343,7 +343,7 @@ export interface LeaseTimeToLive {
   /** Whole seconds until it ends, at least; -1 if there is no such lease (S44). */
   readonly remainingSeconds: number;
   /** The keys attached to it, in their order; none if they were not asked for. */
-  readonly keys: readonly Uint8Array[];
+  readonly keys: readonly Bytes[];
 }
 
 /** All leases. */
