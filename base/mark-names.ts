@@ -27,6 +27,7 @@ export const MARK_NAMES = [
   'lease over by the clock alone',
   // raft/core: log and replication
   'acknowledged write was overwritten',
+  'commit withheld from a passive follower',
   'conflicting entries cut',
   'entry of an earlier term not committed by counting',
   'follower needs a snapshot',
@@ -77,6 +78,7 @@ export const MARK_NAMES = [
   'message of a nonmember dropped',
   'no space entered',
   'no space left behind',
+  'passive follower defers apply',
   'stuck disk hands over',
   'sync error ended the process',
   // raft/wal
@@ -88,6 +90,7 @@ export const MARK_NAMES = [
   'suspect tail refused',
   'torn tail cut',
   // raft/transport
+  'broken link to a live peer restored',
   'control message dropped from queue',
   'earlier life of a member refused',
   'frame invalid',

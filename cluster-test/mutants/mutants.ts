@@ -4,6 +4,7 @@ import { CLIENT_MUTANTS } from './client-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
+import { PACING_MUTANTS } from './pacing-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
@@ -12,6 +13,7 @@ import { STORE_MUTANTS } from './store-mutants';
 /** Every one; the names begin with the row of the table where there is one. */
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
+  ...PACING_MUTANTS,
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
   ...STORE_MUTANTS,

@@ -33,7 +33,7 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * The connection from `id` has closed. If that is the leader, it has probably crashed: campaigns
+ * The connection from `id` is lost. If that is the leader, it has probably crashed: campaigns
  * without waiting for the timeout (R14). If it has not, the others still hear it and ignore the
  * pre-vote (R6). A promise not to vote binds this member's own vote too (R84).
  */

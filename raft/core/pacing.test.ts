@@ -111,3 +111,17 @@ t.test('disconnects depose neither a leader with a quorum nor one with a lease (
   }
   t.end();
 });
+
+t.test('losing a peer that is not the leader starts no campaign (R14)', (t) => {
+  const network = elected(3);
+  network.member(TWO).node.reportDisconnected(THREE);
+  t.match(network.status(TWO), { role: 'follower', leaderId: ONE });
+  t.end();
+});
+
+t.test('a follower that promised not to vote does not campaign after a disconnect (R84)', (t) => {
+  const network = elected(3, { readMode: 'lease' });
+  network.member(TWO).node.reportDisconnected(ONE);
+  t.match(network.status(TWO), { role: 'follower', leaderId: ONE });
+  t.end();
+});

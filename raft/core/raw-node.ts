@@ -162,7 +162,7 @@ export class RawNode {
     this.#check();
   }
 
-  /** The connection on which a member's messages arrive has closed (R14). */
+  /** The connection on which a member's messages arrive is lost, and redialling failed (R14). */
   reportDisconnected(id: MemberId): void {
     handleDisconnect(this.#state, id);
     this.#check();

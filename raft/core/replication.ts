@@ -225,7 +225,9 @@ function sendAppend(state: RaftState, id: MemberId, progress: Progress): boolean
  */
 function isCommitDue(state: RaftState, { next, sentCommit, isPassive }: Progress): boolean {
   if (Math.min(state.log.commitIndex, next - 1) <= sentCommit) return false;
-  return !isPassive || sentCommit < Math.max(state.confChangeIndex, state.termStartIndex);
+  if (!isPassive || sentCommit < Math.max(state.confChangeIndex, state.termStartIndex)) return true;
+  mark('commit withheld from a passive follower');
+  return false;
 }
 
 /** Takes an acceptance; whether it says anything new. */

@@ -9,6 +9,7 @@
  * and nobody could be elected without it by those who had forgotten (R54).
  */
 import { assert } from '../../base/assert';
+import { mark } from '../../base/mark';
 import {
   decodeConfChange,
   nextConfState,
@@ -80,6 +81,7 @@ export class ApplyPipeline {
       this.#waiting.push(entry);
     }
     if (!this.#options.mayDefer() || isUrgent(this.#waiting)) this.flush();
+    else mark('passive follower defers apply');
   }
 
   /** Starts to apply deferred entries. */

@@ -40,6 +40,15 @@ async function untilReplaced(cluster: RaftCluster, old: MemberLife): Promise<num
   return cluster.simulator.nowMs - startMs;
 }
 
+/** Breaks every open connection of a member, as a TCP reset does. */
+function resetLinks({ network }: RaftCluster, { process }: MemberLife): void {
+  for (const end of [...network.ends]) {
+    if (end.process === process || end.peerProcess === process) {
+      end.fail({ code: 1006, message: 'ECONNRESET' });
+    }
+  }
+}
+
 t.test('starved members replace a killed leader in a few turns, every time (R14)', async (t) => {
   const cluster = await start('busy');
   for (let kill = 0; kill < 6; kill++) {
@@ -82,6 +91,36 @@ t.test('detection times of the profile `up` (R14, R15)', async (t) => {
     const ms = await untilReplaced(cluster, old);
     t.ok(ms >= least && ms <= most, `${fault}, ${size} members, idle for ${idleMs} ms: ${ms} ms`);
   }
+});
+
+t.test('resetting the connections of a live leader causes no election (R14)', async (t) => {
+  for (const size of [3, 5]) {
+    const cluster = await start('reset', size);
+    const leader = await cluster.untilLeader();
+    let changes = 0;
+    for (const { node } of cluster.lives.values()) node.onLeadershipChange(() => (changes += 1));
+    for (const gapMs of [0, 10, 60, 300, 2_000, 0]) {
+      await cluster.simulator.runFor(gapMs);
+      resetLinks(cluster, leader);
+      t.ok(await cluster.put(leader, `after ${cluster.simulator.nowMs}`, 150), `${gapMs} ms`);
+    }
+    t.equal(changes, 0, `${size} members`);
+  }
+});
+
+t.test('a killed leader is replaced at once behind a proxy that accepts (R14)', async (t) => {
+  const cluster = await start('proxy');
+  const { simulator, network } = cluster;
+  const old = await cluster.untilLeader();
+  await simulator.runFor(2_000);
+  old.process.kill();
+  const proxy = simulator.process('proxy');
+  await network.of(proxy).listen(`${old.node.status().id}:1`, (link) => ({
+    onFrame: () => link.close(1006, 'no backend'),
+    onClose: () => undefined,
+  }));
+  const ms = await untilReplaced(cluster, old);
+  t.ok(ms < 50, `${ms} ms`);
 });
 
 t.test('an idle group rarely wakes up, and sparse writes cause no campaign (R15)', async (t) => {

@@ -6,6 +6,9 @@
  *   accepted:  (peer-transport.ts checks the hello) -> attached: sending -> detached
  *
  * A frame is delivered only while its link is the current one (T9).
+ *
+ * A link that breaks is dialled again at once, to tell a crash from a connection reset (R14).
+ * Only a hello proves that the peer is alive: a proxy accepts connections for a dead process too.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -43,6 +46,8 @@ export interface PeerContext {
 
 const RECONNECT_MIN_MS = 50;
 const LOG_EVERY_MS = 60_000;
+/** Close codes which say that the peer's process has ended or is ending. */
+const PEER_GONE: readonly number[] = [CLOSE_CODES.stopping, CLOSE_CODES.replaced];
 /** Above this much unsent on the link, messages wait in the queue, where they can be dropped. */
 const LINK_BUFFER_BYTES_MAX = 1024 * 1024;
 const FRAME_BYTES_SOFT = 4 * 1024 * 1024;
@@ -62,6 +67,9 @@ export class Peer {
   #isReceiving = false;
   /** Which start of the peer the link that this end dialled belongs to. */
   #inboundIncarnation = 0;
+  /** Whether the link broke, and the next dial decides if the peer has crashed. */
+  #isSuspected = false;
+  #dialledMs = 0;
   #attempts = 0;
   #redial: Cancel | undefined;
   #reason: string | undefined = 'not connected yet';
@@ -110,6 +118,7 @@ export class Peer {
     };
     const link = network.dial(address, 'raft', handler);
     this.#inbound = link;
+    this.#dialledMs = clock.monotonicMs();
     this.#isReceiving = false;
     const cancelTimeout = clock.after(helloTimeoutMs, () => {
       if (this.#inbound === link && !this.#isReceiving) {
@@ -276,6 +285,11 @@ export class Peer {
       link.close(refusal.code, refusal.message);
       return;
     }
+    if (this.#isSuspected) {
+      if (this.#inboundIncarnation < this.known.incarnation) this.#reportDisconnected();
+      else mark('broken link to a live peer restored');
+    }
+    this.#isSuspected = false;
     this.#isReceiving = true;
     this.#inboundIncarnation = this.known.incarnation;
     this.#attempts = 0;
@@ -292,11 +306,29 @@ export class Peer {
       this.logRefusal(reason.message);
     }
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
-    const { clock, random, reconnectMaxMs, receiver, id } = this.#context;
     // A peer that updates its table of members is alive.
-    if (wasReceiving && reason.code !== CLOSE_CODES.removed) receiver.reportDisconnected?.(id);
+    if (reason.code === CLOSE_CODES.removed) this.#isSuspected = false;
+    else if (wasReceiving && !PEER_GONE.includes(reason.code)) {
+      this.#probe();
+      return;
+    } else if (wasReceiving || this.#isSuspected) this.#reportDisconnected();
+    const { clock, random, reconnectMaxMs } = this.#context;
     const limit = Math.min(reconnectMaxMs, RECONNECT_MIN_MS * 2 ** Math.min(this.#attempts, 10));
     this.#attempts += 1;
     this.#redial = clock.after(random.unit() * limit, () => this.dial());
+  }
+
+  /** Dials without backoff, but not in a tight loop if every new link breaks too. */
+  #probe(): void {
+    const { clock } = this.#context;
+    this.#isSuspected = true;
+    const waitMs = this.#dialledMs + RECONNECT_MIN_MS - clock.monotonicMs();
+    this.#redial = clock.after(Math.max(0, waitMs), () => this.dial());
+  }
+
+  #reportDisconnected(): void {
+    const { receiver, id } = this.#context;
+    this.#isSuspected = false;
+    receiver.reportDisconnected?.(id);
   }
 }

@@ -11,7 +11,10 @@ export interface TransportReceiver {
   receive(messages: readonly Message[]): void;
   /** Something that was to be sent to this member is lost (R34). */
   reportUnreachable(id: MemberId): void;
-  /** The connection on which this member's messages arrived has closed (R14). */
+  /**
+   * This member's process has probably ended: it said so, or restarted, or its connection broke and
+   * could not be opened again (R14).
+   */
   reportDisconnected?(id: MemberId): void;
   /**
    * A member whose log id was not known said hello, or one that has started anew since: to be

@@ -42,7 +42,7 @@ export class SimNetwork {
   readonly random: Random;
   readonly bound = new Map<string, Bound>();
   readonly broken = new BrokenLinks();
-  readonly #ends = new Set<SimLink>();
+  readonly ends = new Set<SimLink>();
   #nextPort = 1;
 
   constructor(simulator: Simulator) {
@@ -61,7 +61,7 @@ export class SimNetwork {
   /** Loses what `from` sends to `to`, by process name, until healed. */
   cut(from: string, to: string): void {
     this.broken.add('cut', from, to);
-    for (const end of this.#ends) {
+    for (const end of this.ends) {
       const names = [end.process.name, end.peerProcess?.name];
       if (!end.isLossy && names.includes(from) && names.includes(to)) {
         end.fail({ code: ABNORMAL, message: 'the connection broke' });
@@ -98,7 +98,7 @@ export class SimNetwork {
   /** Ends all of these. */
   heal(): void {
     this.broken.clear();
-    for (const end of [...this.#ends]) end.release();
+    for (const end of [...this.ends]) end.release();
   }
 
   conditionsOf(from: SimProcess, to: SimProcess): Readonly<SimNetworkConditions> {
@@ -114,7 +114,7 @@ export class SimNetwork {
 
   /** Whether `listener` has answered on a link between members that `dialler` has dialled. */
   hasAnswered(listener: SimProcess, dialler: SimProcess): boolean {
-    return [...this.#ends].some(
+    return [...this.ends].some(
       (end) =>
         end.process === listener &&
         end.peerProcess === dialler &&
@@ -126,7 +126,7 @@ export class SimNetwork {
 
   /** The link on which `to` gets frames like those of `end` now. */
   successor(end: SimLink): SimLink | undefined {
-    for (const each of this.#ends) {
+    for (const each of this.ends) {
       const isSameWay = each.isDialled === end.isDialled && each.isLossy === end.isLossy;
       const isSamePair =
         each.process.name === end.process.name && each.peerProcess?.name === end.peerProcess?.name;
@@ -136,8 +136,8 @@ export class SimNetwork {
   }
 
   track(end: SimLink, isOpen: boolean): void {
-    if (isOpen) this.#ends.add(end);
-    else this.#ends.delete(end);
+    if (isOpen) this.ends.add(end);
+    else this.ends.delete(end);
   }
 
   #listen(process: SimProcess, address: string, accept: Acceptor): Promise<Listener> {
