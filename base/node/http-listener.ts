@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import * as https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
+import { ClientTrust, trustAnchors } from '../tls';
 import { formatAddress, listenError, parseAddress } from './address';
 import { nodeError } from './errors';
 
@@ -62,6 +63,8 @@ const NOBODY: Pick<WebHandler, 'onRequest'> = {
   },
 };
 
+const clientTrusts = new WeakMap<Server, ClientTrust>();
+
 /** The server under WebSockets: mutual TLS, or plain where that was asked for. */
 export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandler): Server {
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
@@ -80,6 +83,7 @@ export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandl
   };
   const server = https.createServer(options, answer);
   if (web !== undefined) separateHttp2(server, 'secureConnection', web);
+  clientTrusts.set(server, new ClientTrust(server, tls.authority));
   return server;
 }
 
@@ -127,16 +131,17 @@ function awaitFirstBytes(
   });
 }
 
-/** Gives a TLS server new certificates; connections that exist keep theirs. */
+/** Gives a TLS server new certificates, and disconnects clients whose CA was removed. */
 export function replaceServerTls(server: Server, tls: TlsIdentity): void {
   if (server instanceof https.Server) server.setSecureContext(secureOptions(tls));
+  clientTrusts.get(server)?.replaceAuthority(tls.authority);
 }
 
 function secureOptions(tls: TlsIdentity): https.ServerOptions {
   return {
     cert: tls.certificate,
     key: tls.key,
-    ca: tls.authority,
+    ca: trustAnchors(tls.authority, Date.now()),
     requestCert: true,
     rejectUnauthorized: true,
     minVersion: 'TLSv1.3',

@@ -11,6 +11,7 @@ import type {
   Http2Headers,
   Http2Request,
 } from '../ports/http2-client';
+import { trustAnchors } from '../tls';
 
 /** Certificates for `https`, PEM. */
 export interface Http2ClientTls {
@@ -32,7 +33,7 @@ export function http2Client(tls: () => Http2ClientTls): Http2Client {
     connect: (url, timeoutMs, onGone) => {
       const { authority: ca, certificate: cert, key } = tls();
       const session = connect(url, {
-        ...(ca === undefined ? {} : { ca }),
+        ...(ca === undefined ? {} : { ca: trustAnchors(ca, Date.now()) }),
         ...(cert === undefined ? {} : { cert }),
         ...(key === undefined ? {} : { key }),
         settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },

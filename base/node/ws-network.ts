@@ -9,7 +9,12 @@
  */
 import type { ClientRequest, IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
+import {
+  createSecureContext,
+  TLSSocket,
+  type ConnectionOptions,
+  type SecureContext,
+} from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import { assert } from '../assert';
 import type {
@@ -21,6 +26,8 @@ import type {
   Network,
   Protocol,
 } from '../ports/network';
+import { trustAnchors } from '../tls';
+import { DialledLinks } from './dialled-links';
 import {
   closerOf,
   createUpgradeServer,
@@ -73,6 +80,7 @@ export class WsNetwork implements Network {
   #secureContext: SecureContext | undefined;
   readonly #limits: WsNetworkLimits;
   readonly #links = new Set<WsLink>();
+  readonly #dialled = new DialledLinks();
   readonly #servers = new Set<Server>();
   readonly #traffic = new TrafficTable();
   #pinger: NodeJS.Timeout | undefined;
@@ -136,19 +144,25 @@ export class WsNetwork implements Network {
     const link = this.#link(webSocket, address, protocol);
     let socket: Socket | undefined;
     webSocket.once('upgrade', (response) => (socket = response.socket));
+    const identity = this.#identity();
     webSocket.once('open', () => {
-      if (socket !== undefined) link.open(socket, handler);
+      if (socket === undefined) return;
+      if (identity !== undefined && socket instanceof TLSSocket) {
+        this.#dialled.add({ link, handler, identity }, socket);
+      }
+      link.open(socket, handler);
     });
     this.#watch(link, webSocket, handler);
     return link;
   }
 
-  /** Uses new certificates for all links made from now on. */
+  /** Uses new certificates for new links, and closes those whose peer's CA was removed. */
   replaceIdentity(identity: TlsIdentity): void {
     assert(this.#security.kind === 'mutualTls', 'only a network with TLS has certificates');
     this.#security = { ...this.#security, identity };
     this.#secureContext = undefined;
     for (const server of this.#servers) replaceServerTls(server, identity);
+    this.#dialled.replaceIdentity(identity);
   }
 
   #connect(address: string, protocol: Protocol): WebSocket {
@@ -176,7 +190,7 @@ export class WsNetwork implements Network {
     this.#secureContext ??= createSecureContext({
       cert: identity.certificate,
       key: identity.key,
-      ca: identity.authority,
+      ca: trustAnchors(identity.authority, Date.now()),
       minVersion: 'TLSv1.3',
     });
     // Node checks the certificate's names against `servername`, whatever address was dialled.
@@ -216,6 +230,7 @@ export class WsNetwork implements Network {
       if (isTold) return;
       isTold = true;
       this.#links.delete(link);
+      this.#dialled.delete(link);
       if (this.#links.size === 0) {
         clearInterval(this.#pinger);
         this.#pinger = undefined;

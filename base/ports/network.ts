@@ -17,6 +17,11 @@ export interface LinkHandler {
   onClose(reason: CloseReason): void;
   /** The buffered amount fell below half of what it was when a send was refused or was large. */
   onDrain?(): void;
+  /**
+   * A dialled link was opened with certificates that have since been replaced, so either end may
+   * close it soon. It still works: the owner can move to a new link without losing a frame.
+   */
+  onStale?(): void;
 }
 
 /** Why a link ended. */

@@ -8,6 +8,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
   ['base/http/', 2],
   ['base/arguments/', 2],
+  ['base/tls/', 2],
   ['base/', 0],
   ['raft/core/', 1],
   ['raft/testing/', 1],
@@ -130,6 +131,6 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^node:(crypto|tls)$/,
-    /^(base\/node|apiserver\/(auth|crd)|store\/backup)\/|^apiserver\/http\/server\/server\.ts$/,
+    /^(base\/(node|tls)|apiserver\/(auth|crd)|store\/backup)\/|^apiserver\/http\/server\/server\./,
   ],
 ];

@@ -5,6 +5,7 @@ import { parseDocument } from 'yaml';
 import { isTrueAt, objectAt, objectsAt, textAt } from '../../apiserver/machinery/fields';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
 import { CommandError } from '../../base/failure';
+import { trustAnchors } from '../../base/tls';
 import { loadConfigFile } from '../apiserver/config-file';
 import { readUpFile } from '../cluster/up-file';
 import { dataPaths } from '../data-dir/data-directory';
@@ -67,8 +68,9 @@ function targetOf(config: Json, contextName: string, directory: string): FoundTa
     return path === '' ? undefined : readFileSync(resolve(directory, path), 'utf8');
   };
   const servername = textAt(cluster, 'tls-server-name');
+  const authority = content(cluster, 'certificate-authority');
   const tls = {
-    ca: content(cluster, 'certificate-authority'),
+    ca: authority === undefined ? undefined : trustAnchors(authority, Date.now()),
     cert: content(user, 'client-certificate'),
     key: content(user, 'client-key'),
     rejectUnauthorized: !isTrueAt(cluster, 'insecure-skip-tls-verify'),

@@ -14,7 +14,7 @@ export interface CertifiedSocket {
 
 /** Who is at the other end of a connection, as far as TLS knows. */
 export interface Peer {
-  /** CN and every O of its verified certificate; undefined if there is none. */
+  /** The last CN, as in Go, and every O of its verified certificate; undefined if there is none. */
   readonly certificate: VerifiedCertificate | undefined;
   /** Whether it presented one that has expired or does not lead to the clients' CA. */
   readonly isCertificateWrong: boolean;
@@ -48,7 +48,7 @@ function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number
     certificate:
       !socket.authorized || subject === undefined
         ? undefined
-        : { commonName: listOf(subject.CN)[0] ?? '', organizations: listOf(subject.O) },
+        : { commonName: listOf(subject.CN).at(-1) ?? '', organizations: listOf(subject.O) },
     isCertificateWrong: !socket.authorized && subject !== undefined,
     address: socket.remoteAddress ?? '',
   };

@@ -13,6 +13,7 @@ import { CommonDeadline } from '../../../base/async/common-deadline';
 import { ABORTED } from '../../../base/async/shared-abort';
 import { HEADER_BYTES_MAX, utf8HeaderValue } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
+import { ClientTrust, trustAnchors } from '../../../base/tls';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
@@ -70,6 +71,7 @@ export class ApiHttpServer {
   readonly #http1Sockets = new Set<Socket>();
   readonly #http2: Http2Connections;
   readonly #resets = new ConnectionResets();
+  readonly #clientTrust: ClientTrust;
   readonly #busy = new Set<AbortController>();
   /** Of answers that nobody reads. */
   readonly #unread: CommonDeadline;
@@ -86,7 +88,7 @@ export class ApiHttpServer {
         maxHeaderSize: HEADER_BYTES_MAX,
         cert: options.certificate,
         key: options.key,
-        ca: options.clientCa,
+        ca: trustAnchors(options.clientCa, options.clock.wallMs()),
         requestCert: true,
         // Judged per request: no certificate is anonymous or a token, a wrong one is 401 (K67).
         rejectUnauthorized: false,
@@ -101,6 +103,7 @@ export class ApiHttpServer {
     this.#resets.track(this.#server);
     this.#limitHttp1();
     this.#takeConnections();
+    this.#clientTrust = new ClientTrust(this.#server, options.clientCa);
     // A handshake that failed is the client's affair; it has no request to answer.
     this.#server.on('tlsClientError', () => undefined);
   }
@@ -116,10 +119,12 @@ export class ApiHttpServer {
     });
   }
 
-  /** Serves from now on with renewed certificates; open connections keep theirs. */
+  /** Uses new certificates, and closes the connections of clients whose CA was removed. */
   renew(certificates: Pick<ApiHttpServerOptions, 'certificate' | 'key' | 'clientCa'>): void {
-    const { certificate: cert, key, clientCa: ca } = certificates;
+    const { certificate: cert, key, clientCa } = certificates;
+    const ca = trustAnchors(clientCa, this.#options.clock.wallMs());
     this.#server.setSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
+    this.#clientTrust.replaceAuthority(clientCa);
   }
 
   /** Accepts nothing new, lets answers finish, then cuts what is left after the grace (K41). */

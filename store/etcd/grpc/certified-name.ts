@@ -9,9 +9,9 @@ interface SecureSocket {
   } | null;
 }
 
-/** The common name; undefined without TLS, or where no certificate was asked for. */
+/** The last common name, as in Go; undefined without TLS, or where no certificate was asked for. */
 export function certifiedNameOf(socket: Socket | undefined): string | undefined {
   if (socket === undefined || !('getPeerCertificate' in socket)) return undefined;
   const name = (socket as unknown as SecureSocket).getPeerCertificate()?.subject?.CN;
-  return typeof name === 'string' ? name : name?.[0];
+  return typeof name === 'string' ? name : name?.at(-1);
 }

@@ -19,7 +19,7 @@ export interface ClientConnectionOwner {
   onMessage(connection: ClientConnection, message: ServerMessage): void;
   /** The replica gained or lost its leader. */
   onHealth(connection: ClientConnection): void;
-  /** The replica stops soon: nothing new should be sent to it. */
+  /** The replica stops soon, or the link is stale: nothing new should be sent to it. */
   onGoodbye(connection: ClientConnection): void;
   /** The last moment to add to the frame of this turn. */
   beforeFlush(connection: ClientConnection): void;
@@ -115,6 +115,11 @@ export class ClientConnection implements LinkHandler {
       return;
     }
     for (const message of messages) if (message !== undefined) this.#receive(message);
+  }
+
+  onStale(): void {
+    if (this.#state === 'ready') this.#owner.onGoodbye(this);
+    else this.close('the certificates were replaced');
   }
 
   onClose({ code, message }: CloseReason): void {

@@ -1,0 +1,58 @@
+/**
+ * Retires the TLS links that a process dialled when its certificates change. The dialler does this,
+ * because only it can open a replacement first, so a CA rotation loses no frame:
+ *
+ *   own certificate replaced   the owner redials before servers stop trusting the old one
+ *   server's CA removed        the owner redials, and the link is closed after a grace period
+ */
+import type { TLSSocket } from 'node:tls';
+import type { Link, LinkHandler } from '../ports/network';
+import { certificatesIn, leadsTo, peerChainOf, type PeerChain } from '../tls';
+import type { TlsIdentity } from './http-listener';
+import { CLOSE } from './ws-link';
+
+/** For requests in flight; an API server waits 4.5 s for the store. */
+const GRACE_MS = 5_000;
+
+interface Dialled {
+  readonly link: Link;
+  readonly handler: LinkHandler;
+  /** As of the dial. */
+  readonly identity: TlsIdentity;
+}
+
+/** The open, dialled links of one network. */
+export class DialledLinks {
+  readonly #links = new Map<Link, Dialled & { readonly chain: PeerChain }>();
+  #replaced: TlsIdentity | undefined;
+
+  /** Call this just before the link opens. */
+  add(dialled: Dialled, socket: TLSSocket): void {
+    const { link, identity } = dialled;
+    this.#links.set(link, { ...dialled, chain: peerChainOf(socket) });
+    // The certificates may have changed during the handshake.
+    if ((this.#replaced ?? identity) !== identity) queueMicrotask(() => this.#check(link));
+  }
+
+  delete(link: Link): void {
+    this.#links.delete(link);
+  }
+
+  replaceIdentity(identity: TlsIdentity): void {
+    this.#replaced = identity;
+    for (const link of [...this.#links.keys()]) this.#check(link);
+  }
+
+  #check(link: Link): void {
+    const dialled = this.#links.get(link);
+    if (dialled === undefined || this.#replaced === undefined) return;
+    const { certificate, authority } = this.#replaced;
+    const isTrusted =
+      authority === dialled.identity.authority || leadsTo(dialled.chain, certificatesIn(authority));
+    if (!isTrusted) {
+      const close = (): void => link.close(CLOSE.refused, "the server's CA is no longer trusted");
+      setTimeout(close, GRACE_MS).unref();
+    }
+    if (!isTrusted || certificate !== dialled.identity.certificate) dialled.handler.onStale?.();
+  }
+}

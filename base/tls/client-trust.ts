@@ -1,0 +1,61 @@
+/**
+ * Closes a TLS server's connections when the CA of their client certificate is no longer trusted.
+ * TLS verifies a certificate only in the handshake, and a connection can stay open for months.
+ */
+import type { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { Server, TLSSocket } from 'node:tls';
+import { leadsTo, peerChainOf } from './peer-chain';
+import { certificatesIn } from './trust-anchors';
+
+/** The clients of one server. */
+export class ClientTrust {
+  #authority: string;
+  #anchors: readonly X509Certificate[] = [];
+  readonly #accepted = new Set<Socket>();
+  readonly #verified = new Set<TLSSocket>();
+  /** Accepted before a CA was removed: a handshake that ends later still uses the old CAs. */
+  #predating = new Set<string>();
+
+  /** `authority` is the server's CA file, as PEM. Other listeners must be added first. */
+  constructor(server: Server, authority: string) {
+    this.#authority = authority;
+    server.on('connection', (socket: Socket) => {
+      this.#accepted.add(socket);
+      socket.once('close', () => this.#accepted.delete(socket));
+    });
+    server.on('secureConnection', (socket: TLSSocket) => {
+      if (!socket.authorized) return;
+      this.#verified.add(socket);
+      socket.once('close', () => this.#verified.delete(socket));
+      if (this.#predating.delete(keyOf(socket))) this.#verify(socket);
+    });
+  }
+
+  /** Call this together with `setSecureContext`. */
+  replaceAuthority(authority: string): void {
+    const anchors = certificatesIn(authority);
+    const isKept = ({ publicKey }: X509Certificate): boolean =>
+      anchors.some((ca) => ca.publicKey.equals(publicKey));
+    const isNarrower = !certificatesIn(this.#authority).every(isKept);
+    this.#authority = authority;
+    this.#anchors = anchors;
+    if (!isNarrower) return;
+    this.#predating = new Set([...this.#accepted].map(keyOf));
+    for (const socket of this.#verified) {
+      this.#predating.delete(keyOf(socket));
+      this.#verify(socket);
+    }
+  }
+
+  #verify(socket: TLSSocket): void {
+    const chain = peerChainOf(socket);
+    // A resumed session counts as authorized even without a certificate.
+    if (chain.length > 0 && !leadsTo(chain, this.#anchors)) socket.destroy();
+  }
+}
+
+/** The same for a TLS socket and the TCP socket below it. */
+function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return [localAddress, remoteAddress, remotePort].join();
+}

@@ -1,0 +1,4 @@
+/** Which certificates a TLS endpoint trusts, on new and on open connections. */
+export { ClientTrust } from './client-trust';
+export { leadsTo, peerChainOf, type PeerChain } from './peer-chain';
+export { certificatesIn, trustAnchors } from './trust-anchors';
