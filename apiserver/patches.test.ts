@@ -1,5 +1,6 @@
 /** PATCH and scale through `handle`, by rule. */
 import t from 'tap';
+import { CONTROLLER_NAMES } from './controllers';
 import { startTestApi, type TestBody } from './testing/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
@@ -189,4 +190,70 @@ t.test('scale reads and writes the replicas of its parent (K46)', async (t) => {
     code: 422,
     message: /spec\.replicas/,
   });
+});
+
+t.test('no patch nests an object beyond the depth limit', async (t) => {
+  const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
+  const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    metadata: { name: 'widgets.example.com' },
+    spec: {
+      group: 'example.com',
+      scope: 'Cluster',
+      names: { plural: 'widgets', kind: 'Widget' },
+      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }],
+    },
+  });
+  const widgets = '/apis/example.com/v1/widgets';
+  await api.until(async () => (await api.get(widgets)).status === 200);
+  const widget = (name: string, spec: object) => ({
+    apiVersion: 'example.com/v1',
+    kind: 'Widget',
+    metadata: { name },
+    spec,
+  });
+  const nested = (levels: number, name = 'a'): object =>
+    levels === 1 ? {} : { [name]: nested(levels - 1, name) };
+  const path = `${widgets}/deep`;
+  // The object and its spec are two levels, so the innermost one is at 992.
+  t.equal((await api.post(widgets, widget('deep', { open: nested(990) }))).status, 201);
+  const inner = (levels: number) => `/spec/open${'/a'.repeat(levels)}`;
+  const add = (at: number, levels: number) => ({
+    op: 'add',
+    path: inner(at),
+    value: nested(levels),
+  });
+  const json = async (...operations: object[]) => (await api.patch(path, 'json', operations)).json;
+  const tooDeep = { code: 422, message: 'exceeds the max depth of 1000' };
+  t.match(await json(add(990, 900)), tooDeep);
+  t.match(await json(add(990, 9)), tooDeep);
+  t.match(await json({ op: 'copy', from: inner(1), path: inner(990) }), tooDeep);
+  const aside = { op: 'add', path: '/spec/open/b', value: nested(20) };
+  t.match(await json(aside, { op: 'move', from: aside.path, path: inner(990) }), tooDeep);
+  const tower = Array.from({ length: 30 }, (_, i) => add(990 + i * 900, 900));
+  t.match(await json(...tower), tooDeep);
+  t.match(await json(...tower, { op: 'copy', from: inner(1), path: aside.path }), { code: 422 });
+  t.equal((await json(add(990, 8))).kind, 'Widget', 'exactly at the limit');
+  const label = { op: 'add', path: '/metadata/labels', value: { a: 'b' } };
+  t.equal((await json(label)).kind, 'Widget', 'although its managedFields are deeper');
+
+  // The other patches cannot be deeper than both the object and their own body.
+  const apply = (target: string, body: object, type: string) =>
+    api.call('PATCH', `${target}?fieldManager=m`, {
+      body: JSON.stringify(body),
+      headers: { 'content-type': `application/${type}` },
+    });
+  for (const [type, name] of [
+    ['merge-patch+json', 'm'],
+    ['apply-patch+yaml', 'y'],
+  ] as const) {
+    const body = (levels: number) => widget('deep', { open: nested(levels, name) });
+    t.equal((await apply(path, body(998), type)).status, 200, type);
+    t.match((await apply(path, body(999), type)).json, { code: 400, message: 'max depth' }, type);
+  }
+  const revisions = '/apis/apps/v1/namespaces/default/controllerrevisions';
+  await api.post(revisions, { metadata: { name: 'r' }, revision: 1, data: nested(999) });
+  const strategic = async (levels: number) =>
+    (await api.patch(`${revisions}/r`, 'strategic', { data: nested(levels) })).status;
+  t.same([await strategic(999), await strategic(1000)], [200, 400]);
 });

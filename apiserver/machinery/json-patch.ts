@@ -7,7 +7,7 @@
  * map would else copy it ten thousand times.
  */
 import { isJsonArray, isJsonObject, sameJson } from './json';
-import { setField } from './json-parser';
+import { jsonDepthMax, setField } from './json-parser';
 import type { Json, JsonObject } from './object';
 
 /** Operations beyond this number are refused with 413 (K52). */
@@ -43,6 +43,8 @@ export type JsonPatchParseResult =
 /** What applying a patch gave; the message says which operation failed and why. */
 export type PatchResult =
   | { readonly kind: 'patched'; readonly value: Json }
+  /** The result would nest deeper than the JSON parser accepts. */
+  | { readonly kind: 'tooDeep'; readonly message: string }
   | {
       readonly kind: 'failed';
       readonly message: string;
@@ -110,7 +112,27 @@ export function applyJsonPatch(
       return { kind: 'failed', message, op: operation.op, path, problem: error.message };
     }
   }
+  if (nestsTooDeep(draft.value, document, 1)) {
+    return {
+      kind: 'tooDeep',
+      message: `the patched object exceeds the max depth of ${jsonDepthMax}`,
+    };
+  }
   return { kind: 'patched', value: draft.value };
+}
+
+/**
+ * Looks only at what differs from `before`. That is cheaper, and an object that is too deep
+ * already, as its `managedFields` can be, stays patchable.
+ */
+function nestsTooDeep(value: Json | undefined, before: Json | undefined, depth: number): boolean {
+  if (value === before) return false;
+  if (!isJsonArray(value) && !isJsonObject(value)) return false;
+  if (depth > jsonDepthMax) return true;
+  const earlier = (isJsonArray(before) || isJsonObject(before) ? before : {}) as JsonObject;
+  return Object.entries(value).some(([step, child]) =>
+    nestsTooDeep(child, earlier[step], depth + 1),
+  );
 }
 
 /** What may be changed in place: only the draft knows it. */
@@ -214,17 +236,19 @@ function applyOperation(draft: Draft, operation: JsonPatchOperation, copies: Cop
 }
 
 /** Takes about the printed size of a value from the budget; stops counting where it is used up. */
-function charge(copies: CopyBudget, value: Json): void {
+function charge(copies: CopyBudget, value: Json, depth = 0): void {
+  // Earlier operations can have nested a value deeper than the call stack allows.
+  if (depth > jsonDepthMax) throw new PatchFailure('exceeded max depth');
   copies.bytesLeft -= typeof value === 'string' ? value.length + 2 : 2;
   if (copies.bytesLeft < 0) {
     const limit = String(jsonPatchCopyBytesMax);
     throw new PatchFailure(`the accumulated size of copies exceeds the limit of ${limit} bytes`);
   }
-  if (isJsonArray(value)) for (const item of value) charge(copies, item);
+  if (isJsonArray(value)) for (const item of value) charge(copies, item, depth + 1);
   if (!isJsonObject(value)) return;
   for (const [name, field] of Object.entries(value)) {
     copies.bytesLeft -= name.length + 3;
-    charge(copies, field ?? null);
+    charge(copies, field ?? null, depth + 1);
   }
 }
 

@@ -18,6 +18,7 @@ export function patchObject(object: JsonObject, patch: readonly Json[]): PatchOu
   }
   const result = applyJsonPatch(object, parsed.operations);
   if (result.kind === 'patched') return result;
+  if (result.kind === 'tooDeep') return { kind: 'failed', message: result.message };
   return result.problem === 'testing value failed'
     ? { kind: 'testFailed', message: `testing value ${result.path} failed: test failed` }
     : { kind: 'failed', message: describe(result) };

@@ -80,6 +80,7 @@ function appliedValue(patch: Patch, { object, kind, types }: PatchTarget): Json 
     case 'json': {
       const result = applyJsonPatch(object, patch.operations);
       if (result.kind === 'failed') throw unprocessablePatch();
+      if (result.kind === 'tooDeep') throw unprocessablePatch(result.message);
       return result.value;
     }
     case 'merge':
