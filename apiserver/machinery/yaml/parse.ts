@@ -17,6 +17,8 @@ const EXPANDED_BYTES_MAX = 3 * yamlBytesMax;
 const NODE_BYTES = 3;
 /** Kubernetes allows 99 % of a document's nodes to come from aliases. */
 const EXPANSION_FACTOR_MAX = 100;
+/** Without aliases, a document counts at most this many bytes per character of its text. */
+const PLAIN_GROWTH_MAX = 5;
 const DUPLICATES_MAX = 100;
 
 /** Parses the first document of a YAML text. */
@@ -30,7 +32,7 @@ export function parseYaml(bytes: Uint8Array, bytesMax = yamlBytesMax): JsonParse
       throw new YamlError(`limit is ${bytesMax} bytes, received ${bytes.length}: send JSON`);
     }
     const root = parseFirstDocument(text);
-    checkExpansion(root);
+    checkExpansion(root, text.length);
     const converter = new JsonConverter();
     const value = converter.convert(root);
     const { duplicateFields, duplicateErrors } = converter;
@@ -42,7 +44,7 @@ export function parseYaml(bytes: Uint8Array, bytesMax = yamlBytesMax): JsonParse
 }
 
 /** Walks the document as if its aliases were expanded, and stops at the first limit. */
-function checkExpansion(root: YamlNode): void {
+function checkExpansion(root: YamlNode, textLength: number): void {
   const seen = new Set<YamlNode>();
   let bytes = 0;
   let expanded = 0;
@@ -51,6 +53,11 @@ function checkExpansion(root: YamlNode): void {
     bytes += NODE_BYTES + (node.kind === 'scalar' ? node.text.length : 0);
     expanded++;
     if (!isInAlias) written++;
+    if (bytes > EXPANDED_BYTES_MAX && bytes <= PLAIN_GROWTH_MAX * textLength) {
+      throw new YamlError(
+        `document is too large: the limit is ${EXPANDED_BYTES_MAX} bytes as JSON`,
+      );
+    }
     if (bytes > EXPANDED_BYTES_MAX || expanded > EXPANSION_FACTOR_MAX * written) {
       throw new YamlError('document contains excessive aliasing');
     }

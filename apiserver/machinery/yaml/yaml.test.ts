@@ -118,6 +118,15 @@ t.test('aliases cannot expand a small document into a huge one', (t) => {
   t.end();
 });
 
+t.test('a large document without aliases is too large, not excessively aliased', (t) => {
+  const message = 'yaml: document is too large: the limit is 3145728 bytes as JSON';
+  const large = 'x'.repeat(2 * yamlBytesMax);
+  for (const text of [`a: ${large}${large}`, `a: ${large}\nb: ${large}`]) {
+    t.match(parseYaml(Buffer.from(text), Infinity), { kind: 'invalid', message });
+  }
+  t.end();
+});
+
 t.test('YAML has a size limit, unless it is JSON', (t) => {
   const text = 'x'.repeat(yamlBytesMax - 3);
   t.strictSame(yaml(`a: ${text}`), { a: text });
