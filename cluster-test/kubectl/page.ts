@@ -1,9 +1,10 @@
 /**
- * The section of docs/compatibility.md about kubectl, made of the cases that its test runs. With
- * `--write` as argument this file puts it there (`npm run docs:kubectl`).
+ * The section of docs/compatibility.md about kubectl, made of the cases that its test runs. Run as
+ * a script, this file puts it there (`npm run docs:kubectl`).
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Command } from 'commander';
 import { packageRoot } from '../../base/node/package-info';
 import type { KubectlCase, KubectlGroup } from './kubectl-case';
 import { reading } from './reading-cases';
@@ -47,4 +48,9 @@ function shown({ command, since }: KubectlCase): string {
   return since === undefined ? code : `${code} (since 1.${String(since)})`;
 }
 
-if (process.argv.includes('--write')) writeFileSync(path, compatibilityPage().generated);
+if (require.main === module) {
+  new Command('npm run docs:kubectl --')
+    .description('Regenerate the kubectl tables of docs/compatibility.md.')
+    .action(() => writeFileSync(path, compatibilityPage().generated))
+    .parse();
+}

@@ -5,20 +5,21 @@
  *   npm run mutants -- --only=vote --jobs=1      those whose name has the word, one at a time
  */
 import { availableParallelism } from 'node:os';
+import { Command } from 'commander';
+import { integerFrom } from '../harness/number-flags';
 import { kill } from './kill-all';
 import { MUTANTS } from './mutants';
 
-const given = new Map(
-  process.argv.slice(2).map((each): [string, string] => {
-    const [name = '', value = ''] = each.replace(/^--/, '').split('=');
-    return [name, value];
-  }),
-);
-const only = given.get('only') ?? '';
+const { only = '', jobs } = new Command('npm run mutants --')
+  .description('Patch known bugs into a copy of the build, and check that a test finds each.')
+  .option('--only <text>', 'only the mutants whose name contains this')
+  .option('--jobs <n>', 'mutants to run at a time', integerFrom(1), availableParallelism())
+  .parse()
+  .opts<{ only?: string; jobs: number }>();
 
 kill(
   MUTANTS.filter(({ name }) => name.includes(only)),
-  { jobs: Number(given.get('jobs') ?? availableParallelism()) },
+  { jobs },
   (line) => process.stdout.write(`${line}\n`),
 ).then(
   ({ survived, unfit }) => {

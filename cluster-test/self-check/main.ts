@@ -6,6 +6,7 @@
  *   npm run cluster-test:self-check -- --planted         the first half alone
  *   npm run cluster-test:self-check -- --only=watch      builds whose bug has the word in its name
  */
+import { Command } from 'commander';
 import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import { kill } from '../mutants/kill-all';
@@ -38,17 +39,22 @@ function checkPlanted(): number {
   return missed;
 }
 
-async function main(args: readonly string[]): Promise<number> {
+async function main(): Promise<number> {
+  const { planted, only = '' } = new Command('npm run cluster-test:self-check --')
+    .description('Check that the history checker finds planted violations and known bugs.')
+    .option('--planted', 'check only the planted violations')
+    .option('--only <text>', 'only the builds whose bug has this in its name')
+    .parse()
+    .opts<{ planted?: true; only?: string }>();
   const missed = checkPlanted();
-  if (args.includes('--planted')) return missed;
-  const only = args.find((each) => each.startsWith('--only='))?.slice('--only='.length) ?? '';
+  if (planted === true) return missed;
   const mutants = mutantsForCluster().filter(({ name }) => name.includes(only));
   // One at a time: real processes need the machine for themselves.
   const { survived, unfit } = await kill(mutants, { jobs: 1 }, say);
   return missed + survived + unfit;
 }
 
-main(process.argv.slice(2)).then(
+main().then(
   (missed) => {
     process.exitCode = missed === 0 ? 0 : 1;
   },

@@ -1,69 +1,23 @@
 /**
  * `npm run sim`: one random seed, or `--seed=S`, or as many as fit into `--minutes=N` on all cores.
  * A failing seed ends the run with status 1 and is printed with the command that replays it.
- * `--trace` prints its events (`--trace=200` the last ones), `--until=N` ends it after N events,
- * `--shrink` reduces it to a short list of faults. `--schedule=` replays such a list, or a folder.
- * `--power-cuts` cuts the power of all members before each event of an engine.
+ * `--help` lists the flags.
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { installNativeCrc32 } from '../../base/node';
 import { showFailure } from './failure-report';
 import { cutPowerEverywhere } from './faults/power-cuts';
+import { readSimOptions, type SimOptions } from './options';
 import { runSeed, type SeedReport } from './run-seed';
 import { replayAll } from './shrink/replay';
 import { shrinkSeed } from './shrink/shrink';
 import { SimTotals } from './totals';
 
-interface Options {
-  readonly seed: string | undefined;
-  readonly minutes: number | undefined;
-  readonly seeds: number;
-  readonly jobs: number;
-  readonly isChild: boolean;
-  readonly isStrict: boolean;
-  /** Whether a job ends with its first failing seed. */
-  readonly isBailing: boolean;
-  readonly untilEvent: number | undefined;
-  /** How many of the last lines of the trace are printed. */
-  readonly traceLines: number;
-  readonly isShrinking: boolean;
-  /** The power of all is cut before each so-manieth event of an engine. */
-  readonly powerCutEvery: number | undefined;
-  /** A kept schedule, or a folder of them. */
-  readonly schedule: string | undefined;
-}
-
 /** One seed in a hundred runs twice and must leave the same digest; the first fifty do it more. */
 function isRunTwice(i: number): boolean {
   return i % 100 === 0 || (i < 50 && i % 10 === 0);
-}
-
-function readOptions(values: readonly string[]): Options {
-  const given = new Map(
-    values.map((each): [string, string | undefined] => {
-      const [name = '', value] = each.replace(/^--/, '').split('=');
-      return [name, value];
-    }),
-  );
-  const number = (name: string): number | undefined =>
-    given.get(name) === undefined ? undefined : Number(given.get(name));
-  return {
-    seed: given.get('seed'),
-    minutes: number('minutes'),
-    seeds: number('seeds') ?? Infinity,
-    jobs: number('jobs') ?? availableParallelism(),
-    isChild: given.has('child'),
-    isStrict: given.has('strict'),
-    isBailing: given.has('bail'),
-    untilEvent: number('until'),
-    traceLines: given.has('trace') ? (number('trace') ?? Infinity) : 0,
-    isShrinking: given.has('shrink'),
-    powerCutEvery: given.has('power-cuts') ? (number('power-cuts') ?? 1) : undefined,
-    schedule: given.get('schedule'),
-  };
 }
 
 async function runOnce(seed: string, isTwice: boolean): Promise<SeedReport> {
@@ -76,21 +30,21 @@ async function runOnce(seed: string, isTwice: boolean): Promise<SeedReport> {
 }
 
 /** Seeds with numbers `first`, `first + step`, … until time is up; a report a line. */
-async function runMany(options: Options, base: string, first: number): Promise<void> {
+async function runMany(options: SimOptions, base: string, first: number): Promise<void> {
   const endMs = Date.now() + (options.minutes ?? Infinity) * 60_000;
-  for (let i = first; i < options.seeds && Date.now() < endMs; i += options.jobs) {
+  for (let i = first; i < (options.seeds ?? Infinity) && Date.now() < endMs; i += options.jobs) {
     const startMs = process.cpuUsage();
     const report = await runOnce(`${base}${i}`, isRunTwice(i));
     const { user, system } = process.cpuUsage(startMs);
     process.stdout.write(`${JSON.stringify({ ...report, cpuMs: (user + system) / 1_000 })}\n`);
-    if (options.isBailing && report.violations.length > 0) return;
+    if (options.bail === true && report.violations.length > 0) return;
   }
 }
 
 /** One child for each job; their lines are added up. */
-async function supervise(options: Options, base: string): Promise<SimTotals> {
+async function supervise(options: SimOptions, base: string): Promise<SimTotals> {
   const totals = new SimTotals();
-  const flags = process.argv.slice(2).filter((each) => !each.startsWith('--seed='));
+  const flags = process.argv.slice(2);
   const children = Array.from({ length: options.jobs }, (_, job) => {
     const jobs = `--jobs=${options.jobs}`;
     const values = [...process.execArgv, __filename, ...flags, jobs, `--child=${job}`];
@@ -113,7 +67,7 @@ async function supervise(options: Options, base: string): Promise<SimTotals> {
 }
 
 /** Runs one seed once, with its events as text. */
-async function lookInto(seed: string, { untilEvent, traceLines }: Options): Promise<void> {
+async function lookInto(seed: string, { until: untilEvent, trace = 0 }: SimOptions): Promise<void> {
   const lines: string[] = [];
   const report = await runSeed(seed, {
     ...(untilEvent !== undefined && { untilEvent }),
@@ -122,7 +76,7 @@ async function lookInto(seed: string, { untilEvent, traceLines }: Options): Prom
     },
   });
   const [head = '', ...rest] = lines;
-  const shown = Number.isFinite(traceLines) ? rest.slice(-traceLines || rest.length) : rest;
+  const shown = trace === true ? rest : rest.slice(-trace || rest.length);
   for (const line of [head, ...shown]) process.stdout.write(`${line}\n`);
   if (report.violations.length > 0) process.stdout.write(showFailure(report));
   process.exitCode = report.violations.length > 0 ? 1 : 0;
@@ -139,40 +93,39 @@ async function cutPower(every: number): Promise<number> {
 
 async function main(): Promise<void> {
   installNativeCrc32();
-  const options = readOptions(process.argv.slice(2));
+  const options = readSimOptions();
   const base = options.seed ?? `${randomInt(1e9)}.`;
-  if (options.isChild) {
-    const job = Number(process.argv.find((each) => each.startsWith('--child='))?.slice(8));
-    await runMany(options, base, job);
+  if (options.child !== undefined) {
+    await runMany(options, base, options.child);
     return;
   }
-  const isMany = options.minutes !== undefined || options.seeds !== Infinity;
+  const isMany = options.minutes !== undefined || options.seeds !== undefined;
   if (isMany) {
     process.stdout.write(`seeds ${base}0, ${base}1, …\n`);
     const totals = await supervise(options, base);
     process.stdout.write(totals.show());
     process.exitCode =
-      totals.failures.length > 0 || (options.isStrict && totals.missed > 0) ? 1 : 0;
+      totals.failures.length > 0 || (options.strict === true && totals.missed > 0) ? 1 : 0;
     return;
   }
   if (options.schedule !== undefined) {
-    const failed = await replayAll(options.schedule, options.isShrinking, (line) => {
+    const failed = await replayAll(options.schedule, options.shrink === true, (line) => {
       process.stdout.write(`${line}\n`);
     });
     process.exitCode = failed === 0 ? 0 : 1;
     return;
   }
-  if (options.powerCutEvery !== undefined) {
-    process.exitCode = await cutPower(options.powerCutEvery);
+  if (options.powerCuts !== undefined) {
+    process.exitCode = await cutPower(options.powerCuts === true ? 1 : options.powerCuts);
     return;
   }
-  if (options.isShrinking) {
+  if (options.shrink === true) {
     process.exitCode = (await shrinkSeed(base, (line) => process.stdout.write(`${line}\n`)))
       ? 0
       : 1;
     return;
   }
-  if (options.traceLines > 0 || options.untilEvent !== undefined) {
+  if (options.trace !== undefined || options.until !== undefined) {
     await lookInto(base, options);
     return;
   }

@@ -1,12 +1,16 @@
 /** `npm run update:kubernetes -- DIRECTORY`: rewrites the table of facts from Go source. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Command } from 'commander';
 import { extractTypes } from './extract-types';
 import { formatTypeTable, TABLE_PATH } from './type-table';
 
 const MODULES = ['api', 'apimachinery', 'apiextensions-apiserver', 'kube-aggregator'];
 
-const [root = '.'] = process.argv.slice(2);
+const [root = '.'] = new Command('npm run update:kubernetes --')
+  .description("Rewrite the table of Kubernetes' types from their Go source.")
+  .argument('[directory]', 'staging/src of a Kubernetes checkout (default: .)')
+  .parse().args;
 const missing = MODULES.map((name) => join(root, 'k8s.io', name)).filter(
   (path) => !existsSync(path),
 );
