@@ -45,7 +45,13 @@ const DRAIN_MARK_BYTES = 64 * 1024;
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** Close codes of WebSockets that are used here. */
-export const CLOSE = { wrongData: 1003, refused: 1008, tooLarge: 1009, overload: 1013 } as const;
+export const CLOSE = {
+  wrongData: 1003,
+  abnormal: 1006,
+  refused: 1008,
+  tooLarge: 1009,
+  overload: 1013,
+} as const;
 
 /** A link over a WebSocket that somebody else dialled or accepted, and watches. */
 export class WsLink implements Link {

@@ -241,7 +241,8 @@ export class WsNetwork implements Network {
     webSocket.on('error', (error) => (failure ??= error));
     webSocket.once('close', (code, reason) => {
       link.end();
-      tell({ code, message: failure?.message ?? reason.toString() });
+      const said = code === CLOSE.abnormal ? 'connection closed unexpectedly' : reason.toString();
+      tell({ code, message: failure?.message ?? said });
     });
   }
 }

@@ -30,6 +30,11 @@ export interface CloseReason {
   readonly message: string;
 }
 
+/** The reason for a person. Without the WebSocket code: every failed dial has the same, 1006. */
+export function describeClose({ message }: CloseReason): string {
+  return message === '' ? 'connection closed' : message;
+}
+
 /** One end of an open or opening link. */
 export interface Link {
   /** Identities that the other end proved with its certificate (its DNS names); empty if plain. */

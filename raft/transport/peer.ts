@@ -13,7 +13,13 @@
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import type { CloseReason, Link, LinkHandler, Network } from '../../base/ports/network';
+import {
+  describeClose,
+  type CloseReason,
+  type Link,
+  type LinkHandler,
+  type Network,
+} from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
@@ -147,7 +153,7 @@ export class Peer {
   detach(link: Link, reason: CloseReason): void {
     if (this.#outbound !== link) return;
     this.#outbound = undefined;
-    this.#reason = `${reason.message} (${String(reason.code)})`;
+    this.#reason = describeClose(reason);
     this.#dropped += this.#queue.clear();
     this.#reportUnreachable();
   }
@@ -300,7 +306,7 @@ export class Peer {
     const wasReceiving = this.#isReceiving;
     this.#inbound = undefined;
     this.#isReceiving = false;
-    if (this.#outbound === undefined) this.#reason = `${reason.message} (${String(reason.code)})`;
+    if (this.#outbound === undefined) this.#reason = describeClose(reason);
     if (this.#isClosed) return;
     if (reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema) {
       this.logRefusal(reason.message);
