@@ -13,6 +13,8 @@ export interface ControlTarget {
   readonly url: string;
   readonly tls: Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
   readonly token?: string | undefined;
+  /** What to try if the server is unreachable, as a sentence. */
+  readonly unreachableHint?: string | undefined;
 }
 
 /** Query parameters. A list repeats its parameter, and undefined omits it. */
@@ -84,7 +86,7 @@ export class ControlClient {
 
   /** Resolves with the raw response, whatever its status. */
   open(method: string, path: string, options: CallOptions = {}): Promise<IncomingMessage> {
-    const { url: server, token } = this.#target;
+    const { url: server, token, unreachableHint } = this.#target;
     const { query = {}, body, signal, idleTimeoutMs = IDLE_TIMEOUT_MS } = options;
     const url = new URL(`${server.replace(/\/$/, '')}/keelson/v1/${path}`);
     for (const [name, value] of Object.entries(query)) {
@@ -102,7 +104,8 @@ export class ControlClient {
       outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('timed out')));
       outgoing.on('error', (cause) => {
         const message = `Cannot reach the API server at ${server}: ${cause.message}`;
-        reject(new CommandError(message, { cause }));
+        const hint = unreachableHint === undefined ? '' : `. ${unreachableHint}`;
+        reject(new CommandError(message + hint, { cause }));
       });
       outgoing.end(payload);
     });

@@ -26,6 +26,7 @@ t.test('a target comes from a data directory, a kubeconfig and a context', (t) =
     tls: { ca: 'from file', rejectUnauthorized: true },
   });
   t.same(find().backendContexts, ['keelson-apiserver-1']);
+  t.match(find().unreachableHint, /set --context to one of: keelson-apiserver-1\.$/);
   const { url, tls, backendContexts } = find({ context: 'keelson-apiserver-1' });
   t.same([url, tls.ca, backendContexts], ['https://127.0.0.1:2', 'CA', []]);
   t.throws(() => find({ context: 'other' }), /has no context "other"/);

@@ -83,7 +83,18 @@ function targetOf(config: Json, contextName: string, directory: string): FoundTa
   const backendContexts = objectsAt(config, 'contexts')
     .map((each) => textAt(each, 'name'))
     .filter((name) => name.startsWith(`${textAt(context, 'cluster')}-apiserver-`));
-  return { url, tls, token, context: contextName, backendContexts };
+  const unreachableHint = otherContextsHint(config, contextName, textAt(context, 'user'));
+  return { url, tls, token, unreachableHint, context: contextName, backendContexts };
+}
+
+/** A cluster with several API servers has a context for each, all with the same user. */
+function otherContextsHint(config: Json, current: string, user: string): string | undefined {
+  const others = objectsAt(config, 'contexts')
+    .filter((each) => textAt(objectAt(each, 'context'), 'user') === user)
+    .map((each) => textAt(each, 'name'))
+    .filter((name) => name !== current);
+  if (others.length === 0) return undefined;
+  return `To use another API server, set --context to one of: ${others.join(', ')}.`;
 }
 
 function namedEntry(config: Json, kind: string, name: string): JsonObject {
