@@ -149,8 +149,8 @@ t.test('a configuration error ends the start although restarts are on', async (t
   );
   await t.rejects(startCluster({ ...options, kubeconfig: missing }), /kubeconfig .*file: ENOENT/);
   await t.rejects(
-    startCluster({ ...options, auditPolicyFile, auditLogPath: missing }),
-    /audit log .*file: ENOENT/,
+    startCluster({ ...options, auditPolicyFile, auditLogPath: options.dataDir }),
+    /audit log .*: EISDIR/,
   );
   t.notOk(existsSync(join(options.dataDir, '.gitignore')), 'it would hide policy.yaml');
   const member = dataPaths(options.dataDir).member('replica-1');

@@ -27,6 +27,9 @@ type Sink = (chunk: string, written: () => void) => void;
 
 const QUEUED_MAX = 256 * 1024;
 
+/** Shared by all writers to standard output: the event loop allows one socket per descriptor. */
+let stdoutSink: Sink | undefined;
+
 /** Writes lines as fast as the reader takes them, and not faster. */
 export class LineWriter {
   readonly #options: LineWriterOptions;
@@ -41,7 +44,7 @@ export class LineWriter {
   constructor(options: LineWriterOptions) {
     this.#options = options;
     this.#queuedMax = options.queuedMax ?? QUEUED_MAX;
-    this.#sink = openSink(options.fd);
+    this.#sink = options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd);
   }
 
   /** Lines dropped since the last time that was said in the output. */

@@ -9,7 +9,10 @@ export function apiFileOptions(): readonly Option[] {
       '--encryption-provider-config <file>',
       'EncryptionConfiguration for encryption at rest; reloaded on change',
     ),
-    new Option('--audit-log-path <file>', 'audit log file; requires --audit-policy-file'),
+    new Option(
+      '--audit-log-path <file>',
+      'audit log file, or - for stdout; requires --audit-policy-file',
+    ),
     new Option('--audit-policy-file <file>', 'audit policy file'),
     new Option('--audit-log-maxsize <megabytes>', 'rotate the audit log at this size')
       .argParser(wholeNumber(1, 1_000_000))

@@ -23,7 +23,8 @@ async function run(t: Test, program: string, args: readonly string[]) {
     return exited;
   };
   t.teardown(() => stop('SIGKILL'));
-  const running = { log: '', exited, stop };
+  const running = { log: '', stdout: '', exited, stop };
+  child.stdout.on('data', (chunk) => (running.stdout += String(chunk)));
   await new Promise((resolve) => {
     child.once('close', resolve).stderr.on('data', (chunk) => {
       running.log += String(chunk);
@@ -88,7 +89,10 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   t.match(clash.log, 'address already in use');
   t.same(await (await fetch(`${etcdUrl}/health`)).json(), { health: 'true' });
 
-  const server = await start.apiServer('--event-ttl=1m');
+  const policy = join(assets, '..', 'policy.yaml');
+  writeFileSync(policy, '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}');
+  const audit = ['--audit-log-path=-', `--audit-policy-file=${policy}`];
+  const server = await start.apiServer('--event-ttl=1m', ...audit);
   t.match(server.log, 'flags without effect: --event-ttl\n');
   t.equal(await send('POST', `${DEFAULT}/serviceaccounts`, { metadata: { name: 'default' } }), 201);
   t.equal(await send('GET', `${DEFAULT}/services/kubernetes`), 200);
@@ -100,6 +104,7 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   const range = await request(etcdUrl, { ':method': 'POST', ':path': '/etcdserverpb.KV/Range' });
   t.match(range, { 'grpc-status': '9', 'grpc-message': /--persistent/ });
   t.equal(await server.stop('SIGTERM'), 0);
+  t.match(server.stdout, '"requestURI":"/api/v1/namespaces/default/services/kubernetes"');
   t.match((await start.apiServer()).log, /Another API server has used .*--persistent/);
   t.equal(await etcd.stop('SIGTERM'), 0);
   t.match((await start.etcd()).log, /that data is gone/);

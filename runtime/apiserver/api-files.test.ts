@@ -49,7 +49,17 @@ t.test('a full audit log gets the time into its name; the oldest go', async (t) 
   );
 
   t.equal(openAuditLog(limits, parts), undefined);
-  t.throws(() => openAuditLog({ auditLogPath, ...limits }, parts), /must be set together/);
+  const warnings: string[] = [];
+  const warned = {
+    ...parts,
+    logger: { ...nullLogger, warn: (line: string) => warnings.push(line) },
+  };
+  t.equal(openAuditLog({ auditLogPath, ...limits }, warned), undefined);
+  t.equal(openAuditLog({ auditPolicyFile, ...limits }, warned), undefined);
+  t.match(warnings, [/--audit-policy-file is not set/, /--audit-log-path is not set/]);
+  const nested = join(directory, 'new', 'folder', 'a.log');
+  await openAuditLog({ auditLogPath: nested, auditPolicyFile, ...limits }, parts)?.close();
+  t.equal(readFileSync(nested, 'utf8'), '', 'a missing folder is created');
   writeFileSync(auditPolicyFile, 'kind: Policy');
   t.throws(
     () => openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts),

@@ -1,11 +1,20 @@
 /**
  * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
  * into its name and a new one begins. Requests do not wait for the disk: lines that it does not
- * take in time are dropped, counted, and missed in the file itself.
+ * take in time are dropped, counted, and missed in the file itself. Standard output is
+ * never rotated.
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */
-import { closeSync, fstatSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
@@ -13,6 +22,7 @@ import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
+import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { loadConfigFile } from './config-file';
 
 /** An audit log on a disk. */
@@ -34,7 +44,15 @@ export function openAuditLog(
 ): FileAuditLog | undefined {
   const { auditLogPath: path } = options;
   const policy = loadAuditPolicy(options);
+  const warning = auditWarning(options);
+  if (warning !== undefined) context.logger.warn(warning);
   if (path === undefined || policy === undefined) return undefined;
+  if (path === AUDIT_TO_STDOUT) {
+    // Not /dev/stdout, which Linux cannot open if it is a socket.
+    const writer = writerOf(1);
+    const close = (): Promise<void> => writer.flush(LAST_LINES_MS);
+    return { policy, write: (line) => writer.write(line), close };
+  }
   try {
     const file = new AuditFile(path, options, context);
     return { policy, write: (line) => file.write(line), close: () => file.close() };
@@ -43,14 +61,10 @@ export function openAuditLog(
   }
 }
 
-/** Reads the policy that the options name; undefined if they ask for no audit log. */
+/** Reads the policy that the options name; undefined if they name none. */
 export function loadAuditPolicy(options: ApiFileOptions): AuditPolicy | undefined {
-  const { auditLogPath: path, auditPolicyFile: file } = options;
-  if (path === undefined && file === undefined) return undefined;
-  if (path === undefined || file === undefined) {
-    throw new CommandError('--audit-log-path and --audit-policy-file must be set together.');
-  }
-  return loadConfigFile('audit policy', file, parseAuditPolicy);
+  const { auditPolicyFile: file } = options;
+  return file === undefined ? undefined : loadConfigFile('audit policy', file, parseAuditPolicy);
 }
 
 /** A file that is replaced when it is full. */
@@ -126,9 +140,14 @@ class AuditFile {
 }
 
 function openFile(path: string): [fd: number, writer: LineWriter] {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const fd = openSync(path, 'a', 0o600);
+  return [fd, writerOf(fd)];
+}
+
+function writerOf(fd: number): LineWriter {
   const describeDropped = (count: number): string => droppedLine('json', count);
-  return [fd, new LineWriter({ fd, queuedMax: QUEUED_MAX, describeDropped })];
+  return new LineWriter({ fd, queuedMax: QUEUED_MAX, describeDropped });
 }
 
 /** `logs/audit.log` as `logs/audit` and `.log`. */

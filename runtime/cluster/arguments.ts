@@ -1,5 +1,6 @@
 /** Turns a cluster's options into command-line arguments for its child processes. */
 import { extname, resolve } from 'node:path';
+import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { EtcdServers } from '../etcd/servers';
 import type {
   AccessOptions,
@@ -54,7 +55,9 @@ export function apiFileArguments(options: ApiFileOptions, name: string, isOnly: 
   const { auditLogPath } = options;
   return [
     ...fileFlag('--encryption-provider-config', options.encryptionProviderConfig),
-    ...fileFlag('--audit-log-path', isOnly ? auditLogPath : withName(auditLogPath, name)),
+    ...(auditLogPath === AUDIT_TO_STDOUT
+      ? flag('--audit-log-path', auditLogPath)
+      : fileFlag('--audit-log-path', isOnly ? auditLogPath : withName(auditLogPath, name))),
     ...fileFlag('--audit-policy-file', options.auditPolicyFile),
     ...flag('--audit-log-maxsize', options.auditLogMaxsize),
     ...flag('--audit-log-maxbackup', options.auditLogMaxbackup),

@@ -1,5 +1,6 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
 import { join, resolve } from 'node:path';
+import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { DataPaths } from '../data-dir/data-directory';
 import type { ChildSpec } from '../supervisor/child-process';
 import {
@@ -50,12 +51,15 @@ export function apiServerSpec(
   const files = apiFileArguments(options, name, options.apiservers === 1);
   const etcd = etcdOf(options);
   const storage = etcd === undefined ? [] : etcdArguments(etcd);
-  return processSpec(context, name, 'apiserver', () => {
+  const spec = processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
     const settings = [...accessArguments(options), ...apiFeatureArguments(options)];
     settings.push('--apiserver-count', String(context.apiserverCount ?? options.apiservers));
     return ['--name', name, '--listen', listen, ...storage, ...tokens, ...settings, ...files];
   });
+  // Long lines from several processes would interleave in one pipe.
+  const sharesStdout = options.auditLogPath === AUDIT_TO_STDOUT && options.apiservers === 1;
+  return { ...spec, sharesStdout };
 }
 
 /** What a replica gets besides the environment of whoever starts it; undefined takes away. */

@@ -95,13 +95,11 @@ function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
 }
 
 function auditOf(flags: GoFlags): ApiFileOptions {
-  const path = flags.text('audit-log-path');
-  const isStdout = path === '-';
   return {
-    auditLogMaxsize: isStdout ? Infinity : (nonZero(flags.count('audit-log-maxsize')) ?? 100),
+    auditLogMaxsize: nonZero(flags.count('audit-log-maxsize')) ?? 100,
     auditLogMaxbackup: flags.count('audit-log-maxbackup') ?? 0,
     ...defined({
-      auditLogPath: isStdout ? '/dev/stdout' : path,
+      auditLogPath: flags.text('audit-log-path'),
       auditPolicyFile: flags.text('audit-policy-file'),
     }),
   };
