@@ -1,8 +1,15 @@
 /** Saves and inspects snapshot files. */
+import { statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
-import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
+import {
+  checkSnapshotFile,
+  isKeelsonSnapshot,
+  openSnapshotFile,
+} from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../store-access';
 
@@ -18,13 +25,14 @@ export interface SnapshotSummary {
   readonly clusterId: string;
 }
 
-/** Saves a snapshot of a running store to `path`. */
+/** Saves a snapshot of a running store to `path`. Only `force` replaces an unrelated file. */
 export async function saveSnapshot(
   path: string,
-  options: StoreOptions & { readonly serializable?: boolean },
+  options: StoreOptions & { readonly serializable?: boolean; readonly force?: boolean },
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
+  await checkTarget(path, options.force === true);
   const { network, endpoints } = openStoreAccess(options);
   const { serializable = false } = options;
   const clock = new RealClock();
@@ -41,6 +49,22 @@ export async function inspectSnapshot(
   installNativeCrc32();
   const file = await openSnapshotFile(path);
   return summaryOf({ file, check: await checkSnapshotFile(file, onProgress) });
+}
+
+/** Scripts save over their previous backup, or over the empty file that `mktemp` made. */
+async function checkTarget(path: string, force: boolean): Promise<void> {
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (existing === undefined) {
+    const directory = dirname(resolve(path));
+    if (statSync(directory, { throwIfNoEntry: false }) !== undefined) return;
+    throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
+  }
+  if (!existing.isFile()) throw new CommandError(`Cannot save to ${path}: not a regular file.`);
+  if (force || existing.size === 0 || (await isKeelsonSnapshot(path))) return;
+  throw new CommandError(
+    `${path} exists and is not a keelson snapshot. Choose another name, or pass --force to ` +
+      'replace it.',
+  );
 }
 
 function summaryOf({ file, check }: CheckedSnapshot): SnapshotSummary {

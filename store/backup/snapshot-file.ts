@@ -105,6 +105,11 @@ export function isEtcdSnapshot(path: string): Promise<boolean> {
   return withFile(path, async (file) => isBbolt(await read(file, 0, FIXED_BYTES)));
 }
 
+/** Whether a file starts like a snapshot of keelson. The rest may be corrupt. */
+export function isKeelsonSnapshot(path: string): Promise<boolean> {
+  return withFile(path, async (file) => equalBytes(await read(file, 0, MAGIC.length), MAGIC));
+}
+
 function isBbolt(start: Uint8Array): boolean {
   return equalBytes(start.subarray(16, 20), BBOLT_MAGIC);
 }
@@ -256,7 +261,8 @@ async function read(file: FileHandle, offset: number, length: number): Promise<U
   return bytes.subarray(0, done);
 }
 
-async function syncDirectory(path: string): Promise<void> {
+/** Makes a rename in a directory durable. */
+export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, 'r');
   await directory.sync();
   await directory.close();

@@ -19,8 +19,9 @@ export function registerSnapshot(program: Command): void {
     .description(
       'Save a snapshot of a running store.\n\n' +
         'It includes every write acknowledged before the command started. The file appears only ' +
-        'once it is complete and verified.',
+        'once it is complete and verified. It replaces an earlier snapshot or an empty file.',
     )
+    .option('--force', 'replace the file even if it is not a snapshot')
     .option('--serializable', 'read from one replica without quorum; may be stale')
     .addOption(outputOption())
     .action(async (file: string, flags: SnapshotSaveFlags) =>

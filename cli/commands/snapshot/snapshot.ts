@@ -15,6 +15,7 @@ export interface SnapshotOutputFlags {
 /** The flags of `keelson snapshot save`. */
 export interface SnapshotSaveFlags extends StoreOptions, SnapshotOutputFlags {
   readonly serializable?: boolean;
+  readonly force?: boolean;
 }
 
 /** Saves a snapshot and prints its summary. */
