@@ -64,6 +64,11 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['up --log-level loud', /--log-level.*Allowed choices are debug, info, warn, error/],
     ['up --watch-progress-notify-interval 5', /integer and a unit/],
     ['up --watch-progress-notify-interval 99ms', /from 100ms to 24h/],
+    ['up --backup-interval 60', /--backup-interval.*such as 30m/],
+    ['up --backup-interval 500ms', /from 1s to 365d/],
+    ['serve --data-dir d --backup-interval 0s', /from 1s to 365d/],
+    ['up --backup-keep 0', /--backup-keep.*from 1/],
+    ['up --memory --backup-dir b', /--memory.*cannot be used with.*--backup-dir/],
     ['up extra', /too many arguments/],
     ['upp', /unknown command 'upp'/],
     ['transfer-leadership --to R_1', /--to.*lower-case/],
@@ -113,6 +118,9 @@ t.test('right flags are taken', async (t) => {
     'kv list --prefix a --count-only --revision 7',
     'kv get key --serializable --insecure-plaintext --endpoints a:1',
     'kv delete --prefix /a',
+    'kv del /a',
+    'up --backup-dir b --backup-interval 1h30m --backup-keep 7',
+    'serve --data-dir d --backup-dir b --backup-interval 7d',
     'kv compact 7 -o json',
     'up --watch-progress-notify-interval 10m',
     'up --quota-bytes 1048576 --compaction-keep-revisions 0',
@@ -178,6 +186,24 @@ t.test('help lists each command on one line of at most 80 columns', (t) => {
       ],
       group.name(),
     );
+  }
+  t.end();
+});
+
+t.test('the help of the servers is grouped, and fits 80 columns', (t) => {
+  const servers = buildProgram().commands.filter((each) =>
+    /^(up|serve|apiserver)$/.test(each.name()),
+  );
+  for (const command of servers) {
+    const help = command
+      .configureHelp({ ...command.configureHelp(), helpWidth: 80 })
+      .helpInformation();
+    t.same(
+      help.split('\n').filter((line) => line.length > 80),
+      [],
+      command.name(),
+    );
+    t.match(help, /^Access:\n {2}--token-file/m, command.name());
   }
   t.end();
 });

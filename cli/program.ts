@@ -3,7 +3,9 @@
  * implementation only when it runs: `keelson --help` loads neither LevelDB nor an X.509 library.
  */
 import { Command } from 'commander';
+import { RealClock } from '../base/node';
 import { packageVersion } from '../base/node/package-info';
+import type { StoreOptions } from '../runtime/options';
 import { registerApiServer } from './commands/apiserver/command';
 import { registerCerts } from './commands/certs/command';
 import { registerClusterTest } from './commands/cluster-test/command';
@@ -27,6 +29,7 @@ import { registerUi } from './commands/ui/command';
 import { registerUp } from './commands/up/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
+import { HELP_LAYOUT } from './output/help';
 import { print } from './output/print';
 
 /** The whole command line, ready to parse. */
@@ -37,14 +40,11 @@ export function buildProgram(): Command {
         'It is a control plane only: it runs no containers.',
     )
     .version(packageVersion(), '-V, --version', 'print the version')
-    .configureHelp({
-      // Command lists show one line per command; the rest is on the command's own page.
-      subcommandTerm: (command) => command.name(),
-      subcommandDescription: (command) => command.description().replace(/\n.*/s, ''),
-    })
+    .configureHelp(HELP_LAYOUT)
     .configureOutput({
       outputError: (text, write) => write(text.replace(/^error: /, 'keelson: ')),
     })
+    .hook('preAction', (_program, command) => checkStoreIsRunning(command))
     .showHelpAfterError('(run with --help for usage)')
     .addHelpText(
       'after',
@@ -78,4 +78,13 @@ export function buildProgram(): Command {
     .description('Print the version.')
     .action(() => print(packageVersion()));
   return program;
+}
+
+/** Applies to all clients of the store, except a server, which waits for it, and `status`. */
+async function checkStoreIsRunning(command: Command): Promise<void> {
+  const isClient = command.options.some(({ long }) => long === '--endpoints');
+  if (!isClient || ['apiserver', 'status'].includes(command.name())) return;
+  const { rejectStoppedCluster } =
+    require('../runtime/data-dir/stopped') as typeof import('../runtime/data-dir/stopped');
+  await rejectStoppedCluster(command.opts<StoreOptions>(), new RealClock());
 }

@@ -74,6 +74,7 @@ async function serve(
   const service = await Promise.race([start(context), stopped]);
   if (service === 'stop') return;
   channel.onRenewCertificates(() => service.renewCertificates());
+  channel.onBackupStatus((status) => service.reportBackups?.(status));
   const { addresses, metrics } = service;
   channel.tell({ kind: 'ready', addresses, ...(metrics !== undefined && { metrics }) });
   logger.info('ready', { address: addresses.join(' ') });

@@ -3,6 +3,7 @@ import { installNativeCrc32 } from '../base/node';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
+import type { BackupStatus } from './backups/status';
 
 /** What the caller provides to a service. */
 export interface ServiceContext {
@@ -19,6 +20,8 @@ export interface RunningService {
   /** Resolves when it ended by itself, rejects if it failed; absent: it never does. */
   readonly ended?: Promise<void>;
   renewCertificates(): void;
+  /** Takes the state of the supervisor's backups, to show it. */
+  readonly reportBackups?: (status: BackupStatus) => void;
   /** Stops in order. */
   close(): Promise<void>;
 }

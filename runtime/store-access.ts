@@ -13,6 +13,8 @@ export interface StoreAccess {
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
+  /** The credentials at the time of opening, for HTTPS requests to a replica. */
+  readonly tls?: { readonly identity: TlsIdentity; readonly peerName: string };
 }
 
 /** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
@@ -35,7 +37,7 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
   }
   rejectCopy(paths, cluster);
   const pki = pkiPaths(paths.pki);
-  const network = tlsNetwork(certificates, {
+  const secured = tlsNetwork(certificates, {
     files: { ...pki.storeClient, authority: pki.storeAuthority.certificate },
     names: [clientNameOf(cluster.clusterId)],
     peerName: peerNameOf(cluster.clusterId),
@@ -43,7 +45,7 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
     checkDial: dialCheckOf(paths, cluster),
   });
   return {
-    network,
+    ...secured,
     endpoints: cluster.members.map((member) => member.address),
     members: cluster.members,
   };
@@ -66,8 +68,7 @@ function accessByEndpoints(
     );
   }
   const files = { certificate: cert, key, authority: ca };
-  const network = tlsNetwork(certificates, { files, names: [], peerName });
-  return { network, endpoints, members: [] };
+  return { ...tlsNetwork(certificates, { files, names: [], peerName }), endpoints, members: [] };
 }
 
 interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkDial'> {
@@ -77,7 +78,10 @@ interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkD
   readonly peerName: string;
 }
 
-function tlsNetwork(certificates: CertificateLoader, options: TlsNetworkOptions): WsNetwork {
+function tlsNetwork(
+  certificates: CertificateLoader,
+  options: TlsNetworkOptions,
+): Pick<StoreAccess, 'network' | 'tls'> {
   const { files, names, peerName, ...routing } = options;
   const identity: TlsIdentity = certificates.load(
     { files, names, usages: ['client'], hasSharedCa: true },
@@ -87,5 +91,5 @@ function tlsNetwork(certificates: CertificateLoader, options: TlsNetworkOptions)
     ...routing,
     security: { kind: 'mutualTls', identity, peerName },
   });
-  return network;
+  return { network, tls: { identity, peerName } };
 }

@@ -38,6 +38,14 @@ export function accessOptions(): readonly Option[] {
   ];
 }
 
+/** The file of static tokens. */
+export function tokenFileOption(): Option {
+  return new Option(
+    '--token-file <file>',
+    'static bearer tokens, one per line: token,user,uid[,"group,..."]',
+  );
+}
+
 /** The directory of a cluster. */
 export function dataDirOption(what = 'cluster data directory'): Option {
   return new Option('--data-dir <dir>', what).default(DEFAULT_DATA_DIR);

@@ -286,6 +286,12 @@ t.test('up --detach returns when ready, and down stops it', async (t) => {
   t.match(await down(), { exitCode: 0, stdout: 'stopped' });
   t.notOk(isAlive(processes[0].pid));
   t.match(await down(), { exitCode: 0, stdout: 'not running' });
+  await Promise.all(
+    ['status', 'kv get /a', 'member list'].map(async (line) => {
+      const result = await keelson([...line.split(' '), '--data-dir', directory]);
+      t.match(result, { exitCode: 1, stderr: 'is not running. Start it with' }, line);
+    }),
+  );
   t.match(await keelson(['version']), { exitCode: 0, stdout: /^\d+\.\d+\.\d+/ });
 });
 
@@ -317,6 +323,7 @@ t.test('bad input gets one sentence that names it', async (t) => {
     t.match(result.stderr, expected, name);
     t.notMatch(result.stderr, noStackTrace, name);
   }
+  t.notOk(existsSync(join(directory, 'cluster.json')), 'a busy port leaves no cluster');
   const help = await keelson(['up', '--help']);
   t.equal(help.exitCode, 0);
   for (const flag of ['--replicas', '--data-dir', '--tls-san']) t.match(help.stdout, flag);

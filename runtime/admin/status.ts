@@ -1,6 +1,8 @@
 /** Queries each member of a cluster's store for its status. */
 import { RealClock, systemRandom } from '../../base/node';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
+import { fetchBackupStatus } from '../backups/fetch-status';
+import type { BackupStatus } from '../backups/status';
 import { readUpFile } from '../cluster/up-file';
 import { dataPaths, type ClusterMember } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
@@ -12,6 +14,8 @@ export interface ClusterStatus {
   readonly responses: readonly EndpointStatus[];
   /** From the data directory, if one was used: names the members that are unreachable. */
   readonly members: readonly ClusterMember[];
+  /** By address, for the members whose supervisor takes scheduled backups. */
+  readonly backups: ReadonlyMap<string, BackupStatus>;
 }
 
 /** Queries the replicas, or the external etcd if the cluster runs on one. */
@@ -20,14 +24,28 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
     options.endpoints === undefined ? readUpFile(dataPaths(options.dataDir).up) : undefined;
   if (up?.storage !== undefined) {
     const { etcdStatus } = require('../etcd/status') as typeof import('../etcd/status');
-    return { storage: 'etcd', responses: await etcdStatus(up.storage), members: [] };
+    return {
+      storage: 'etcd',
+      responses: await etcdStatus(up.storage),
+      members: [],
+      backups: new Map(),
+    };
   }
-  const { network, endpoints, members } = openStoreAccess(options);
+  const access = openStoreAccess(options);
+  const { network, endpoints, members } = access;
   const clock = new RealClock();
   const client = createKvClient({ network, clock, random: systemRandom().random, endpoints });
   const responses = await client.endpointStatus();
   client.close();
-  return { storage: 'keelson', responses, members };
+  const backups = new Map<string, BackupStatus>();
+  const reachable = responses.filter((each) => each.reachable);
+  await Promise.all(
+    reachable.map(async ({ address }) => {
+      const status = await fetchBackupStatus(address, access, clock);
+      if (status !== undefined) backups.set(address, status);
+    }),
+  );
+  return { storage: 'keelson', responses, members, backups };
 }
 
 /**

@@ -2,6 +2,7 @@
 import { isIPv6 } from 'node:net';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
+import type { BackupOptions } from '../backups/options';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type {
   AccessOptions,
@@ -16,6 +17,7 @@ export interface ClusterOptions
   extends
     LogOptions,
     RetentionOptions,
+    BackupOptions,
     StorageOptions,
     AccessOptions,
     ApiFeatureOptions,

@@ -9,9 +9,13 @@ import { RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
+import { auditWarning } from '../apiserver/audit-options';
+import { backupScheduleOf } from '../backups/options';
+import type { RunningBackups } from '../backups/start-backups';
 import {
   dataPaths,
   makePrivateDirectory,
+  readClusterFile,
   requireClusterFile,
   type ClusterFile,
   type ClusterMember,
@@ -76,6 +80,9 @@ export async function prepareCluster(
 ): Promise<Cluster> {
   const { nodeArgs = [builtPath('bin/keelson.ts')] } = host;
   checkApiOptions(options);
+  backupScheduleOf(options);
+  const warning = auditWarning(options);
+  if (warning !== undefined) host.log?.(`warning: ${warning}`);
   const paths = dataPaths(options.dataDir);
   makePrivateDirectory(paths.root);
   makePrivateDirectory(paths.logs);
@@ -104,6 +111,7 @@ class SupervisedCluster implements Cluster {
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
+  #backups: RunningBackups | undefined;
   #cancelRenewal: Cancel | undefined;
   #identityLock: DirectoryLock | undefined;
   #closing: Promise<void> | undefined;
@@ -137,6 +145,8 @@ class SupervisedCluster implements Cluster {
 
   async prepare(): Promise<void> {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
+    // A busy port must not leave a new cluster behind.
+    if (readClusterFile(this.#paths) === undefined) await checkPorts(this.#options);
     const cluster = await ensureClusterFile(this.#options, this.#paths);
     ensureGitIgnore(this.#paths, cluster);
     if (this.#etcd === undefined) {
@@ -174,6 +184,7 @@ class SupervisedCluster implements Cluster {
     this.#changed();
     this.#members?.watch();
     this.#watchCertificates();
+    this.#startBackups();
     return this.#info();
   }
 
@@ -299,6 +310,20 @@ class SupervisedCluster implements Cluster {
     if (isNew) this.#log('certificates were renewed');
   }
 
+  #startBackups(): void {
+    const schedule = backupScheduleOf(this.#options);
+    if (schedule === undefined) return;
+    const backups =
+      require('../backups/start-backups') as typeof import('../backups/start-backups');
+    this.#backups = backups.startBackups({
+      schedule,
+      paths: this.#paths,
+      clock: this.#clock,
+      log: (_level, line) => this.#log(line),
+      onStatus: (status) => this.#supervisor.reportBackups(status),
+    });
+  }
+
   async #openFront(): Promise<void> {
     if (this.#options.apiservers < 2) return;
     this.#front = await openFrontPort({
@@ -355,6 +380,7 @@ class SupervisedCluster implements Cluster {
     for (const wake of this.#waiters.splice(0)) wake();
     this.#members?.stop();
     this.#front?.close();
+    await this.#backups?.close();
     await this.#supervisor.stop('apiserver', API_GRACE_MS);
     await this.#supervisor.stop('replica', REPLICA_GRACE_MS);
     this.#upFile.remove();

@@ -2,7 +2,7 @@
  * How a supervised process and `keelson up` talk, over Node's channel between parent and child:
  *
  *   child -> supervisor   ready {addresses, metrics} · failed {message}
- *   supervisor -> child   stop · renewCertificates
+ *   supervisor -> child   stop · renewCertificates · backupStatus {status}
  *
  * The channel is also the guard against orphans: however the supervisor ends, SIGKILL included,
  * the system closes its end, and the child stops itself. Any program may start `keelson up` or a
@@ -10,6 +10,7 @@
  * it is stopped by SIGINT or SIGTERM, and lives on when its shell ends.
  */
 import { isatty } from 'node:tty';
+import type { BackupStatus } from '../backups/status';
 
 /** Set in the environment of supervised processes. */
 export const SUPERVISED_VARIABLE = 'KEELSON_SUPERVISED';
@@ -30,7 +31,10 @@ export type ChildMessage =
   | { readonly kind: 'failed'; readonly message: string };
 
 /** What a child is told. */
-export type SupervisorMessage = { readonly kind: 'stop' } | { readonly kind: 'renewCertificates' };
+export type SupervisorMessage =
+  | { readonly kind: 'stop' }
+  | { readonly kind: 'renewCertificates' }
+  | { readonly kind: 'backupStatus'; readonly status: BackupStatus };
 
 /** A child's view of whoever started it. */
 export interface ChildChannel {
@@ -39,6 +43,7 @@ export interface ChildChannel {
   readonly stop: AbortSignal;
   tell(message: ChildMessage): void;
   onRenewCertificates(run: () => void): void;
+  onBackupStatus(run: (status: BackupStatus) => void): void;
 }
 
 /** Runs something when whoever started this process with a channel is gone. */
@@ -62,6 +67,7 @@ export function openChildChannel(): ChildChannel {
   const stop = new AbortController();
   const isSupervised = process.env[SUPERVISED_VARIABLE] !== undefined && process.send !== undefined;
   let renew: (() => void) | undefined;
+  let showBackups: ((status: BackupStatus) => void) | undefined;
   const end = (): void => stop.abort();
   process.on('SIGTERM', end);
   // Control-C reaches the whole group: a supervised process waits for the supervisor's order.
@@ -71,6 +77,7 @@ export function openChildChannel(): ChildChannel {
   if (isSupervised) {
     process.on('message', (message: SupervisorMessage) => {
       if (message.kind === 'stop') end();
+      else if (message.kind === 'backupStatus') showBackups?.(message.status);
       else renew?.();
     });
   }
@@ -83,5 +90,6 @@ export function openChildChannel(): ChildChannel {
         process.send?.(message, undefined, {}, () => undefined);
     },
     onRenewCertificates: (run) => (renew = run),
+    onBackupStatus: (run) => (showBackups = run),
   };
 }

@@ -12,6 +12,7 @@ import {
   renameSync,
   statSync,
 } from 'node:fs';
+import type { BackupStatus } from '../backups/status';
 import {
   REMOVED_EXIT_CODE,
   SUPERVISED_VARIABLE,
@@ -30,6 +31,8 @@ export interface ChildSpec {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined: the child shares the supervisor's output. */
   readonly logFile: string | undefined;
+  /** Only standard error goes to `logFile`; standard output is the supervisor's. */
+  readonly sharesStdout?: boolean;
 }
 
 /** How a run ended. */
@@ -49,6 +52,7 @@ export interface RunningChild {
   stop(): void;
   kill(signal: NodeJS.Signals): void;
   renewCertificates(): void;
+  reportBackups(status: BackupStatus): void;
   /** Closes the channel to it, as the end of its supervisor does. */
   abandon(): void;
 }
@@ -66,10 +70,11 @@ const LAST_WORDS_CHARS = 500;
 /** Starts a child. A failure to start reaches `onEnd` like any other end. */
 export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
   const log = openLog(spec.logFile);
+  const output = log?.fd ?? 'inherit';
   let child: ChildProcess;
   try {
     child = spawn(process.execPath, [...spec.args()], {
-      stdio: ['ignore', log?.fd ?? 'inherit', log?.fd ?? 'inherit', 'ipc'],
+      stdio: ['ignore', spec.sharesStdout === true ? 'inherit' : output, output, 'ipc'],
       env: { ...process.env, ...spec.env, [SUPERVISED_VARIABLE]: '1' },
     });
   } finally {
@@ -104,6 +109,7 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
     stop: () => tell({ kind: 'stop' }),
     kill: (signal) => child.kill(signal),
     renewCertificates: () => tell({ kind: 'renewCertificates' }),
+    reportBackups: (status) => tell({ kind: 'backupStatus', status }),
     abandon: () => {
       if (child.connected) child.disconnect();
     },

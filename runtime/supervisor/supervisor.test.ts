@@ -189,7 +189,14 @@ const FAKE: ChildSpec = { name: 'r', role: 'replica', args: () => [], env: {}, l
 
 function fakeChild(pid: number): RunningChild {
   const nothing = (): void => undefined;
-  return { pid, stop: nothing, kill: nothing, renewCertificates: nothing, abandon: nothing };
+  return {
+    pid,
+    stop: nothing,
+    kill: nothing,
+    renewCertificates: nothing,
+    reportBackups: nothing,
+    abandon: nothing,
+  };
 }
 
 t.test('back-off doubles up to its limit, and the noise halves', (t) => {

@@ -10,6 +10,7 @@
  * failure, whenever the message changes, and then at the 8th, 16th, 32nd … try, not at each.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
+import type { BackupStatus } from '../backups/status';
 import type { ChildPlaces } from './child-channel';
 import {
   startChild,
@@ -77,6 +78,7 @@ export class Supervisor {
   readonly #backoff: Backoff;
   readonly #children = new Map<string, Child>();
   #isStopping = false;
+  #backups: BackupStatus | undefined;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -126,6 +128,14 @@ export class Supervisor {
   /** Tells all running children that their certificates are new. */
   renewCertificates(): void {
     for (const child of this.#children.values()) runningOf(child.state)?.renewCertificates();
+  }
+
+  /** Sends the state of the backups to all children, also to those that start later. */
+  reportBackups(status: BackupStatus): void {
+    this.#backups = status;
+    for (const { state } of this.#children.values()) {
+      if (state.kind === 'running') state.running.reportBackups(status);
+    }
   }
 
   /** Stops restarting, and stops the children of a role; after `graceMs` they are killed. */
@@ -207,6 +217,7 @@ export class Supervisor {
     child.state = { kind: 'running', running, sinceMs: this.#options.clock.monotonicMs() };
     child.places = places;
     child.wasReady = true;
+    if (this.#backups !== undefined) running.reportBackups(this.#backups);
     if (child.failures > 0) this.#options.say(`${child.spec.name} is running again`);
     this.#settle(child);
   }

@@ -4,9 +4,16 @@ import type { StartApiServerOptions } from '../../../runtime/apiserver/start-api
 import type { LogOptions } from '../../../runtime/options';
 import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
-import { accessOptions, DEFAULT_API_PORT, logOptions, storeOptions } from '../../flags/flags';
+import {
+  accessOptions,
+  DEFAULT_API_PORT,
+  logOptions,
+  storeOptions,
+  tokenFileOption,
+} from '../../flags/flags';
 import { frontProxyOptions } from '../../flags/front-proxy-flags';
 import { address, fileList, issuerUrl, memberName, wholeNumber } from '../../flags/parsers';
+import { addOptionGroups } from '../../output/help';
 
 /** What Kubernetes' own installer calls a cluster. */
 const DEFAULT_ISSUER = 'https://kubernetes.default.svc.cluster.local';
@@ -31,10 +38,6 @@ export function registerApiServer(program: Command): void {
     .option('--tls-key <file>', 'private key for --tls-cert (PEM)')
     .option('--root-ca-file <file>', 'CA of --tls-cert, to publish as kube-root-ca.crt (PEM)')
     .option('--client-ca <file>', 'CA that verifies client certificates (PEM)')
-    .option(
-      '--token-file <file>',
-      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
-    )
     .option(
       '--service-account-issuer <url>',
       'issuer (iss claim) of service account tokens',
@@ -61,16 +64,13 @@ export function registerApiServer(program: Command): void {
       const { runApiServer } = require('./apiserver') as typeof import('./apiserver');
       await runApiServer(flags);
     });
-  const shared = [
-    ...accessOptions(),
-    ...apiFeatureOptions(),
-    ...apiFileOptions(),
-    ...frontProxyOptions(),
-    ...storeOptions(),
-    ...storageOptions(),
-    ...logOptions(),
-  ];
-  for (const option of shared) {
-    command.addOption(option);
-  }
+  addOptionGroups(command, {
+    Store: storeOptions(),
+    'External etcd': storageOptions(),
+    Access: [tokenFileOption(), ...accessOptions()],
+    'API features': apiFeatureOptions(),
+    'Encryption and audit': apiFileOptions(),
+    Aggregation: frontProxyOptions(),
+    Logging: logOptions(),
+  });
 }

@@ -37,6 +37,7 @@ export function registerKv(program: Command): void {
       commands().runKvPut(key, value, flags),
     );
   add('delete [key]', 'Delete a key, or all keys with a prefix.')
+    .alias('del')
     .addOption(prefixOption())
     .action(async (key: string | undefined, flags: KvFlags) => commands().runKvDelete(key, flags));
   addReadOptions(add('list [prefix]', 'List keys and values, optionally by prefix.'))

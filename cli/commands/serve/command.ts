@@ -2,9 +2,11 @@
 import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/machines/machine-processes';
 import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
-import { accessOptions, logOptions, retentionOptions } from '../../flags/flags';
+import { backupOptions } from '../../flags/backup-flags';
+import { accessOptions, logOptions, retentionOptions, tokenFileOption } from '../../flags/flags';
 import { replicaNetworkOptions } from '../../flags/machine-flags';
 import { address } from '../../flags/parsers';
+import { addOptionGroups } from '../../output/help';
 
 /** Adds `keelson serve`. */
 export function registerServe(program: Command): void {
@@ -24,21 +26,17 @@ export function registerServe(program: Command): void {
       "API server's listen address, if not the advertised one",
       address,
     )
-    .option(
-      '--token-file <file>',
-      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
-    )
     .action(async (flags: MachineOptions) => {
       const { runServe } = require('./serve') as typeof import('./serve');
       await runServe(flags);
     });
-  const shared = [
-    ...replicaNetworkOptions(),
-    ...accessOptions(),
-    ...apiFeatureOptions(),
-    ...apiFileOptions(),
-    ...retentionOptions(),
-    ...logOptions(),
-  ];
-  for (const option of shared) command.addOption(option);
+  addOptionGroups(command, {
+    Replica: replicaNetworkOptions(),
+    Backups: backupOptions(),
+    'Quota and history': retentionOptions(),
+    Access: [tokenFileOption(), ...accessOptions()],
+    'API features': apiFeatureOptions(),
+    'Encryption and audit': apiFileOptions(),
+    Logging: logOptions(),
+  });
 }

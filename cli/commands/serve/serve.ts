@@ -1,4 +1,5 @@
 /** `keelson serve`: runs a machine in the foreground. */
+import { startMachineWithBackups } from '../../../runtime/backups/machine-backups';
 import type { MachineOptions } from '../../../runtime/machines/machine-processes';
 import { startMachine } from '../../../runtime/machines/start-machine';
 import { runService } from '../../run-service';
@@ -6,5 +7,7 @@ import { runService } from '../../run-service';
 /** Runs until it is stopped or its member is removed. */
 export async function runServe(flags: MachineOptions): Promise<void> {
   const nodeArgs = [...process.execArgv, process.argv[1] as string];
-  await runService('serve', flags, (context) => startMachine(flags, nodeArgs, context));
+  await runService('serve', flags, (context) =>
+    startMachineWithBackups(flags, context, () => startMachine(flags, nodeArgs, context)),
+  );
 }

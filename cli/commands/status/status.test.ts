@@ -3,7 +3,7 @@ import t from 'tap';
 import { isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { alarmLines } from './status';
+import { alarmLines, backupLines } from './status';
 
 function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
   const figures = {
@@ -59,5 +59,17 @@ t.test('the store is served if a member knows a leader, whoever else answers', (
   t.ok(isServed([voter(leaderId), lost, lost]), 'the others may be learners');
   t.notOk(isServed([voter(), voter(), lost, lost]), 'half of the voters are no majority');
   t.notOk(isServed([lost]));
+  t.end();
+});
+
+t.test('replicas with the same backups share a line', (t) => {
+  const settings = { directory: '/b', intervalSeconds: 60, keep: 2, failuresTotal: 0 };
+  const good = { ...settings, latest: { file: '/b/1', time: 'T1', bytes: 1 }, failure: null };
+  const bad = { ...settings, latest: null, failure: { time: 'T2', message: 'ENOSPC' } };
+  const rows = [good, bad, null, good].map((backups, i) => ({ name: `r${i}`, backups }));
+  t.same(backupLines(rows), [
+    'Backups of r0, r3: latest is /b/1',
+    'Backups of r1: FAILED at T2: ENOSPC; none yet in /b',
+  ]);
   t.end();
 });

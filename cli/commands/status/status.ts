@@ -1,6 +1,8 @@
 /** `keelson status`: one row a member, asked of each member itself. */
 import { CommandError } from '../../../base/failure';
 import { clusterStatus, isServed } from '../../../runtime/admin/status';
+import type { BackupStatus } from '../../../runtime/backups/status';
+import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
@@ -25,6 +27,8 @@ export interface StatusRow {
   readonly alarms: Alarms;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
   readonly rebuilt: string | null;
+  /** The scheduled backups of its `keelson up` or `keelson serve`; null without any. */
+  readonly backups: BackupStatus | null;
   /** Why it cannot be reached. */
   readonly reason?: string;
 }
@@ -42,9 +46,12 @@ const COLUMNS = [
 
 /** Asks every member and prints what it says, or why it says nothing. */
 export async function runStatus(flags: StatusFlags): Promise<void> {
-  const { storage, responses, members } = await clusterStatus(flags);
+  const { storage, responses, members, backups } = await clusterStatus(flags);
   const names = new Map(members.map((member) => [member.address, member.name]));
-  const rows = responses.map((response) => statusRow(response, names.get(response.address) ?? '?'));
+  const rows = responses.map((response) => ({
+    ...statusRow(response, names.get(response.address) ?? '?'),
+    backups: backups.get(response.address) ?? null,
+  }));
   const lost = rows.filter((row) => row.reason !== undefined);
   if (flags.output === 'json') {
     printJson(rows);
@@ -58,7 +65,14 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     for (const { name, address, reason = '' } of lost) {
       print(`${name} (${address}) is unreachable: ${reason}`);
     }
+    for (const line of backupLines(rows)) print(line);
     for (const line of alarmLines(responses)) print(line);
+  }
+  if (lost.length === rows.length) {
+    throw (
+      stoppedClusterError(flags) ??
+      new CommandError('No member is reachable. Is `keelson up` or `keelson serve` running?')
+    );
   }
   if (!isServed(responses)) {
     throw new CommandError(
@@ -66,6 +80,24 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
         'has lost quorum or is holding an election. Is `keelson up` or `keelson serve` running?',
     );
   }
+}
+
+/** The state of each backup schedule. The replicas of one `keelson up` share theirs. */
+export function backupLines(
+  rows: readonly Pick<StatusRow, 'name' | 'backups'>[],
+): readonly string[] {
+  const namesByState = new Map<string, readonly string[]>();
+  for (const { name, backups } of rows) {
+    if (backups === null) continue;
+    const state = describeBackups(backups);
+    namesByState.set(state, [...(namesByState.get(state) ?? []), name]);
+  }
+  return [...namesByState].map(([state, names]) => `Backups of ${names.join(', ')}: ${state}`);
+}
+
+function describeBackups({ directory, latest, failure }: BackupStatus): string {
+  const newest = latest === null ? `none yet in ${directory}` : `latest is ${latest.file}`;
+  return failure === null ? newest : `FAILED at ${failure.time}: ${failure.message}; ${newest}`;
 }
 
 /** A sentence for each alarm, whichever members know of it. */
@@ -87,7 +119,7 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }
 
-function statusRow(response: EndpointStatus, name: string): StatusRow {
+function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'backups'> {
   if (!response.reachable) {
     return {
       name,

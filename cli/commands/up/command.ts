@@ -1,6 +1,7 @@
 /** Flags and help of `keelson up`. */
 import { Option, type Command } from 'commander';
 import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
+import { backupOptions } from '../../flags/backup-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import {
   accessOptions,
@@ -8,8 +9,10 @@ import {
   DEFAULT_API_PORT,
   logOptions,
   retentionOptions,
+  tokenFileOption,
 } from '../../flags/flags';
 import { fileList, host, nameList, port, replicaCount, wholeNumber } from '../../flags/parsers';
+import { addOptionGroups } from '../../output/help';
 import type { UpFlags } from './up';
 
 /** Adds `keelson up`. */
@@ -54,10 +57,6 @@ export function registerUp(program: Command): void {
       'additional host name or IP for the serving certificate; repeatable',
       nameList,
     )
-    .option(
-      '--token-file <file>',
-      'static bearer tokens, one per line: token,user,uid[,"group,..."]',
-    )
     .addHelpText(
       'after',
       '\nDIR/up.json lists the running processes with their roles, PIDs and addresses.\n' +
@@ -68,22 +67,22 @@ export function registerUp(program: Command): void {
       const { runUp } = require('./up') as typeof import('./up');
       await runUp(flags);
     });
-  const shared = [
-    ...memoryOptions(),
-    ...storageOptions(),
-    ...accessOptions(),
-    ...apiFeatureOptions(),
-    ...apiFileOptions(),
-    ...retentionOptions(),
-    ...logOptions(),
-  ];
-  for (const option of shared) {
-    command.addOption(option);
-  }
+  addOptionGroups(command, {
+    'In memory': memoryOptions(),
+    Backups: backupOptions(),
+    'Quota and history': retentionOptions(),
+    Access: [tokenFileOption(), ...accessOptions()],
+    'API features': apiFeatureOptions(),
+    'Encryption and audit': apiFileOptions(),
+    'External etcd': storageOptions(),
+    Logging: logOptions(),
+  });
 }
 
 function memoryOptions(): readonly Option[] {
-  const durable = [...storageOptions(), ...retentionOptions()].map((each) => each.attributeName());
+  const durable = [...storageOptions(), ...retentionOptions(), ...backupOptions()].map((each) =>
+    each.attributeName(),
+  );
   return [
     new Option(
       '--memory',
