@@ -20,8 +20,8 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
   return storeError(
     'STORE_NO_SPACE',
-    `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete keys and compact to ` +
-      'free space, or raise --quota-bytes',
+    `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete data, and writes ` +
+      'resume within seconds, or raise --quota-bytes',
   );
 }
 

@@ -2,7 +2,6 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
-import { hasAlarm } from '../alarm';
 import type { CommandBody, CommandResult } from '../command';
 import type { StoreError } from '../errors';
 import { WatchFeed } from '../feed';
@@ -35,7 +34,7 @@ export interface AssemblyOptions {
   readonly memberId: string;
   readonly incarnation: number;
   readonly electionTimeoutMs: number;
-  /** 0: no compaction of its own accord. */
+  /** 0: no periodic compaction. */
   readonly historyKeptMs: number;
   /** This many revisions outlast `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
@@ -241,7 +240,6 @@ function compactorOf(options: AssemblyOptions, store: ReplicatedStore): AutoComp
     isLeader: () => proposer.leadership().isLeader,
     revision: () => state.revision(),
     compactRevision: () => state.compactRevision(),
-    isFull: () => hasAlarm(state.alarms(), 'noSpace'),
     compact: (revision) => store.compact(revision),
     fail,
   });

@@ -1,10 +1,13 @@
 /** Alarms: replicated state, asked by apply alone (S27), kept over restarts and in snapshots. */
+import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult } from '../command';
+import { openLevelEngine } from '../engine/level-engine';
 import type { Txn } from '../kv';
-import { at, Bench, LEASE, put, remove, seeded } from './testing';
+import { StateStore } from './state-store';
+import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './testing';
 
 const [A, B] = ['000000000000000a', '000000000000000b'] as const;
 
@@ -89,4 +92,33 @@ t.test('alarms survive a restart, but not their member', async (t) => {
   t.same(store.alarms(), [mine]);
   await again.apply(change(other));
   t.same(store.alarms(), [mine], 'nor does it come back');
+});
+
+t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', async (t) => {
+  const emptied = async (name: string) => {
+    const engine = await openLevelEngine({ directory: `${t.testdirName}/${name}` });
+    const store = await StateStore.open({ engine, clusterId: CLUSTER });
+    t.teardown(() => store.close().then(() => engine.close()));
+    const bench = new Bench(engine, store);
+    for (const key of 'abcdefgh') await bench.apply(put(key, randomBytes(50_000).toString('hex')));
+    await bench.apply(change({ kind: 'noSpace', memberId: A }), remove('a', 'z'));
+    await bench.apply({ kind: 'compact', revision: store.revision() });
+    await store.flush();
+    t.ok((await store.sizeBytes()) > 400_000);
+    const reader = engine.snapshot();
+    while (await store.compactSlice());
+    return { store, reader };
+  };
+  t.testdir();
+  const idle = await emptied('idle');
+  idle.reader.close();
+  await idle.store.upkeep.reclaim();
+  t.ok((await idle.store.sizeBytes()) < 10_000, 'the view kept for reads does not pin it');
+
+  const read = await emptied('read');
+  await read.store.upkeep.reclaim();
+  t.ok((await read.store.sizeBytes()) > 400_000, 'a reader pins it');
+  read.reader.close();
+  await read.store.upkeep.rewrite();
+  t.ok((await read.store.sizeBytes()) < 10_000, 'and a rewrite frees it afterwards');
 });

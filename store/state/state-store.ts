@@ -141,6 +141,7 @@ export class StateStore {
       engine,
       serial: this.#serial,
       compactor: this.#compactor,
+      views: this.#views,
       export: () => this.export(),
       flush: () => this.flush(),
       isClosed: () => this.#isClosed,

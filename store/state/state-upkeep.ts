@@ -6,6 +6,7 @@ import type { Revision } from '../kv';
 import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
 import type { Compactor } from './compactor';
 import { scrubState } from './integrity/scrub';
+import type { ReadViews } from './read/read-view';
 import type { StateExport } from './snapshot/state-export';
 
 /** The parts of a state that it works on. */
@@ -14,10 +15,16 @@ export interface StateUpkeepOptions {
   /** The state's turns. */
   readonly serial: Serial;
   readonly compactor: Compactor;
+  readonly views: Pick<ReadViews, 'close'>;
   readonly export: () => StateExport;
   readonly flush: () => Promise<void>;
   readonly isClosed: () => boolean;
 }
+
+/** The namespaces that hold the values and their history. */
+const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].map(
+  namespaceBounds,
+);
 
 /** Belongs to a `StateStore`. */
 export class StateUpkeep {
@@ -70,11 +77,34 @@ export class StateUpkeep {
 
   /** Gives back the space of what was removed; applies and reads go on. */
   async reclaim(): Promise<void> {
-    const { history, revisionLog, current } = NAMESPACE;
-    for (const namespace of [history, revisionLog, current]) {
-      if (this.#options.isClosed()) return;
-      await this.#options.engine.reclaim(namespaceBounds(namespace));
+    const { engine, serial, views, isClosed } = this.#options;
+    // The view kept for the next read may predate the compactor's deletes, and would pin the records.
+    await serial.run(() => Promise.resolve(views.close()));
+    for (const bounds of RECLAIMED) {
+      if (isClosed()) return;
+      await engine.reclaim(bounds);
     }
+  }
+
+  /**
+   * Like {@link reclaim}, but rewrites every table. LevelDB rewrites a table of its lowest level
+   * only if a newer table overlaps it, so a record that got there together with its tombstone stays.
+   * Tombstones at the bounds of the namespaces, where no record can be, overlap all tables.
+   */
+  async rewrite(): Promise<void> {
+    const { engine, serial, isClosed } = this.#options;
+    // The memtable can itself become a table of the lowest level.
+    await this.flush();
+    await serial.run(async () => {
+      if (isClosed()) return;
+      const batch = engine.batch();
+      for (const { start, end } of RECLAIMED) {
+        batch.delete(start);
+        if (end !== undefined) batch.delete(end);
+      }
+      await batch.write();
+    });
+    await this.reclaim();
   }
 
   /** This state is damaged, and says so at every later open (S7). Its owner ends. */

@@ -16,14 +16,12 @@ export interface AutoCompactorOptions {
   readonly keptMs: number;
   /** In place of `keptMs`: so many revisions before the current one are kept. */
   readonly keptRevisions?: number | undefined;
-  /** With `keptMs`: this many revisions stay whatever their age, unless the store is full. */
+  /** With `keptMs`: this many revisions stay whatever their age. */
   readonly keptRevisionsMin?: number | undefined;
   readonly logger: Logger;
   readonly isLeader: () => boolean;
   readonly revision: () => Revision;
   readonly compactRevision: () => Revision;
-  /** Whether writes are refused for want of space: no later revision will push the history out. */
-  readonly isFull: () => boolean;
   readonly compact: (revision: Revision) => Promise<unknown>;
   /** Told of what is not a failure of the store's table: the process must end (R95). */
   readonly fail: (error: unknown) => void;
@@ -61,8 +59,8 @@ export class AutoCompactor {
   }
 
   #count(keptRevisions: number): void {
-    const { isLeader, isFull, revision, compactRevision } = this.#options;
-    const target = (revision() - (isFull() ? 0 : keptRevisions)) as Revision;
+    const { isLeader, revision, compactRevision } = this.#options;
+    const target = (revision() - keptRevisions) as Revision;
     if (isLeader() && target > compactRevision()) void this.#propose(target);
   }
 
@@ -74,8 +72,8 @@ export class AutoCompactor {
     this.#notes.push({ atMs: nowMs, revision: revision() });
     const last = old.at(-1);
     if (last === undefined) return;
-    const { keptRevisionsMin = 0, isFull } = this.#options;
-    const newest = revision() - (isFull() ? 0 : keptRevisionsMin);
+    const { keptRevisionsMin = 0 } = this.#options;
+    const newest = revision() - keptRevisionsMin;
     const target = Math.min(last.revision, newest) as Revision;
     if (target <= compactRevision() || !isLeader()) {
       // Kept in mind: a leader that comes to office now compacts there with its next look.

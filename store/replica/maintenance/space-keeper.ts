@@ -13,7 +13,7 @@ import type { AlarmKeeper } from './alarm-keeper';
 /** What of a state it needs. */
 export interface SizedState {
   sizeBytes(): Promise<number>;
-  readonly upkeep: Pick<StateUpkeep, 'compactDone' | 'reclaim'>;
+  readonly upkeep: Pick<StateUpkeep, 'compactDone' | 'reclaim' | 'rewrite'>;
 }
 
 /** What a keeper is made of. */
@@ -33,8 +33,16 @@ const ROOM = 0.9;
 /** Rewriting everything is worth it when the state has grown by half, and is not small. */
 const GROWTH = 1.5;
 const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
-/** Over the quota it is tried again: a snapshot may have kept what could not be returned. */
-const RECLAIM_AGAIN_MS = 60_000;
+/**
+ * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
+ * deleted: soon after a compaction, and then at the longer interval.
+ */
+const REWRITE_SOON_MS = 2_000;
+const REWRITE_AGAIN_MS = 60_000;
+/** A rewrite also waits this many times as long as the last pass took, for large states. */
+const REST_FACTOR = 3;
+
+type Pass = 'reclaim' | 'rewrite';
 
 /** Looks at the size every second. */
 export class SpaceKeeper {
@@ -44,12 +52,12 @@ export class SpaceKeeper {
   /** Undefined before the first look. */
   #bytesAfterReclaim: number | undefined;
   #compactDone: Revision;
-  #reclaimedMs: number;
+  #rewriteAtMs: number;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
     this.#compactDone = options.state.upkeep.compactDone();
-    this.#reclaimedMs = options.clock.monotonicMs();
+    this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
     this.#schedule();
   }
 
@@ -76,8 +84,9 @@ export class SpaceKeeper {
     const limit = isUp ? quotaBytes * ROOM : quotaBytes;
     let bytes = await state.sizeBytes();
     this.#bytesAfterReclaim = Math.min(this.#bytesAfterReclaim ?? bytes, bytes);
-    if (this.#isReclaimDue(bytes, bytes > limit)) {
-      await this.#reclaim();
+    const pass = this.#duePass(bytes, bytes > limit);
+    if (pass !== undefined) {
+      await this.#run(pass);
       bytes = await state.sizeBytes();
       this.#bytesAfterReclaim = bytes;
     }
@@ -86,20 +95,21 @@ export class SpaceKeeper {
     alarms.set({ kind: 'noSpace', memberId }, bytes > limit);
   }
 
-  #isReclaimDue(bytes: number, isOver: boolean): boolean {
+  #duePass(bytes: number, isOver: boolean): Pass | undefined {
     const { state, clock } = this.#options;
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
-    if (isOver) {
-      return isCompacted || clock.monotonicMs() - this.#reclaimedMs >= RECLAIM_AGAIN_MS;
-    }
     const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * (this.#bytesAfterReclaim ?? 0));
-    return isCompacted && bytes >= worthBytes;
+    if (isCompacted && (isOver || bytes >= worthBytes)) return 'reclaim';
+    return isOver && clock.monotonicMs() >= this.#rewriteAtMs ? 'rewrite' : undefined;
   }
 
-  async #reclaim(): Promise<void> {
+  async #run(pass: Pass): Promise<void> {
     const { state, clock } = this.#options;
+    const startMs = clock.monotonicMs();
     this.#compactDone = state.upkeep.compactDone();
-    await state.upkeep.reclaim();
-    this.#reclaimedMs = clock.monotonicMs();
+    await state.upkeep[pass]();
+    const endMs = clock.monotonicMs();
+    const waitMs = pass === 'reclaim' ? REWRITE_SOON_MS : REWRITE_AGAIN_MS;
+    this.#rewriteAtMs = endMs + Math.max(waitMs, REST_FACTOR * (endMs - startMs));
   }
 }

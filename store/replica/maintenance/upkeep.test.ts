@@ -52,9 +52,8 @@ t.test('over its quota a member has growth refused until there is room (S27)', a
   const { revision } = await simulator.runUntilSettled(
     kv.txn({ compare: [], success: [deletion], failure: [] }),
   );
-  await simulator.runFor(3_000);
   t.match(await put(1), { code: 'STORE_NO_SPACE' }, 'the history holds it still');
-  t.match(await run(kv.compact(revision)), { revision });
+  await run(kv.compact(revision));
   t.match(await run(kv.compact(revision)), { code: 'STORE_COMPACTED' });
   t.match(await run(kv.list(EVERYTHING, { revision })), { revision }, 'the present can be read');
   const read = { revision, limit: 0, keysOnly: false, countOnly: false };
@@ -68,19 +67,23 @@ t.test('over its quota a member has growth refused until there is room (S27)', a
   t.equal(((await run(watch.next())) as { revision: number }).revision, revision + 1);
 });
 
-t.test('one deletion is enough, and nobody need compact (S27)', async (t) => {
-  for (const config of [{ historyKeptMs: 10_000 }, { historyKeptRevisions: 5 }]) {
-    const { cluster, kv, run, put } = await filled(t, JSON.stringify(config), config);
-    const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
-    await run(kv.txn({ compare: [], success: [deletion], failure: [] }));
-    await cluster.simulator.runFor(25_000);
-    const member = cluster.members[0]!;
-    cluster.kill(member);
-    await cluster.start(member);
-    t.same(cluster.failures, [], 'a state without any history is sound');
-    t.match(await put(1), { succeeded: true }, JSON.stringify(config));
-  }
-});
+t.test(
+  'one deletion clears the alarm within seconds, in every compaction mode (S27)',
+  async (t) => {
+    for (const config of [{}, { historyKeptMs: 0 }, { historyKeptRevisions: 5 }]) {
+      const { cluster, kv, run, put } = await filled(t, JSON.stringify(config), config);
+      const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
+      await run(kv.txn({ compare: [], success: [deletion], failure: [] }));
+      await cluster.simulator.runFor(4_000);
+      for (const { alarms } of await cluster.statuses()) t.same(alarms, [], JSON.stringify(config));
+      const member = cluster.members[0]!;
+      cluster.kill(member);
+      await cluster.start(member);
+      t.same(cluster.failures, [], 'a state without any history is sound');
+      t.match(await put(1), { succeeded: true }, JSON.stringify(config));
+    }
+  },
+);
 
 t.test('history of a number of revisions is kept if it is asked for', async (t) => {
   const cluster = new SimReplicas('by revisions', 3, { historyKeptRevisions: 5 });

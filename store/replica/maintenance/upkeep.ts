@@ -9,6 +9,7 @@ import type { Random } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
 import { isStoreError, type StoreError } from '../../errors';
 import { corrupt } from '../../mvcc';
+import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
 import { RestFlush } from './rest-flush';
@@ -47,6 +48,7 @@ export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #comparison: StateComparison;
   readonly #space: SpaceKeeper;
+  readonly #alarmCompactor: AlarmCompactor;
   readonly #scrubber: Scrubber;
   readonly #tableChecker: TableChecker;
   readonly #restFlush: RestFlush;
@@ -68,6 +70,7 @@ export class Upkeep {
       onOutvoted: (what) => this.damaged(corrupt(location, what)),
     });
     this.#space = new SpaceKeeper({ ...common, quotaBytes: options.quotaBytes });
+    this.#alarmCompactor = new AlarmCompactor(options);
     this.#restFlush = new RestFlush({
       state,
       clock,
@@ -127,6 +130,7 @@ export class Upkeep {
   stop(): void {
     this.#comparison.stop();
     this.#space.stop();
+    this.#alarmCompactor.stop();
     this.#scrubber.stop();
     this.#tableChecker.stop();
     this.#restFlush.stop();

@@ -331,7 +331,6 @@ t.test('the compactor keeps its time, and the leader alone proposes', async (t) 
     isLeader: () => isLeader,
     revision: () => revision,
     compactRevision: () => compacted,
-    isFull: () => false,
     compact: (target) => {
       proposed.push(target);
       compacted = target;

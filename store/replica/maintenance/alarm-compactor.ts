@@ -1,0 +1,65 @@
+/**
+ * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
+ * A deleted value takes space until it is compacted, and a full store writes no revisions that
+ * would push it out of the retained history.
+ */
+import { hasCode } from '../../../base/error';
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { hasAlarm, type Alarms } from '../../alarm';
+import type { CommandBody } from '../../command';
+import { isStoreError } from '../../errors';
+import type { Revision } from '../../kv';
+
+/** Options of {@link AlarmCompactor}. */
+export interface AlarmCompactorOptions {
+  readonly state: { alarms(): Alarms; revision(): Revision; compactRevision(): Revision };
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly isLeader: () => boolean;
+  readonly submit: (body: CommandBody) => Promise<unknown>;
+  /** Called with an error that must end the process (R95). */
+  readonly fail: (error: unknown) => void;
+}
+
+const INTERVAL_MS = 1_000;
+
+/** Checks every second until it is stopped. Only the leader proposes. */
+export class AlarmCompactor {
+  readonly #options: AlarmCompactorOptions;
+  readonly #stop = new AbortController();
+
+  constructor(options: AlarmCompactorOptions) {
+    this.#options = options;
+    this.#run().catch(options.fail);
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { state, clock, isLeader } = this.#options;
+    const { signal } = this.#stop;
+    for (;;) {
+      await delay(clock, INTERVAL_MS, signal);
+      if (signal.aborted) return;
+      // Under the alarm, compacting the current revision moves the compact revision one above it.
+      const hasHistory = state.compactRevision() <= state.revision();
+      if (hasHistory && hasAlarm(state.alarms(), 'noSpace') && isLeader()) await this.#compact();
+    }
+  }
+
+  async #compact(): Promise<void> {
+    const { state, submit, logger } = this.#options;
+    const revision = state.revision();
+    try {
+      await submit({ kind: 'compact', revision });
+      logger.info('compacted all history because the store is full', { revision });
+    } catch (error) {
+      if (!isStoreError(error)) throw error;
+      if (hasCode(error, 'STORE_COMPACTED')) return;
+      logger.warn('automatic compaction failed', { revision, error: error.message });
+    }
+  }
+}
