@@ -1,5 +1,6 @@
 /** Deletion through `handle`, by rule: preconditions, finalizers, grace, collections, namespaces. */
 import t from 'tap';
+import { storeError } from '../store/errors';
 import { CONTROLLER_NAMES } from './controllers';
 import { startTestApi, type TestBody } from './testing/test-api';
 
@@ -280,4 +281,22 @@ t.test('an event expires after an hour, and watchers see it go (K18, K80, T4)', 
   const versions = [deleted, added].map(({ object }) => Number(object.metadata.resourceVersion));
   t.ok((versions[0] ?? 0) > (versions[1] ?? 0), 'with the revision of its end');
   t.equal((await api.get(`${url}/e`)).status, 404);
+});
+
+t.test('in a full store a deletion works, or says what to do (S27)', async (t) => {
+  const api = await startTestApi(t);
+  const containers = [{ name: 'c', image: 'i' }];
+  await api.post(PODS, { metadata: { name: 'pending' }, spec: { containers } });
+  await api.post(PODS, { metadata: { name: 'bound' }, spec: { containers, nodeName: 'n' } });
+  await api.post(CM, configMap('held', { finalizers: ['a.io/b'] }));
+  await api.post('/api/v1/namespaces', { metadata: { name: 'junk' } });
+  api.kv.optimisticPut = () => Promise.reject(storeError('STORE_NO_SPACE', 'full'));
+  t.equal((await api.delete(`${PODS}/pending`)).status, 200);
+  t.match((await api.delete(`${PODS}/bound`)).json, { code: 500, message: /--grace-period=0/ });
+  t.equal((await api.delete(`${PODS}/bound`, { gracePeriodSeconds: 0 })).status, 200);
+  t.same((await api.get(PODS)).json.items, []);
+  t.match((await api.delete(`${CM}/held`)).json.message, /has finalizers \(a\.io\/b\)/);
+  t.equal((await api.get(`${CM}/held`)).status, 200);
+  const { message } = (await api.delete('/api/v1/namespaces/junk')).json;
+  t.match(message, /NOSPACE.*kubectl delete configmaps,\S+ --all --force --namespace junk/);
 });

@@ -3,7 +3,13 @@
  * object with finalizers or grace is written first. Each loop decides again from what is stored.
  */
 import type { KubernetesObject } from '../machinery/object';
-import { forbidden, isApiError, resourceVersionConflict, uidConflict } from '../machinery/status';
+import {
+  forbidden,
+  isApiError,
+  resourceVersionConflict,
+  uidConflict,
+  type ApiError,
+} from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
 import { admitDeletion } from './admit';
 import {
@@ -12,6 +18,7 @@ import {
   namespaceFinalizers,
   type PropagationPolicy,
 } from './finalizers';
+import { cannotMark, isStoreFull } from './full-store';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { isMarkedDeleted } from './object-meta';
 import { objectPath, type StoreParts, type WriteContext } from './store-parts';
@@ -66,6 +73,8 @@ async function removeOrMark(
   const path = objectPath(parts.definition, context.namespace, name);
   const options = { dryRun: context.isDryRun, signal: context.signal };
   const decide = decider(parts, name, request, context);
+  /** Set once the store has rejected a mark as full. */
+  let fullError: ApiError | undefined;
   for (;;) {
     try {
       const stored = await parts.storage.delete(
@@ -73,6 +82,10 @@ async function removeOrMark(
         NO_PRECONDITIONS,
         async (current) => {
           const decision = await decide(current);
+          if (decision.kind === 'mark' && fullError !== undefined) {
+            if (isRemovedWhenMarked(parts, decision.object)) return;
+            throw cannotMark(parts.definition, decision.object, fullError);
+          }
           if (decision.kind !== 'remove') throw new OtherDecision(decision, current);
         },
         options,
@@ -94,16 +107,19 @@ async function removeOrMark(
         },
         options,
       );
-      // The request that marks a namespace never removes it.
-      const { definition } = parts;
-      if (isNamespaceResource(definition) || !mayBeRemoved(definition, stored.object))
-        return { kind: 'marked', stored };
+      if (!isRemovedWhenMarked(parts, stored.object)) return { kind: 'marked', stored };
       return { kind: 'removed', stored: await removeMarked(parts, stored, context) };
     } catch (error) {
-      if (!(error instanceof OtherDecision)) throw error;
-      if (error.decision.kind === 'keep') return { kind: 'marked', stored: error.current };
+      if (isStoreFull(error)) fullError = error;
+      else if (!(error instanceof OtherDecision)) throw error;
+      else if (error.decision.kind === 'keep') return { kind: 'marked', stored: error.current };
     }
   }
+}
+
+/** The request that marks a namespace never removes it. */
+function isRemovedWhenMarked({ definition }: StoreParts, marked: KubernetesObject): boolean {
+  return !isNamespaceResource(definition) && mayBeRemoved(definition, marked);
 }
 
 /** Removes an object that was just marked with a grace of 0, unless another request was faster. */

@@ -1,0 +1,45 @@
+/**
+ * Deletion while the store is over its quota (S27). The store then accepts deletes but no puts, so
+ * an object cannot be marked with a deletionTimestamp.
+ */
+import { hasCode } from '../../base/error';
+import type { KubernetesObject } from '../machinery/object';
+import { internalError, isApiError, type ApiError } from '../machinery/status';
+import { isDefinitionResource, isNamespaceResource, pendingFinalizers } from './finalizers';
+import type { ResourceDefinition } from './resource';
+
+/** Whether a write was rejected because the store is full. */
+export function isStoreFull(error: unknown): error is ApiError {
+  return isApiError(error) && hasCode(error.cause, 'STORE_NO_SPACE');
+}
+
+/** The error for an object that cannot be deleted without being marked, with what to do instead. */
+export function cannotMark(
+  definition: ResourceDefinition,
+  marked: KubernetesObject,
+  { cause }: ApiError,
+): ApiError {
+  return internalError(
+    `Storage quota exceeded (NOSPACE alarm), and deleting ${definition.kind} ` +
+      `"${marked.metadata.name ?? ''}" needs a write. ${remedy(definition, marked)}. ` +
+      'Writes resume seconds after enough is deleted, or after a restart with a larger quota',
+    cause,
+  );
+}
+
+function remedy(definition: ResourceDefinition, marked: KubernetesObject): string {
+  const { name = '' } = marked.metadata;
+  if (isNamespaceResource(definition)) {
+    return (
+      'Delete its contents first, for example: ' +
+      `kubectl delete configmaps,secrets,events,pods --all --force --namespace ${name}`
+    );
+  }
+  if (isDefinitionResource(definition)) {
+    return `Delete its objects first: kubectl delete ${name} --all --all-namespaces`;
+  }
+  const finalizers = pendingFinalizers(definition, marked);
+  return finalizers.length === 0
+    ? 'Delete it without a grace period: kubectl delete --force --grace-period=0'
+    : `It has finalizers (${finalizers.join(', ')}), so delete objects without any first`;
+}
