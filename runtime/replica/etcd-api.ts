@@ -6,11 +6,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/ports/clock';
 import { realCredentials, type WebHandler } from '../../base/node';
-import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { EtcdServer, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import { createKvClient, type KvClient, type RequestCount } from '../../store/wire';
+import type { RequestCount } from '../../store/wire';
 import { STORE_CLIENT } from '../pki/pki';
 import { snapshotBytes } from '../../store/backup/snapshot-file';
 
@@ -24,7 +23,6 @@ export interface EtcdFaceOptions {
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
   readonly pages: WebPages;
-  readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -33,7 +31,6 @@ export interface EtcdFaceOptions {
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
-  #client: KvClient | undefined;
 
   /** The replica is there. */
   begin(options: EtcdFaceOptions): void {
@@ -66,7 +63,6 @@ export class EtcdFace implements WebHandler {
   async close(): Promise<void> {
     this.#options = undefined;
     await this.#server?.close();
-    this.#client?.close();
   }
 
   #serving(): EtcdServer | undefined {
@@ -90,13 +86,7 @@ export class EtcdFace implements WebHandler {
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
       scheme,
-      membership: {
-        memberList: () => replica.kv.membership.memberList(),
-        memberAdd: (added) => this.#changes(options).memberAdd(added),
-        memberPromote: (id) => this.#changes(options).memberPromote(id),
-        memberRemove: (id) => this.#changes(options).memberRemove(id),
-        memberMove: (id, address) => this.#changes(options).memberMove(id, address),
-      },
+      membership: replica.membership,
       snapshotFile: () => snapshotFile(replica, clock),
       pages,
       clock,
@@ -104,13 +94,6 @@ export class EtcdFace implements WebHandler {
       credentials: realCredentials(),
       ownClient: STORE_CLIENT,
     };
-  }
-
-  /** Only the leader changes the members: a client finds it, wherever it is. */
-  #changes({ replica, network, clock, random }: EtcdFaceOptions): KvClient {
-    const endpoints = [replica.address];
-    this.#client ??= createKvClient({ network, clock, random: random.fork('members'), endpoints });
-    return this.#client;
   }
 }
 

@@ -139,7 +139,6 @@ t.test('clients of etcd wait as all others do for a state that was built anew (R
     config: { clusterId: '00000000000000c1', memberId: '0000000000000001' },
     scheme: 'http',
     pages: () => Promise.resolve(undefined),
-    network,
     clock: new RealClock(),
     random: new SeededRandom('face'),
   });

@@ -133,7 +133,7 @@ async function assemble(
   const shown = { figures: () => replica.figures(), scrape };
   const scheme = tls === undefined ? 'http' : 'https';
   const pages = replicaPages(shown);
-  etcd.begin({ replica, config, scheme, pages, network, clock, random });
+  etcd.begin({ replica, config, scheme, pages, clock, random });
   const listener =
     options.metricsListen === undefined
       ? undefined

@@ -63,6 +63,7 @@ const REFUSALS = {
   permissionDenied: ['permissionDenied', 'permission denied'],
   invalidAuthToken: ['unauthenticated', 'invalid auth token'],
   noLeader: ['unavailable', 'no leader'],
+  unhealthy: ['unavailable', 'unhealthy cluster'],
   leaderChanged: ['unavailable', 'leader changed'],
   stopped: ['unavailable', 'server stopped'],
   timedOut: ['unavailable', 'request timed out'],

@@ -203,14 +203,14 @@ t.test('a member that cannot be added is told why', async (t) => {
   };
   const membership = { memberAdd } as Partial<Membership> as Membership;
   const { caller } = await withEtcd(t, { membership });
-  for (const [given, text] of [
-    [undefined, 'Peer URLs already exists'],
-    ['tooManyLearners', 'too many learner members in cluster'],
-    ['quorumUnreachable', 're-configuration failed due to not enough started members'],
+  for (const [given, code, text] of [
+    [undefined, 9, 'Peer URLs already exists'],
+    ['tooManyLearners', 9, 'too many learner members in cluster'],
+    ['quorumUnreachable', 14, 'unhealthy cluster'],
   ] as const) {
     reason = given;
     const add = caller.ask(Cluster.memberAdd, { peerUrls: ['http://a:1'] });
-    await t.rejects(add, { code: 9, details: `etcdserver: ${text}` }, text);
+    await t.rejects(add, { code, details: `etcdserver: ${text}` }, text);
   }
 });
 

@@ -96,7 +96,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     proposer,
     deadlineMs: requestDeadlineMs(electionTimeoutMs),
     addressOf: (memberId) => state.members().members.get(memberId)?.address,
-    atLeader: () => assembled.store.atLeader,
+    atLeader: () => assembled.store,
   });
   const assembled = assembleStore({
     state,

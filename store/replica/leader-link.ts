@@ -1,6 +1,6 @@
 /**
- * Asks the leader for what only it can answer: about leases, whose clocks run there alone. It goes
- * over the wire that clients use, marked so that it is not passed on again.
+ * Asks the leader for what only it can do: lease calls, since the clocks run there, and membership
+ * changes. It uses the native protocol, and the receiver does not forward the request again.
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
@@ -8,6 +8,7 @@ import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError } from '../errors';
 import { createKvClient, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
+import type { Membership } from '../membership';
 import type { Proposer } from './proposals/proposer';
 
 /** What a link is made of. */
@@ -20,7 +21,13 @@ export interface LeaderLinkOptions {
   /** Where a member listens; undefined for one that is not known. */
   readonly addressOf: (memberId: string) => string | undefined;
   /** This member leads by now: it answers itself. */
-  readonly atLeader: () => LeaseClocks;
+  readonly atLeader: () => Leader;
+}
+
+/** What only the leader serves. */
+interface Leader {
+  readonly atLeader: LeaseClocks;
+  readonly membership: Membership;
 }
 
 const ATTEMPT_TIMEOUT_MS = 1_000;
@@ -36,8 +43,22 @@ export class LeaderLink {
     this.#options = options;
   }
 
-  /** Puts a question to the leader, through changes of it. */
-  async ask<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
+  /** Puts a question about leases to the leader, through changes of it. */
+  ask<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
+    return this.#retry(({ atLeader }) => ask(atLeader));
+  }
+
+  /** Has the leader change the membership. Repeating a change is safe. */
+  changeMembers<T>(change: (membership: Membership) => Promise<T>): Promise<T> {
+    return this.#retry(({ membership }) => change(membership));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#client?.kv.close();
+  }
+
+  async #retry<T>(ask: (leader: Leader) => Promise<T>): Promise<T> {
     const { clock, deadlineMs } = this.#options;
     const giveUpMs = clock.monotonicMs() + deadlineMs;
     for (;;) {
@@ -51,21 +72,17 @@ export class LeaderLink {
     }
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#client?.kv.close();
-  }
-
-  #attempt<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
+  #attempt<T>(ask: (leader: Leader) => Promise<T>): Promise<T> {
     const { proposer, addressOf, atLeader } = this.#options;
     const { leaderId, isLeader } = proposer.leadership();
     if (isLeader) return ask(atLeader());
     const address = leaderId === undefined ? undefined : addressOf(leaderId);
     if (address === undefined || this.#isStopped) {
-      const message = 'Lease request failed: no leader';
+      const message = 'Cannot forward the request: no leader';
       return Promise.reject(storeError('RAFT_NO_LEADER', message));
     }
-    return ask(this.#clientFor(address).atLeader);
+    const client = this.#clientFor(address);
+    return ask({ atLeader: client.atLeader, membership: client });
   }
 
   #clientFor(address: string): KvClient {

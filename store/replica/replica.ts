@@ -13,8 +13,10 @@ import type { Listener } from '../../base/ports/network';
 import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
+import type { Membership } from '../membership';
 import type { LeaderHealth, ServedStore } from '../wire';
 import { joinParts, type Parts } from './join-parts';
+import { forwardedMembership } from './membership/forwarded-membership';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
 import { lastRebuiltMs } from './recovery/rebuild-note';
@@ -31,6 +33,8 @@ const DRAIN_GRACE_MS = 100;
 export class Replica {
   /** This replica's store, called directly. */
   readonly kv: ServedStore;
+  /** Unlike `kv.membership`, forwards changes to the leader. */
+  readonly membership: Membership;
   /** Whether this member is of use to clients. */
   readonly health: LeaderHealth;
   /** The address really bound. */
@@ -81,6 +85,7 @@ export class Replica {
     this.#disk = disk;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
+    this.membership = forwardedMembership(this.kv, parts.link);
     this.health = parts.health;
     this.address = listener.address;
     this.#ended = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);

@@ -18,9 +18,13 @@ interface MembersAnswer {
 /** Members, and changes of them. */
 export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const { store, membership, scheme, random } = member;
-  const toMember = ({ memberId, name, address, role }: MemberInfo): Member => {
-    const urls = [`${scheme}://${address}`];
-    return { memberId, name, peerUrls: urls, clientUrls: urls, isLearner: role === 'learner' };
+  const toMember = ({ memberId, name, address, role, logId }: MemberInfo): Member => {
+    const peerUrls = [`${scheme}://${address}`];
+    const isLearner = role === 'learner';
+    // An added member has no log id until its first contact. etcdctl shows it as unstarted.
+    return isLearner && logId === undefined
+      ? { memberId, name: '', peerUrls, clientUrls: [], isLearner }
+      : { memberId, name, peerUrls, clientUrls: peerUrls, isLearner };
   };
   const answer = ({ members }: MemberList): MembersAnswer => ({
     // The members have no revision.
@@ -28,6 +32,8 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     members: members.map(toMember),
   });
   const find = async (memberId: string): Promise<MemberInfo> => {
+    // The member may just have been added or promoted through another endpoint.
+    await store.currentRevision();
     const { members } = await membership.memberList();
     const found = members.find((each) => each.memberId === memberId);
     if (found === undefined) throw refusal('memberNotFound');
@@ -95,5 +101,6 @@ async function refusedAs(name: Refusal, change: Promise<MemberList>): Promise<Me
 
 function refusalOfRaft(reason: unknown): Refusal {
   if (reason === 'tooManyLearners') return 'tooManyLearners';
+  if (reason === 'quorumUnreachable') return 'unhealthy';
   return reason === 'notCaughtUp' ? 'learnerNotReady' : 'notEnoughStarted';
 }

@@ -212,3 +212,40 @@ t.test('a client outlives all members that it was told of, one after the other',
   kv.close();
   admin.close();
 });
+
+t.test('a follower forwards every change, and lists it at once', async (t) => {
+  const { sim, joiner } = await cluster('forwarded');
+  const { simulator } = sim;
+  const leader = await sim.leader();
+  const follower = sim.members.find((member) => member !== leader)!;
+  const { membership } = follower.replica!;
+  const listed = async (change: Promise<unknown>, { memberId }: SimMember) => {
+    const list = await simulator.runUntilSettled(change.then(() => membership.memberList()));
+    return list.members.find((member) => member.memberId === memberId);
+  };
+  const added = membership.memberAdd({ ...addressOf(joiner), address: 'wrong:1' });
+  t.match(await listed(added, joiner), { role: 'learner', logId: undefined });
+  const moved = membership.memberMove(joiner.memberId, joiner.address);
+  t.match(await listed(moved, joiner), { address: joiner.address });
+  await sim.start(joiner);
+  await simulator.runFor(3_000);
+  t.match(await listed(membership.memberPromote(joiner.memberId), joiner), { role: 'voter' });
+  t.equal(await listed(membership.memberRemove(leader.memberId), leader), undefined);
+  const last = await simulator.runUntilSettled(membership.memberRemove(follower.memberId));
+  t.equal(last.members.length, 2, 'its own removal too');
+});
+
+t.test('a leader whose removal would cost the quorum rejects it and stays (R57)', async (t) => {
+  const { sim } = await cluster('stays');
+  const { simulator } = sim;
+  const leader = await sim.leader();
+  const [dead, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
+  sim.kill(dead!);
+  await simulator.runFor(2_000);
+  const { term } = leader.replica!;
+  for (const { replica } of [leader, other!]) {
+    const removal = refusal(replica!.membership.memberRemove(leader.memberId));
+    t.match(await simulator.runUntilSettled(removal), /would lose quorum/);
+  }
+  t.equal(leader.replica!.term, term);
+});

@@ -163,7 +163,10 @@ export class ReplicaMembership implements Membership {
 
   /** A leader that is to go hands over first: an election by timeout would keep writes waiting. */
   async #handOver(name: string): Promise<void> {
-    if (this.#options.configuration().voters.length === 1) return;
+    const { memberId, members } = this.#list();
+    const others = members.filter((each) => each.role === 'voter' && each.memberId !== memberId);
+    // Raft will reject the removal (R57), and a rejected request must not move the leadership.
+    if (2 * others.filter(({ isActive }) => isActive).length <= others.length) return;
     const { reason, leaderId } = await this.#options.transfer();
     if (reason === undefined) {
       const message = `${name} transferred leadership to ${leaderId} before its removal: retry on the new leader`;
