@@ -6,6 +6,7 @@ import t from 'tap';
 import { installNativeCrc32 } from '../../base/node';
 import { isLongRun } from '../../base/testing/run-size';
 import { whyUnusable } from './etcd-oracle';
+import { compareFollowers } from './follower-calls';
 import { runSteps } from './run';
 
 t.setTimeout(600_000);
@@ -28,3 +29,9 @@ for (const face of ['wire', 'grpc'] as const) {
     }
   });
 }
+
+t.test(
+  'a follower responds to every method as a follower of etcd does',
+  { skip: whyUnusable('etcd') ?? (!isLongRun && 'waits five seconds for etcd') },
+  async (t) => t.same(await compareFollowers('etcd'), []),
+);

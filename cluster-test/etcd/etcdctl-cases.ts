@@ -23,7 +23,7 @@ export const NOT_COMPARED: Readonly<Record<string, string>> = {
   migrate: 'reads files of etcd 2, without a server',
   completion: 'asks no server',
   'make-mirror': 'says how much it has copied once in half a minute',
-  'member add': 'changes the cluster for all that follows; cluster-test/process has it',
+  'member add': 'changes the cluster for all that follows; follower-calls.ts has it',
 };
 
 const words = (text: string): EtcdctlCase => ({ args: text.split(' ') });

@@ -3,12 +3,15 @@
  * compared. `--operations=N` (100,000), `--seed=S`, `--etcd=PATH`, `--face=wire` for keelson's own
  * wire in place of gRPC; `--from=N` goes on behind the first N, a multiple of 5,000. A difference
  * is printed with a short list of steps that leads to it; `--replay=FILE` takes such a list again.
+ * `--face=follower` sends them to a follower of three replicas. Every run first calls each method
+ * of the API through a follower of each cluster.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installNativeCrc32 } from '../../base/node';
 import { etcdVersion, whyUnusable } from './etcd-oracle';
+import { compareFollowers } from './follower-calls';
 import { describe, runRound, runSteps } from './run';
 import type { Step } from './step';
 
@@ -28,7 +31,7 @@ async function main(): Promise<boolean> {
   );
   const etcd = given.get('etcd') ?? 'etcd';
   const seed = given.get('seed') ?? String(randomInt(1e9));
-  const face = given.get('face') === 'wire' ? 'wire' : 'grpc';
+  const face = (['wire', 'follower'] as const).find((each) => each === given.get('face')) ?? 'grpc';
   const operations = Number(given.get('operations') ?? 100_000);
   const reason = whyUnusable(etcd);
   if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);
@@ -40,6 +43,9 @@ async function main(): Promise<boolean> {
     return failure === undefined;
   }
   say(`etcd ${etcdVersion(etcd) ?? ''}, ${operations} operations, --seed=${seed} --face=${face}`);
+  const throughFollower = await compareFollowers(etcd);
+  for (const difference of throughFollower) say(difference);
+  say(`every method through a follower: ${throughFollower.length} differences`);
   const { complaints, outcomes, failing } = await runSteps({
     etcd,
     seed,
@@ -58,8 +64,9 @@ async function main(): Promise<boolean> {
     say(`${failing.length} steps that lead to a difference; --replay=${path} replays them:`);
     for (const step of failing) say(`  ${JSON.stringify(step)}`);
   }
-  say(complaints.length === 0 ? 'no unexplained difference' : 'FAILED');
-  return complaints.length === 0;
+  const isSound = complaints.length === 0 && throughFollower.length === 0;
+  say(isSound ? 'no unexplained difference' : 'FAILED');
+  return isSound;
 }
 
 main().then(

@@ -1,12 +1,15 @@
 /** Runs lists of steps on fresh stores, and makes a list that fails short. */
-import { SeededRandom } from '../../base/ports/random';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import { minimise } from '../sim/shrink/delta-debugging';
 import { Comparison } from './comparison';
 import { etcdVersion, startOracle } from './etcd-oracle';
+import { startKeelsonFollower } from './follower';
 import { drawStep } from './generator';
+import { GrpcSubject } from './grpc-subject';
 import { KeelsonStore, startServedStore } from './keelson-store';
 import { KNOWN_DIFFERENCES, type Difference, type KnownDifference } from './known-differences';
 import type { Step } from './step';
+import type { Subject } from './subject';
 
 /** Each round has stores of its own: what fails then has few steps before it. */
 const ROUND_STEPS = 5_000;
@@ -19,8 +22,8 @@ export interface RunOptions {
   /** The command that starts etcd. */
   readonly etcd: string;
   readonly seed: string;
-  /** How the store is asked: as etcd is, or over keelson's own wire. */
-  readonly face: 'grpc' | 'wire';
+  /** How the store is asked: as etcd is, the same through a follower, or over keelson's own wire. */
+  readonly face: 'grpc' | 'follower' | 'wire';
   readonly operations: number;
   /** Where to go on: so many were taken before. */
   readonly from?: number;
@@ -90,7 +93,7 @@ export async function runRound(
   const unexplained: Difference[] = [];
   const etcd = await startOracle(command);
   const random = new SeededRandom(`${seed}/store`);
-  const keelson = await (face === 'wire' ? KeelsonStore.start(random) : startServedStore(random));
+  const keelson = await startSubject(face, random);
   const comparison = new Comparison({ keelson, etcd }, (found) => {
     const reason = knownDifferences(face).find(
       ({ versions, explains }) => versions.test(version) && explains(found),
@@ -111,6 +114,13 @@ export async function runRound(
     await keelson.close();
     await etcd.close();
   }
+}
+
+async function startSubject(face: RunOptions['face'], random: Random): Promise<Subject> {
+  if (face === 'wire') return KeelsonStore.start(random);
+  if (face === 'grpc') return startServedStore(random);
+  const follower = await startKeelsonFollower(random);
+  return new GrpcSubject(follower.address, () => follower.close());
 }
 
 /** One difference as a person reads it. */
