@@ -2,6 +2,8 @@
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
 import type { ApiResponse } from './machinery/api-handler';
+import type { JsonObject } from './machinery/object';
+import { stringifyYaml } from './machinery/yaml';
 import { encodeProtobuf, parseProtobuf, PROTOBUF_TYPE } from './schema';
 import { FieldReader } from './schema/protobuf/codec';
 import { builtTypes } from './schema/testing/built-types';
@@ -154,4 +156,33 @@ t.test('a CRD stored as v1beta1 is served, and only its metadata has protobuf', 
   const accept = acceptAs('PartialObjectMetadataList');
   const list = await api.send('GET', url, { headers: { accept } });
   t.match(parse(list.body), { items: [{ metadata: { name: 'a' } }] });
+});
+
+t.test('every encoding of a list is streamed, in the bytes of the whole document', async (t) => {
+  const api = await startTestApi(t);
+  const data = { long: 'x'.repeat(200_000), lines: 'a\n b\n\n' };
+  for (let i = 0; i < 12; i++) {
+    await api.post(CONFIG_MAPS, { metadata: { name: `c${i}`, annotations: data }, data });
+  }
+  const encodings = [
+    ['application/json', '&pretty=true', (list) => `${JSON.stringify(list, undefined, 2)}\n`],
+    ['application/yaml', '', stringifyYaml],
+    [PROTOBUF_TYPE, '', (list) => encodeProtobuf(builtTypes, list)],
+  ] as const satisfies [string, string, (list: JsonObject) => unknown][];
+  for (const kind of ['', 'Table', 'PartialObjectMetadataList']) {
+    const as = kind === '' ? '' : `;as=${kind};g=meta.k8s.io;v=v1`;
+    for (const selector of ['', 'absent']) {
+      const url = `${CONFIG_MAPS}?labelSelector=${selector}`;
+      const { text } = await api.get(url, { accept: `application/json${as}` });
+      for (const [type, query, encode] of encodings) {
+        if (kind === 'Table' && type === PROTOBUF_TYPE) continue;
+        const response = await api.send('GET', url + query, { headers: { accept: type + as } });
+        const { body, heldBytes = 0 } = response;
+        const chunks = body instanceof Uint8Array ? [body] : await firstChunks(response, Infinity);
+        const whole = Buffer.from(encode(JSON.parse(text) as JsonObject));
+        t.ok(whole.equals(Buffer.concat(chunks)), `${type} ${kind} ${selector}`);
+        if (selector === '') t.ok(chunks.length >= 12 && heldBytes > 0);
+      }
+    }
+  }
 });

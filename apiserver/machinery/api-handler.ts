@@ -33,6 +33,8 @@ export interface ApiResponse {
   /** Names in lower case; several values become several headers. */
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
+  /** An estimate of the memory that a streamed body holds until it has been read. */
+  readonly heldBytes?: number;
   /** Whether each chunk of the stream is a message of its own, as the events of a watch are. */
   readonly hasMessages?: true;
   /** From an aggregated API server: passed on as it arrives, without buffering or compression. */

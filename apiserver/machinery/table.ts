@@ -47,24 +47,28 @@ export interface TableRequest {
 
 /** Makes a `Table` document. */
 export function tableOf(request: TableRequest): JsonObject {
-  const { printer, objects, includeObject, version, nowMs } = request;
-  const apiVersion = `meta.k8s.io/${version}`;
-  const rows = objects.map((object): JsonObject => {
-    const cells = printer.cells(object, nowMs);
-    const conditions = printer.conditions?.(object);
-    const row = conditions === undefined ? { cells } : { cells, conditions };
-    if (includeObject === 'None') return { ...row, object: null };
-    if (includeObject === 'Object') return { ...row, object };
-    return { ...row, object: partialObjectMetadata(object, version) };
-  });
-  const columns: Json = request.includeColumns ? printer.columns.map(columnJson) : [];
-  return {
-    kind: 'Table',
-    apiVersion,
-    metadata: request.metadata,
-    columnDefinitions: columns,
-    rows,
-  };
+  const rows = request.objects.map((object) => tableRow(request, object));
+  return { ...tableHead(request), rows };
+}
+
+/** A `Table` document without its rows. */
+export function tableHead(request: Omit<TableRequest, 'objects'>): JsonObject {
+  const { printer, version, metadata, includeColumns } = request;
+  const columnDefinitions: Json = includeColumns ? printer.columns.map(columnJson) : [];
+  return { kind: 'Table', apiVersion: `meta.k8s.io/${version}`, metadata, columnDefinitions };
+}
+
+/** The row of one object. */
+export function tableRow(
+  { printer, includeObject, version, nowMs }: Omit<TableRequest, 'objects'>,
+  object: KubernetesObject,
+): JsonObject {
+  const cells = printer.cells(object, nowMs);
+  const conditions = printer.conditions?.(object);
+  const row = conditions === undefined ? { cells } : { cells, conditions };
+  if (includeObject === 'None') return { ...row, object: null };
+  if (includeObject === 'Object') return { ...row, object };
+  return { ...row, object: partialObjectMetadata(object, version) };
 }
 
 function columnJson(column: TableColumn): JsonObject {

@@ -9,6 +9,9 @@ import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
 /** k8s: what is shorter costs more time than it saves. */
 export const GZIP_BYTES_MIN = 128 * 1024;
 
+/** zlib's state at the default settings, and the start of the body that was read ahead. */
+const GZIP_HELD_BYTES = 256 * 1024 + GZIP_BYTES_MIN;
+
 /** Whether a client can read what is compressed. */
 export function acceptsGzip({ headers }: ApiRequest): boolean {
   const encodings = headers['accept-encoding'];
@@ -27,7 +30,8 @@ export async function compressed(answer: ApiResponse): Promise<ApiResponse> {
   // Discovery varies by the wanted form already, and caches must go on telling those apart (K57).
   const vary = [answer.headers['vary'] ?? [], 'Accept-Encoding'].flat().join(', ');
   const headers = { ...answer.headers, 'content-encoding': 'gzip', vary };
-  return { ...answer, headers, body: endable(gzip) };
+  const sourceBytes = body instanceof Uint8Array ? body.length : (answer.heldBytes ?? 0);
+  return { ...answer, headers, body: endable(gzip), heldBytes: sourceBytes + GZIP_HELD_BYTES };
 }
 
 /**

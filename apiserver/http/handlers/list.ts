@@ -1,16 +1,23 @@
 /**
- * LIST (K5, K9, K11): from stored bytes, item by item, in pieces of a size that sockets like. The
- * objects are parsed only for Tables and for metadata alone.
+ * LIST (K5, K9, K11): from stored bytes, item by item. Plain JSON needs no parsing of the objects.
  */
+import { utf8 } from '../../../base/encoding/bytes';
 import type { ApiResponse } from '../../machinery/api-handler';
-import { encodeJson, stringifyJson } from '../../machinery/json';
+import { encodeJson } from '../../machinery/json';
 import { parseListOptions, selectList } from '../../machinery/list-options';
-import { apiVersionOf, type JsonObject } from '../../machinery/object';
-import { partialObjectMetadata, tableOf } from '../../machinery/table';
+import { apiVersionOf } from '../../machinery/object';
+import {
+  partialObjectMetadata,
+  tableHead,
+  tableRow,
+  type TableVersion,
+} from '../../machinery/table';
 import { withoutKind, type StoredList } from '../../storage';
-import { isPretty, type Representation, type Servable } from '../encoding/negotiate';
+import type { ListDocument } from '../encoding/list-encoders';
+import { listResponse } from '../encoding/list-response';
+import type { Representation, Servable } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { bytesResponse, representationFor } from '../encoding/respond';
+import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { selectionOf } from './selection';
 import { includeObjectOf, listMetadata } from './show';
@@ -51,91 +58,58 @@ export function showList(
     readonly parts: HandlerParts;
   },
 ): ApiResponse {
-  const { list, resource } = answer;
-  const { form, mediaType } = representation;
-  if (form.kind === 'object') {
-    const { query, headers } = context.request;
-    const body = listChunks(list, resource);
-    if (mediaType === 'application/json' && !isPretty(query, headers['user-agent'])) {
-      return { status: 200, headers: { 'content-type': mediaType }, body: wholeOrStream(body) };
+  const { list, resource, parts } = answer;
+  const { form } = representation;
+  switch (form.kind) {
+    case 'object':
+      return listResponse(context, representation, objectList(list, resource));
+    case 'partial':
+      return listResponse(context, representation, metadataList(list, form.version));
+    case 'table': {
+      const table = {
+        printer: resource.printer,
+        metadata: listMetadata(list),
+        includeObject: includeObjectOf(context.request.query),
+        version: form.version,
+        includeColumns: true,
+        nowMs: parts.clock.wallMs(),
+      };
+      return listResponse(context, representation, {
+        head: tableHead(table),
+        itemsField: 'rows',
+        items: list.items,
+        itemJson: ({ object }) => [encodeJson(tableRow(table, object))],
+      });
     }
-    return bytesResponse(context, representation, { status: 200, json: Buffer.concat([...body]) });
   }
-  const objects = list.items.map((item) => item.object);
-  const document: JsonObject =
-    form.kind === 'table'
-      ? tableOf({
-          printer: resource.printer,
-          objects,
-          metadata: listMetadata(list),
-          includeObject: includeObjectOf(context.request.query),
-          version: form.version,
-          includeColumns: true,
-          nowMs: answer.parts.clock.wallMs(),
-        })
-      : {
-          kind: 'PartialObjectMetadataList',
-          apiVersion: `meta.k8s.io/${form.version}`,
-          metadata: listMetadata(list),
-          items: objects.map((object) => partialObjectMetadata(object, form.version)),
-        };
-  return bytesResponse(context, representation, { status: 200, json: encodeJson(document) });
 }
 
-/** Pieces of about this many bytes: one write of a socket, not one per object. */
-const CHUNK_BYTES = 64 * 1024;
+const OPEN = utf8('{');
 
-const encoder = new TextEncoder();
-const COMMA = encoder.encode(',');
-const OPEN = encoder.encode('{');
-const END = encoder.encode(']}');
-
-/** The bytes of a list; items leave out kind and apiVersion unless they are custom (K9). */
-function* listChunks(
-  list: StoredList,
-  { definition }: ServedResource,
-): Generator<Uint8Array, undefined> {
-  const { listKind } = definition;
+/** Items leave out kind and apiVersion unless they are custom (K9). */
+function objectList(list: StoredList, { definition }: ServedResource): ListDocument {
   const isCustom = definition.custom !== undefined;
-  const metadata = stringifyJson({ ...(isCustom ? { continue: '' } : {}), ...listMetadata(list) });
-  const apiVersion = apiVersionOf(definition);
-  let pending: Uint8Array[] = [
-    encoder.encode(
-      `{"kind":"${listKind}","apiVersion":"${apiVersion}","metadata":${metadata},"items":[`,
-    ),
-  ];
-  let pendingBytes = 0;
-  for (const [i, { json }] of list.items.entries()) {
-    if (i > 0) pending.push(COMMA);
-    if (isCustom) pending.push(json);
-    else pending.push(OPEN, withoutKind(json));
-    pendingBytes += json.length + 1;
-    if (pendingBytes >= CHUNK_BYTES) {
-      yield Buffer.concat(pending);
-      pending = [];
-      pendingBytes = 0;
-    }
-  }
-  yield Buffer.concat([...pending, END]);
-  return undefined;
+  return {
+    head: {
+      kind: definition.listKind,
+      apiVersion: apiVersionOf(definition),
+      metadata: { ...(isCustom ? { continue: '' } : {}), ...listMetadata(list) },
+    },
+    itemsField: 'items',
+    items: list.items,
+    itemJson: ({ json }) => (isCustom ? [json] : [OPEN, withoutKind(json)]),
+  };
 }
 
-/** A short list is written whole, with its length; a long one as the stream the socket pulls. */
-function wholeOrStream(chunks: Generator<Uint8Array, undefined>): ApiResponse['body'] {
-  const first = chunks.next();
-  let next = chunks.next();
-  if (first.done === true) return new Uint8Array();
-  if (next.done === true) return first.value;
-  let isFirst = true;
+function metadataList(list: StoredList, version: TableVersion): ListDocument {
   return {
-    [Symbol.asyncIterator]: () => ({
-      next: () => {
-        const result = isFirst ? first : next;
-        if (!isFirst) next = chunks.next();
-        isFirst = false;
-        return Promise.resolve(result);
-      },
-      return: () => Promise.resolve({ value: undefined, done: true }),
-    }),
+    head: {
+      kind: 'PartialObjectMetadataList',
+      apiVersion: `meta.k8s.io/${version}`,
+      metadata: listMetadata(list),
+    },
+    itemsField: 'items',
+    items: list.items,
+    itemJson: ({ object }) => [encodeJson(partialObjectMetadata(object, version))],
   };
 }

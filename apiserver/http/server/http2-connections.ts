@@ -13,6 +13,7 @@ import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
 import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
+import { ResponseBudget } from './response-budget';
 
 /** What they share. */
 export interface Http2ConnectionsOptions {
@@ -26,8 +27,6 @@ export interface Http2ConnectionsOptions {
 
 /** What a request may send before anybody reads it, as with node's own server. */
 const WINDOW_BYTES = 64 * 1024;
-/** A client for whose connection more waits gets no further answers before it has read some. */
-const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** All of one server. */
 export class Http2Connections {
@@ -42,9 +41,9 @@ export class Http2Connections {
   /** Takes over a connection whose client has chosen HTTP/2. */
   accept(socket: Socket & CertifiedSocket, resetConnection: () => void): void {
     const { clock, limits, handle, unread } = this.#options;
-    const shared = { handle, unread, resetConnection };
+    const budget = new ResponseBudget();
+    const shared = { handle, unread, budget, resetConnection };
     const peerAt = peerOf(socket);
-    let queuedBytes = 0;
     const connection: Http2Connection = new Http2Connection(wrapSocket(socket), {
       clock,
       streamsMax: limits.http2StreamsMax,
@@ -53,10 +52,10 @@ export class Http2Connections {
       // A group name may contain commas; Node passes on no value with a line feed (K69).
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
       onStream: (stream, headers) => {
-        if (queuedBytes > QUEUED_BYTES_MAX) stream.reset('refusedStream');
+        if (!budget.admitsRequest()) stream.reset('refusedStream');
         return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), shared);
       },
-      onQueued: (bytes) => (queuedBytes += bytes),
+      onQueued: (bytes) => budget.addQueued(bytes),
       onClose: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);

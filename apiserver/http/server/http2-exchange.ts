@@ -11,6 +11,7 @@ import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-ha
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import { hasOnlyInvalidCertificate, type Peer } from './client-certificate';
 import { splitUrl } from './request-head';
+import type { ResponseBudget } from './response-budget';
 import { errorResponse } from '../encoding/respond';
 
 /** What all requests of a connection share. */
@@ -18,6 +19,7 @@ export interface ExchangeOptions {
   readonly handle: ApiHandler;
   /** Of answers that nobody reads (K20). */
   readonly unread: CommonDeadline;
+  readonly budget: ResponseBudget;
   readonly resetConnection: () => void;
 }
 
@@ -69,7 +71,23 @@ export class Http2Exchange implements StreamReader {
       ? errorResponse({ request }, unauthorized())
       : await this.#options.handle(request);
     if (answer.headers['connection'] !== undefined) hangUp();
-    await this.#answer(answer, request.method === 'HEAD');
+    const { budget } = this.#options;
+    const { heldBytes = 0 } = answer;
+    const isHead = request.method === 'HEAD';
+    const isRead = request.method === 'GET';
+    if (!isHead && !budget.admitsResponse(answer, isRead)) {
+      // A client repeats a refused request, which only a read allows.
+      this.#stream.reset(isRead ? 'refusedStream' : 'cancel');
+      if (!(answer.body instanceof Uint8Array))
+        await answer.body[Symbol.asyncIterator]().return?.();
+      return;
+    }
+    budget.addHeld(heldBytes);
+    try {
+      await this.#answer(answer, isHead);
+    } finally {
+      budget.addHeld(-heldBytes);
+    }
   }
 
   onData(piece: Uint8Array): void {

@@ -1,5 +1,7 @@
 /** Clients that are slow, silent or half gone, on real sockets (K20, K30, K41). */
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
+import { constants } from 'node:http2';
+import { Readable } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
 import t from 'tap';
 import {
@@ -142,4 +144,49 @@ t.test('HTTP/2: who asks whether to send a body is told to', async (t) => {
   await once(request, 'continue');
   request.end('hello');
   t.match(JSON.parse(await textOf(request)), { body: 'hello' });
+});
+
+t.test('HTTP/2: a burst of requests cannot hold more than the bound (K20)', async (t) => {
+  const MIB = 1024 * 1024;
+  const large = new Uint8Array(20 * MIB);
+  const streamed = {
+    [Symbol.asyncIterator]: () => Readable.from([large.subarray(0, MIB)]).iterator(),
+  };
+  for (const [method, response, admitted, code] of [
+    ['GET', { body: large }, 4, constants.NGHTTP2_REFUSED_STREAM],
+    ['GET', { body: streamed, heldBytes: 20 * MIB }, 4, constants.NGHTTP2_REFUSED_STREAM],
+    ['DELETE', { body: large }, 7, constants.NGHTTP2_CANCEL],
+  ] as const) {
+    const arrivals = new EventEmitter();
+    let arrived = 0;
+    const target = await startServer(t, async ({ path }) => {
+      if (path === '/small') return { status: 200, headers: {}, body: Buffer.from('ok') };
+      if (++arrived === 10) arrivals.emit('all');
+      else if (arrived < 10) await once(arrivals, 'all');
+      return { status: 200, headers: {}, ...response };
+    });
+    const session = await session2(target);
+    const requests = Array.from({ length: 10 }, () =>
+      session.request({ ':path': '/', ':method': method }).on('error', () => undefined),
+    );
+    const outcomes = await Promise.all(
+      requests.map(
+        (request) =>
+          new Promise((resolve) => {
+            request.once('response', () => resolve('admitted'));
+            request.once('close', () => resolve(request.rstCode));
+          }),
+      ),
+    );
+    t.equal(outcomes.filter((outcome) => outcome === 'admitted').length, admitted, method);
+    t.equal(outcomes.filter((outcome) => outcome === code).length, 10 - admitted);
+    if ('heldBytes' in response) {
+      t.equal(await textOf((await open2(session, '/small')).stream), 'ok');
+      await Promise.all(
+        requests.flatMap((each) => (each.closed ? [] : once(each.resume(), 'close'))),
+      );
+      t.equal((await textOf((await open2(session, '/')).stream)).length, MIB, 'reading frees it');
+    }
+    session.destroy();
+  }
 });

@@ -86,6 +86,11 @@ export class FieldWriter {
     this.#tag(number, DELIMITED).bytes(value);
   }
 
+  /** Begins a field whose `length` bytes the caller appends to the finished output. */
+  lengthOf(number: number, length: number): void {
+    this.#tag(number, DELIMITED).uint32(length);
+  }
+
   double(number: number, value: number): void {
     this.#tag(number, FIXED_64).double(value);
   }

@@ -12,6 +12,7 @@ import { EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
 import { textAt } from '../../machinery/fields';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import type { BuiltinTypes, TypeMeta } from '../builtin-types';
+import type { StructType } from '../go-types';
 import { readMessage } from './read-message';
 import { FieldReader, FieldWriter } from './codec';
 import { writeMessage } from './write-message';
@@ -30,6 +31,8 @@ export type ProtobufParseResult =
 export const PROTOBUF_TYPE = 'application/vnd.kubernetes.protobuf';
 
 const PREFIX = Uint8Array.from([0x6b, 0x38, 0x73, 0x00]);
+/** Fields 3 and 4, both empty. */
+const ENVELOPE_END = Uint8Array.from([0x1a, 0x00, 0x22, 0x00]);
 
 /** Whether bytes begin as this encoding does. */
 export function isProtobuf(bytes: Uint8Array): boolean {
@@ -84,18 +87,49 @@ function readEnvelope(
 
 /** Encodes a well-typed object of a built-in kind, which it must state. */
 export function encodeProtobuf(types: BuiltinTypes, object: JsonObject): Uint8Array {
+  const message = writeMessage(typeOf(types, object), object);
+  return Buffer.concat([envelopeStart(object, message.length), message, ENVELOPE_END]);
+}
+
+/** Encodes a list in pieces, which joined are the result of {@link encodeProtobuf}. */
+export interface ProtobufListWriter {
+  /** What precedes the items, given their total size. */
+  start(itemsBytes: number): Uint8Array;
+  item(object: JsonObject): Uint8Array;
+  end(): Uint8Array;
+}
+
+/** The writer of a list of a built-in kind. `head` is the list without its items. */
+export function protobufListWriter(types: BuiltinTypes, head: JsonObject): ProtobufListWriter {
+  const type = typeOf(types, head);
+  const withoutItems = writeMessage(type, head);
+  const itemsOnly = {
+    ...type,
+    byNumber: new Map([...type.byNumber].filter(([, { name }]) => name === 'items')),
+  };
+  return {
+    start: (itemsBytes) =>
+      Buffer.concat([envelopeStart(head, withoutItems.length + itemsBytes), withoutItems]),
+    item: (object) => writeMessage(itemsOnly, { items: [object] }),
+    end: () => ENVELOPE_END,
+  };
+}
+
+function typeOf(types: BuiltinTypes, object: JsonObject): StructType {
   const kind = textAt(object, 'kind');
   const apiVersion = textAt(object, 'apiVersion');
   const type = types.typeOfKind({ kind, apiVersion });
   assert(type !== undefined, 'only built-in kinds are encoded as protobuf', { kind, apiVersion });
+  return type;
+}
+
+function envelopeStart(object: JsonObject, messageBytes: number): Uint8Array {
   const out = new FieldWriter();
   out.message(1, () => {
-    out.string(1, apiVersion);
-    out.string(2, kind);
+    out.string(1, textAt(object, 'apiVersion'));
+    out.string(2, textAt(object, 'kind'));
   });
-  out.bytes(2, writeMessage(type, object));
-  out.string(3, '');
-  out.string(4, '');
+  out.lengthOf(2, messageBytes);
   return Buffer.concat([PREFIX, out.finish()]);
 }
 
