@@ -60,7 +60,9 @@ async function findFollower(addresses: readonly string[]): Promise<string> {
   for (const address of addresses) {
     const caller = new EtcdCaller(address);
     try {
-      await waitFor(`${address} serves`, async () => void (await caller.ask(KV.range, ALL_KEYS)));
+      await waitFor(`${address} serves`, async () => {
+        await caller.ask(KV.range, ALL_KEYS);
+      });
       const { header, leader } = await caller.ask(Maintenance.status, {});
       if (header?.memberId !== leader) return address;
     } finally {

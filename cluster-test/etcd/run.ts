@@ -22,7 +22,7 @@ export interface RunOptions {
   /** The command that starts etcd. */
   readonly etcd: string;
   readonly seed: string;
-  /** How the store is asked: as etcd is, the same through a follower, or over keelson's own wire. */
+  /** How the store is asked: as etcd is, also through a follower, or over keelson's own wire. */
   readonly face: 'grpc' | 'follower' | 'wire';
   readonly operations: number;
   /** Where to go on: so many were taken before. */

@@ -78,8 +78,11 @@ export class StateUpkeep {
   /** Gives back the space of what was removed; applies and reads go on. */
   async reclaim(): Promise<void> {
     const { engine, serial, views, isClosed } = this.#options;
-    // The view kept for the next read may predate the compactor's deletes, and would pin the records.
-    await serial.run(() => Promise.resolve(views.close()));
+    // The view kept for the next read may predate the compactor's deletes, and pin the records.
+    await serial.run(() => {
+      views.close();
+      return Promise.resolve();
+    });
     for (const bounds of RECLAIMED) {
       if (isClosed()) return;
       await engine.reclaim(bounds);
@@ -88,7 +91,7 @@ export class StateUpkeep {
 
   /**
    * Like {@link reclaim}, but rewrites every table. LevelDB rewrites a table of its lowest level
-   * only if a newer table overlaps it, so a record that got there together with its tombstone stays.
+   * only if a newer table overlaps it, so a record that got there with its tombstone stays.
    * Tombstones at the bounds of the namespaces, where no record can be, overlap all tables.
    */
   async rewrite(): Promise<void> {

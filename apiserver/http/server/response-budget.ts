@@ -2,7 +2,7 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 
 const BYTES_MAX = 64 * 1024 * 1024;
-/** Smaller responses are always sent: all streams of a connection hold about `BYTES_MAX` of them. */
+/** Smaller responses are always sent: 1,000 streams hold about `BYTES_MAX` of them. */
 const SMALL_BYTES_MAX = 64 * 1024;
 
 /** The unread bytes of one connection. */
