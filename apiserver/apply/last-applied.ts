@@ -3,6 +3,8 @@
  * applied, so what still is as noted there is no conflict for kubectl, and as long as the
  * annotation is there, it is kept true for whoever goes back. k8s: lastAppliedManager and -Updater.
  */
+import { utf8 } from '../../base/encoding/bytes';
+import { textAt } from '../machinery/fields';
 import { isJsonObject, parseJsonText, stringifyJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { compareObjects } from './compare';
@@ -15,7 +17,7 @@ export const KUBECTL = 'kubectl';
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 /** k8s: all annotations of an object together. */
-const annotationsLengthMax = 256 * 1024;
+const annotationsBytesMax = 256 * 1024;
 
 /** The fields that client-side apply set and nobody has changed since. */
 export function lastAppliedFields(type: MergeType, apiVersion: string, live: JsonObject): FieldSet {
@@ -31,9 +33,15 @@ export function lastAppliedFields(type: MergeType, apiVersion: string, live: Jso
 export function withLastApplied(object: JsonObject, configuration: JsonObject): JsonObject {
   if (annotationOf(object) === undefined) return object;
   const text = `${stringifyJson(withAnnotation(configuration, undefined))}\n`;
-  const all = stringifyJson(annotationsOf(object));
-  const isTooLong = all.length + text.length > annotationsLengthMax;
-  return withAnnotation(object, isTooLong ? undefined : text);
+  const updated = withAnnotation(object, text);
+  const isTooLong = sizeBytes(annotationsOf(updated)) > annotationsBytesMax;
+  return isTooLong ? withAnnotation(object, undefined) : updated;
+}
+
+/** Counts as validation does: the UTF-8 bytes of all keys and values. */
+function sizeBytes(annotations: JsonObject): number {
+  const texts = Object.keys(annotations).map((key) => key + textAt(annotations, key));
+  return texts.reduce((sum, text) => sum + utf8(text).length, 0);
 }
 
 function annotationOf(object: JsonObject): string | undefined {
