@@ -281,3 +281,36 @@ t.test('an applied field conflicts even if conversion would undo its change (K55
   const changed = { ...head, status: { currentCPUUtilizationPercentage: 41 } };
   t.equal((await api.apply(`${url}/status`, 'second', changed)).status, 409);
 });
+
+t.test('the last-applied annotation is kept for as long as it fits (K55)', async (t) => {
+  const api = await startTestApi(t);
+  const key = 'kubectl.kubernetes.io/last-applied-configuration';
+  const first = configMap({ filler: 'x'.repeat(150_000) });
+  await api.post(CM, {
+    ...first,
+    metadata: { name: 'a', annotations: { [key]: JSON.stringify(first) } },
+  });
+  const isKeptWith = async (filler: string) => {
+    const { text, status } = await api.apply(
+      `${CM}/a`,
+      'kubectl&force=true',
+      configMap({ filler }),
+    );
+    t.equal(status, 200);
+    return text.includes(`"${key}":`);
+  };
+  t.equal(await isKeptWith('y'.repeat(150_000)), true);
+  t.equal(await isKeptWith('é'.repeat(150_000)), false, 'the limit is in bytes');
+});
+
+t.test('the default for an empty allocatable has no manager (K54)', async (t) => {
+  const api = await startTestApi(t);
+  const node = (cpu: string) => ({
+    metadata: { name: 'n' },
+    status: { capacity: { cpu }, allocatable: {} },
+  });
+  await api.post('/api/v1/nodes', node('1'));
+  const { json, text } = await api.put('/api/v1/nodes/n/status', node('2'));
+  t.match(json.status, { allocatable: { cpu: '2' } });
+  t.notMatch(text, 'f:allocatable');
+});

@@ -106,9 +106,7 @@ class Decoder {
       if (field === undefined) this.#addUnknown();
       else if (given !== null) {
         const decoded = this.#value(field.type, given);
-        // Only nil policies get a default; an empty list must reach validation.
-        const isKept = name === 'policies' && type.name.endsWith('HPAScalingRules');
-        if (isKept || !isOmitted(field, decoded)) object[name] = decoded;
+        if (isDefaultedIfNil(type, name) || !isOmitted(field, decoded)) object[name] = decoded;
       }
       this.#path.pop();
       this.#goPath.pop();
@@ -176,6 +174,12 @@ class Decoder {
     const found = describeValue(value, type);
     return new InvalidValue(`json: cannot unmarshal ${found} into Go ${place} of type ${name}`);
   }
+}
+
+/** These collections get a default if they are nil, so an empty one must not become nil yet. */
+function isDefaultedIfNil(type: StructType, name: string): boolean {
+  if (name === 'policies') return type.name.endsWith('HPAScalingRules');
+  return name === 'allocatable' && type.name.endsWith('.NodeStatus');
 }
 
 /** What Go's decoder calls a value. It shows the digits of a number that does not fit. */

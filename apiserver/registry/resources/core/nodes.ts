@@ -128,9 +128,20 @@ function setOnce(field: string, shown: string): ChangeCheck {
   return (node, old) => (isUnset(valueAt(old, 'spec', field)) ? [] : change(node, old));
 }
 
-/** Dynamic kubelet configuration no longer exists, so its fields are dropped. */
-const statusOf = (node: JsonObject): JsonObject =>
-  withoutFields(objectAt(node, 'status'), 'config');
+const allocatableByDefault = (status: JsonObject): JsonObject =>
+  status['capacity'] === undefined
+    ? status
+    : fill.absent({ allocatable: status['capacity'] })(status);
+
+/**
+ * Dynamic kubelet configuration no longer exists, so its fields are dropped. An `allocatable` that
+ * was sent empty gets its default only here, and so has no field manager.
+ */
+function statusOf(node: JsonObject): JsonObject {
+  const status = withoutFields(objectAt(node, 'status'), 'config');
+  const isEmpty = Object.keys(objectAt(status, 'allocatable')).length === 0;
+  return isEmpty ? allocatableByDefault(withoutFields(status, 'allocatable')) : status;
+}
 
 /** A kubelet registers its Node with a status, so that is kept on create. */
 export const nodeRules: KindRules = {
@@ -140,10 +151,7 @@ export const nodeRules: KindRules = {
       'status',
       fill.inside('capacity', fill.roundedAmounts),
       fill.inside('allocatable', fill.roundedAmounts),
-      (status) =>
-        status['capacity'] === undefined
-          ? status
-          : fill.absent({ allocatable: status['capacity'] })(status),
+      allocatableByDefault,
     ),
   ),
   prepare: fill.inside('spec', fill.without('configSource')),
