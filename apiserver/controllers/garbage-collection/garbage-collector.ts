@@ -25,6 +25,7 @@ import { type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
 import { laneOf, objectPath, UNCONVERTED, type ResourceTable } from '../resource-table';
 import { WorkQueue } from '../work-queue';
+import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
 /** What the collector is made of. */
@@ -43,12 +44,14 @@ type OwnerState = 'present' | 'absent' | 'waiting';
 /** The controller. */
 export class GarbageCollector implements Controller {
   readonly #client: Loopback;
+  readonly #clock: Clock;
   readonly #resources: ResourceTable;
   readonly #graph = new OwnerGraph();
   readonly #queue: WorkQueue;
 
   constructor({ client, resources, clock, logger }: GarbageCollectorOptions) {
     this.#client = client;
+    this.#clock = clock;
     this.#resources = resources;
     const work = (uid: string, signal: AbortSignal): Promise<void> => this.#judge(uid, signal);
     this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
@@ -154,7 +157,7 @@ export class GarbageCollector implements Controller {
   async #collect(node: GraphNode, signal: AbortSignal): Promise<void> {
     const states = new Map<OwnerReference, OwnerState>();
     for (const owner of node.owners) {
-      states.set(owner, await this.#stateOf(owner, node.metadata.namespace ?? '', signal));
+      states.set(owner, await this.#stateOf(owner, node, signal));
     }
     const ownerReferences = node.owners.filter((owner) => states.get(owner) === 'present');
     if (ownerReferences.length > 0) {
@@ -179,23 +182,35 @@ export class GarbageCollector implements Controller {
 
   async #stateOf(
     owner: OwnerReference,
-    namespace: string,
+    dependent: GraphNode,
     signal: AbortSignal,
   ): Promise<OwnerState> {
+    const { namespace = '' } = dependent.metadata;
     if (this.#graph.isGone(owner.uid, namespace)) return 'absent';
     const resource = this.#resources.ofKind(owner.apiVersion, owner.kind);
-    // Of a kind that is not served, or of one that lies in a namespace when the dependent lies in
-    // none, nobody can say that it is absent.
-    if (resource === undefined || (resource.isNamespaced && namespace === '')) return 'present';
+    // An owner of a kind that is not served cannot be shown to be absent.
+    if (resource === undefined) return 'present';
+    const context = { client: this.#client, clock: this.#clock };
+    const reference = { dependent, owner, resource };
+    // Neither can a namespaced owner of a cluster-scoped dependent.
+    if (resource.isNamespaced && namespace === '') {
+      if (await reportMisplacedOwner(context, reference, signal)) this.#recheck(owner, namespace);
+      return 'present';
+    }
     const place = resource.isNamespaced ? { namespace } : {};
     const found = await this.#read(resource, { ...place, name: owner.name }, signal);
     if (found?.uid === owner.uid) {
       return waitsFor(found, 'foregroundDeletion') ? 'waiting' : 'present';
     }
-    if (this.#graph.uncheck(owner, namespace)) {
-      for (const { uid } of this.#graph.dependentsOf(owner.uid)) this.#queue.add(uid);
-    }
+    await reportMisplacedOwner(context, reference, signal);
+    this.#recheck(owner, namespace);
     return 'absent';
+  }
+
+  /** Only the first dependent with a reference was queued. If it is invalid, all must be. */
+  #recheck(owner: OwnerReference, namespace: string): void {
+    if (!this.#graph.uncheck(owner, namespace)) return;
+    for (const { uid } of this.#graph.dependentsOf(owner.uid)) this.#queue.add(uid);
   }
 
   async #read(
