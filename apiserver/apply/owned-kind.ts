@@ -25,6 +25,8 @@ export interface OwnedKind {
   readonly unowned?: readonly string[] | undefined;
   /** The only fields that the subresource shows, as `/scale` shows the replicas. Default: all. */
   readonly visible?: ((apiVersion: string) => FieldSet) | undefined;
+  /** Those fields as the subresource names them, for its conflicts. */
+  readonly shownAs?: FieldSet | undefined;
 }
 
 /** The entries as the request's subresource sees them. */

@@ -29,20 +29,41 @@ export interface OwnedWrite {
 /** The changes of a write, by `apiVersion`. */
 type VersionedChanges = ReadonlyMap<string, Changes>;
 
+/** The new object of a write in one version. */
+type NewObjectIn = (form: VersionForm, apiVersion: string) => JsonObject | Promise<JsonObject>;
+
 /** Compares once in each existing version that one of the owners uses. */
 async function changesFor(
-  kind: OwnedKind,
+  { kind, owner: writer }: OwnedWrite,
   owners: readonly Owner[],
   old: JsonObject,
-  nowIn: (form: VersionForm, apiVersion: string) => JsonObject | Promise<JsonObject>,
+  nowIn: NewObjectIn,
 ): Promise<VersionedChanges> {
+  const compareIn = async (form: VersionForm, apiVersion: string): Promise<Changes> => {
+    const before = ownedPart(await servedAs(form, old), kind);
+    return compareObjects(form.type, before, ownedPart(await nowIn(form, apiVersion), kind));
+  };
+  const { visible } = kind;
+  const writerForm = visible && kind.version(writer.apiVersion);
+  const written = writerForm && (await compareIn(writerForm, writer.apiVersion));
+  // A Scale has one field. Each version says where that is, and no conversion is involved.
+  const asVisible = (fields: FieldSet, apiVersion: string): FieldSet =>
+    visible === undefined || isNothing(intersection(fields, visible(writer.apiVersion)))
+      ? {}
+      : visible(apiVersion);
   const changes = new Map<string, Changes>();
   for (const { apiVersion } of owners) {
     const form = changes.has(apiVersion) ? undefined : kind.version(apiVersion);
     if (form === undefined) continue;
-    const before = ownedPart(await servedAs(form, old), kind);
-    const after = ownedPart(await nowIn(form, apiVersion), kind);
-    changes.set(apiVersion, compareObjects(form.type, before, after));
+    changes.set(
+      apiVersion,
+      written === undefined
+        ? await compareIn(form, apiVersion)
+        : {
+            set: asVisible(written.set, apiVersion),
+            removed: asVisible(written.removed, apiVersion),
+          },
+    );
   }
   return changes;
 }
@@ -74,7 +95,7 @@ export async function trackUpdate(
   // k8s reads the old object in the request's version, so what that version drops is no change.
   const version = kind.version(owner.apiVersion);
   const seen = version === undefined ? old : await version.toHub(await version.fromHub(old));
-  const changes = await changesFor(kind, [owner, ...entries], seen, (form) => servedAs(form, now));
+  const changes = await changesFor(write, [owner, ...entries], seen, (form) => servedAs(form, now));
   const own = changes.get(owner.apiVersion);
   const others = withoutChanges(entries, changes);
   if (own === undefined || isNothing(own.set)) return others;
@@ -132,7 +153,7 @@ export async function applyConfiguration(
       : await withoutDropped(kind, merged, { previous, owners: [...others, own] });
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
   const result = sameJson(object, merged) ? unconverted : await form.fromHub(object);
-  const changes = await changesFor(kind, others, await form.toHub(served), (each, apiVersion) =>
+  const changes = await changesFor(write, others, await form.toHub(served), (each, apiVersion) =>
     apiVersion === owner.apiVersion ? result : servedAs(each, object).catch(asNewObjectError),
   );
   const conflicts = isForced ? [] : conflictsOf(others, changes);

@@ -49,7 +49,12 @@ export async function serverSideApply(
     applied.kind === 'conflict' && owner.manager === KUBECTL
       ? await appliedByKubectl(request, write, { live, conflicts: applied.conflicts })
       : applied;
-  if (outcome.kind === 'conflict') throw conflictError(outcome.conflicts);
+  if (outcome.kind === 'conflict') {
+    const { shownAs } = request.kind;
+    throw conflictError(
+      outcome.conflicts.map((each) => ({ ...each, fields: shownAs ?? each.fields })),
+    );
+  }
   const object =
     owner.manager === KUBECTL ? withLastApplied(outcome.object, configuration) : outcome.object;
   const managedFields = writeManagedFields(outcome.entries);

@@ -47,8 +47,12 @@ export function versionForm(
 export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   const { definition, versions } = parts;
   const { subresource } = context;
-  const replicasIn = (apiVersion: string): JsonObject =>
-    replicasFieldSet(findVersion(versions, apiVersion)?.custom?.scale);
+  const replicasIn = (apiVersion: string): JsonObject => {
+    const custom = findVersion(versions, apiVersion)?.custom;
+    return custom !== undefined && custom.scale === undefined
+      ? {}
+      : replicasFieldSet(custom?.scale);
+  };
   const { hasStatus, unownedFields } = definition.strategy;
   const isStatus = subresource === 'status' || subresource === 'approval';
   return {
@@ -58,6 +62,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
     },
     unowned: unownedFields[subresource],
     visible: subresource === 'scale' ? replicasIn : undefined,
+    shownAs: subresource === 'scale' ? replicasFieldSet() : undefined,
     writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
   };
 }
