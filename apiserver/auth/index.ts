@@ -41,5 +41,5 @@ export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './servic
 export { API_SERVER_USER, WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';
-export { keyPairProblem } from './tls-key-pair';
+export { hasCertificate, keyPairProblem } from './tls-key-pair';
 export { requestHeaderData, type RequestHeaderConfig } from './request-header';

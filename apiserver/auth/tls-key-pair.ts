@@ -1,4 +1,4 @@
-/** Checks the content of a TLS Secret, with the messages of Go's `tls.X509KeyPair`. */
+/** Checks PEM as Go does: a TLS Secret with the messages of `tls.X509KeyPair`, and a CA bundle. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 
 /** Why a certificate and a key, both PEM, do not form a pair; undefined if they do. */
@@ -22,6 +22,18 @@ export function keyPairProblem(certificatePem: string, keyPem: string): string |
   } catch {
     return 'tls: failed to parse private key';
   }
+}
+
+/** Whether a bundle has a valid certificate. Go ignores its other blocks. */
+export function hasCertificate(bundle: string): boolean {
+  const blocks = bundle.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  return blocks.some((block) => {
+    try {
+      return new X509Certificate(block).raw.length > 0;
+    } catch {
+      return false;
+    }
+  });
 }
 
 function pemProblem(certificatePem: string, keyPem: string): string | undefined {

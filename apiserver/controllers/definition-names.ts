@@ -4,13 +4,20 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import { readNames, withNamesJudged, type ResourceNames } from '../crd/schema';
+import {
+  conformanceOf,
+  readNames,
+  withConformance,
+  withNamesJudged,
+  type DefinitionCondition,
+  type ResourceNames,
+} from '../crd/schema';
 import type { Loopback } from '../loopback';
 import { objectAt, textAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
-import { isDefinitionResource, type ResourceDefinition } from '../registry';
+import { conversionCaErrors, isDefinitionResource, type ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { WorkQueue } from './work-queue';
 
@@ -30,6 +37,8 @@ export class DefinitionNames implements Controller {
   readonly #queue: WorkQueue;
   /** Without their schemas, which can be large. */
   readonly #definitions = new Map<string, KubernetesObject>();
+  /** By name: the conditions that were computed while the schemas were at hand. */
+  readonly #conformance = new Map<string, readonly DefinitionCondition[]>();
   /** What this controller has accepted, by uid: events about it come later than the next one. */
   readonly #accepted = new Map<string, ResourceNames>();
 
@@ -48,15 +57,20 @@ export class DefinitionNames implements Controller {
     const { name = '', uid = '' } = definition.metadata;
     const { metadata, status } = definition;
     const spec = objectAt(definition, 'spec');
-    const { group, names } = spec;
-    this.#definitions.set(name, { metadata, spec: { group, names }, status: status ?? {} });
+    const { group, names, conversion } = spec;
+    const summary = { metadata, spec: { group, names, conversion }, status: status ?? {} };
+    this.#definitions.set(name, summary);
+    this.#conformance.set(name, conformanceOf(definition));
     if (!this.#accepted.has(uid)) this.#accepted.set(uid, acceptedNames(definition));
     this.#queue.add(name);
   }
 
   deleted(_resource: ResourceDefinition, { metadata }: KubernetesObject): void {
     const { name = '', uid = '' } = metadata;
-    if (this.#definitions.get(name)?.metadata.uid === uid) this.#definitions.delete(name);
+    if (this.#definitions.get(name)?.metadata.uid === uid) {
+      this.#definitions.delete(name);
+      this.#conformance.delete(name);
+    }
     this.#accepted.delete(uid);
     // Others may have waited for its names.
     for (const other of this.#definitions.keys()) this.#queue.add(other);
@@ -80,7 +94,10 @@ export class DefinitionNames implements Controller {
     const taken = [...this.#definitions.values()]
       .filter((other) => other !== definition && textAt(other, 'spec', 'group') === group)
       .map((other) => this.#accepted.get(other.metadata.uid ?? '') ?? acceptedNames(other));
-    const judged = withNamesJudged(definition, taken, formatTime(this.#clock.wallMs()));
+    const now = formatTime(this.#clock.wallMs());
+    const hasInvalidCaBundle = conversionCaErrors(definition).length > 0;
+    const named = withNamesJudged(definition, taken, now, { hasInvalidCaBundle });
+    const judged = withConformance(named, this.#conformance.get(name) ?? [], now);
     if (judged === definition) return;
     const { acceptedNames: names, conditions } = objectAt(judged, 'status');
     const body = { metadata: { resourceVersion }, status: { acceptedNames: names, conditions } };

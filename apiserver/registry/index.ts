@@ -66,3 +66,5 @@ export type { ObjectChange, UpdateResult } from './update-object';
 export { builtinConversion, builtinVersions, type ResourceVersions } from './versions';
 export { containerNames } from './resources/workloads/pod/container-lists';
 export { scalePrinter } from './resources/printers';
+export { isExcusable } from './validate-object';
+export { conversionCaErrors } from './resources';

@@ -37,9 +37,17 @@ export function updateErrors(
   const existing =
     definition.custom === undefined
       ? allErrors(definition, { object: writtenBack(definition, old), old, target })
-      : validateMetadata(definition, old);
+      : validateMetadata(definition, old).filter(isExcusable);
   const excused = new Set(existing.map(identityOf));
   return errors.filter((error) => !excused.has(identityOf(error)));
+}
+
+/**
+ * Whether a custom resource may keep an error that its stored metadata has. Kubernetes excuses
+ * none. keelson must excuse what its earlier releases stored, but they all validated labels.
+ */
+export function isExcusable({ field }: FieldError): boolean {
+  return !field.endsWith('metadata.labels');
 }
 
 /** The object after a client has read it and sent it back, which conversion may not preserve. */

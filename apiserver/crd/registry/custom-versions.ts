@@ -8,27 +8,30 @@ import type { StorageConversion } from '../../conversion';
 import { selectableFieldsOf } from '../../machinery/field-selector';
 import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type ResourceVersions } from '../../registry';
-import type { StructuralSchema } from '../../schema';
+import type { BuiltinTypes, StructuralSchema } from '../../schema';
 import { untypedFormat } from '../../storage';
-import { conform, pruned, type CustomResourceDefinition } from '../schema';
+import { pruned, type CustomResourceDefinition } from '../schema';
 import type { ConversionWebhooks } from './conversion-webhooks';
+import { conformStored } from './stored-metadata';
 
 /** The versions of a CRD in one of its states. */
 export class CustomVersions implements ResourceVersions {
   readonly all: readonly ResourceDefinition[];
   readonly #crd: CustomResourceDefinition;
   readonly #webhooks: ConversionWebhooks;
+  readonly #types: BuiltinTypes;
   readonly #schemas: ReadonlyMap<string | undefined, StructuralSchema>;
   readonly #storageApiVersion: string;
 
   constructor(
     crd: CustomResourceDefinition,
     all: readonly ResourceDefinition[],
-    webhooks: ConversionWebhooks,
+    { webhooks, types }: { readonly webhooks: ConversionWebhooks; readonly types: BuiltinTypes },
   ) {
     this.all = all;
     this.#crd = crd;
     this.#webhooks = webhooks;
+    this.#types = types;
     const { group, versions } = crd;
     this.#schemas = new Map(versions.map(({ name, schema }) => [`${group}/${name}`, schema]));
     this.#storageApiVersion = `${group}/${versions.find(({ isStored }) => isStored)?.name ?? ''}`;
@@ -49,7 +52,7 @@ export class CustomVersions implements ResourceVersions {
   defaulted(stored: KubernetesObject): KubernetesObject {
     const isKnown = this.#schemas.has(stored.apiVersion);
     const object = isKnown ? stored : { ...stored, apiVersion: this.#storageApiVersion };
-    return conform(this.#schemaOf(object), object).object as KubernetesObject;
+    return conformStored(this.#types, this.#schemaOf(object), object);
   }
 
   /** How a served version reads and writes storage. */

@@ -11,7 +11,8 @@ import {
   type StructuralSchema,
 } from '../../schema';
 
-const objectMeta = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
+/** The name of ObjectMeta among the built-in types. */
+export const OBJECT_META = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 class BadMetadata extends Error {
   override readonly name = 'BadMetadata';
@@ -31,9 +32,12 @@ export function decodeCustom(
         fieldErrorsText([invalidField(fieldPath(at), field, 'must be a string')]),
       );
     }
-    const decoded = decodeDefinition(types, objectMeta, { value: field ?? {}, at });
-    if (decoded.kind === 'invalid') throw new BadMetadata(decoded.message);
-    return { value: decoded.object, unknownFields: decoded.unknownFields };
+    const decoded = decodeDefinition(types, OBJECT_META, { value: field ?? {}, at });
+    if (decoded.kind === 'decoded') {
+      return { value: decoded.object, unknownFields: decoded.unknownFields };
+    }
+    if (at.length === 1) throw new BadMetadata(decoded.message);
+    throw new BadMetadata(fieldErrorsText([invalidField(fieldPath(at), field, decoded.message)]));
   };
   try {
     const metadata = decodeResourceField(value['metadata'] ?? {}, ['metadata']);

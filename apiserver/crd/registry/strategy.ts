@@ -10,14 +10,14 @@ import {
   validateRules,
   validateValue,
   type DefinitionVersion,
-  type ScalePaths,
 } from '../schema';
 import { invalidField, type FieldError } from '../../machinery/field-error';
-import { valueAt, withoutFields } from '../../machinery/fields';
+import { withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import type { StructuralSchema } from '../../schema';
-import { strategyOf, withOwnersOf, type Strategy } from '../../registry';
+import { isExcusable, strategyOf, withOwnersOf, type Strategy } from '../../registry';
+import { replicasErrors, statusScaleErrors } from './scale-errors';
 
 type Errors = readonly FieldError[];
 
@@ -103,7 +103,7 @@ function newEmbeddedErrors(
   const errors = embeddedResourceErrors(schema, object);
   if (errors.length === 0 || old === undefined) return errors;
   const identity = ({ field, message }: FieldError): string => `${field}: ${message}`;
-  const existing = new Set(embeddedResourceErrors(schema, old).map(identity));
+  const existing = new Set(embeddedResourceErrors(schema, old).filter(isExcusable).map(identity));
   return errors.filter((error) => !existing.has(identity(error)));
 }
 
@@ -135,30 +135,4 @@ function finalizerWarnings(
       const advice = `prefer a domain-qualified finalizer name${path} ${reason}`;
       return `metadata.finalizers: ${JSON.stringify(finalizer)}: ${advice}`;
     });
-}
-
-const int32Max = 2_147_483_647;
-
-function replicasErrors(object: KubernetesObject, path: string | undefined): Errors {
-  const replicas = path === undefined ? undefined : valueAt(object, ...path.split('.'));
-  if (path === undefined || replicas === undefined) return [];
-  if (typeof replicas !== 'number') {
-    const text = `.${path} accessor error: ${JSON.stringify(replicas)} is not of the type int64`;
-    return [invalidField(`.${path}`, 0, text)];
-  }
-  if (replicas < 0) return [invalidField(`.${path}`, replicas, 'should be a non-negative integer')];
-  if (replicas <= int32Max) return [];
-  const text = `should be less than or equal to ${String(int32Max)}`;
-  return [invalidField(`.${path}`, replicas, text)];
-}
-
-function statusScaleErrors(object: KubernetesObject, scale: ScalePaths | undefined): Errors {
-  if (scale === undefined) return [];
-  const { statusReplicasPath, labelSelectorPath } = scale;
-  const errors = replicasErrors(object, statusReplicasPath);
-  const selector = labelSelectorPath === '' ? '' : valueAt(object, ...labelSelectorPath.split('.'));
-  if (selector === undefined || typeof selector === 'string') return errors;
-  const place = `.${labelSelectorPath}`;
-  const text = `${place} accessor error: ${JSON.stringify(selector)} is not of the type string`;
-  return [...errors, invalidField(place, '', text)];
 }

@@ -71,7 +71,10 @@ export interface CustomResourceDefinition {
 export function readDefinition(object: KubernetesObject): CustomResourceDefinition {
   const spec = objectAt(object, 'spec');
   const { name = '', uid = '', resourceVersion = '' } = object.metadata;
-  const versions = objectsAt(spec, 'versions').map(readVersion);
+  const isUnpruned = isTrueAt(spec, 'preserveUnknownFields');
+  const versions = objectsAt(spec, 'versions')
+    .map(readVersion)
+    .map((version) => (isUnpruned ? { ...version, schema: unpruned(version.schema) } : version));
   const hasWebhook = textAt(spec, 'conversion', 'strategy') === 'Webhook' && versions.length > 1;
   return {
     name,
@@ -144,6 +147,23 @@ function readVersion(version: JsonObject): DefinitionVersion {
     selectableFields: objectsAt(version, 'selectableFields').map((field) =>
       textAt(field, 'jsonPath').slice(1),
     ),
+  };
+}
+
+/** A CRD that was created as v1beta1 may keep unknown fields at every level. */
+function unpruned(schema: StructuralSchema): StructuralSchema {
+  const { properties, items, additionalProperties } = schema;
+  const fields = Object.entries(properties ?? {}).map(
+    ([name, each]) => [name, unpruned(each)] as const,
+  );
+  return {
+    ...schema,
+    'x-kubernetes-preserve-unknown-fields': true,
+    ...(properties !== undefined && { properties: Object.fromEntries(fields) }),
+    ...(items !== undefined && { items: unpruned(items) }),
+    ...(typeof additionalProperties === 'object' && {
+      additionalProperties: unpruned(additionalProperties),
+    }),
   };
 }
 

@@ -10,7 +10,12 @@ import { readNames, type ResourceNames } from './definition';
 
 /** A condition of a definition, without its time. */
 export interface DefinitionCondition {
-  readonly type: 'Established' | 'NamesAccepted' | 'Terminating';
+  readonly type:
+    | 'Established'
+    | 'KubernetesAPIApprovalPolicyConformant'
+    | 'NamesAccepted'
+    | 'NonStructuralSchema'
+    | 'Terminating';
   readonly status: 'False' | 'True';
   readonly reason: string;
   readonly message: string;
@@ -24,13 +29,15 @@ export function withNamesJudged(
   definition: KubernetesObject,
   taken: readonly ResourceNames[],
   now: string,
+  { hasInvalidCaBundle = false } = {},
 ): KubernetesObject {
   const { names, conflict } = judgeNames(definition, taken);
   const accepted = conflict ?? noConflict;
   const judged = withCondition(withNames(definition, names), accepted, now);
   const isEstablished = conditionOf(definition, 'Established')?.['status'] === 'True';
   if (isEstablished) return judged;
-  return withCondition(judged, conflict === undefined ? established : notEstablished, now);
+  if (conflict !== undefined) return withCondition(judged, notEstablished, now);
+  return withCondition(judged, hasInvalidCaBundle ? invalidCaBundle : established, now);
 }
 
 /** The definition with a condition set; its time stays if its status does. */
@@ -76,6 +83,13 @@ const notEstablished: DefinitionCondition = {
   status: 'False',
   reason: 'NotAccepted',
   message: 'not all names are accepted',
+};
+
+const invalidCaBundle: DefinitionCondition = {
+  type: 'Established',
+  status: 'False',
+  reason: 'InvalidCABundle',
+  message: 'The conversion webhook CABundle is invalid',
 };
 
 function conditionOf(definition: KubernetesObject, type: string): JsonObject | undefined {

@@ -88,7 +88,7 @@ export class CustomResource {
       void this.close();
       return;
     }
-    const versions = new CustomVersions(definition, all, conversionWebhooks);
+    const versions = new CustomVersions(definition, all, { webhooks: conversionWebhooks, types });
     const shared = this.#storageFor(first, served, versions).storage;
     const before = this.#versions;
     const opened = served.map((resource) => {
@@ -169,6 +169,7 @@ function shapeOf(object: KubernetesObject, { version, custom }: ResourceDefiniti
   return {
     version: own,
     names: objectAt(object, 'status', 'acceptedNames'),
+    keepsUnknownFields: objectAt(object, 'spec')['preserveUnknownFields'],
     hasConversionWebhook: custom?.hasConversionWebhook,
   };
 }

@@ -5,14 +5,14 @@
 import { objectAt, objectsAt, withoutFields } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 
-/** The v1 content of a stored v1beta1 CRD. */
+/** The v1 content of a stored v1beta1 CRD, where `preserveUnknownFields` is true by default. */
 export function crdFromV1beta1(crd: KubernetesObject): KubernetesObject {
   const { validation, subresources, additionalPrinterColumns, selectableFields, ...spec } =
     withoutFields(objectAt(crd, 'spec'), 'version');
   const common = { schema: validation, subresources, additionalPrinterColumns, selectableFields };
   const versions = objectsAt(spec, 'versions').map((own) => withV1Columns({ ...common, ...own }));
   const conversion = v1Conversion(objectAt(spec, 'conversion'));
-  return { ...crd, spec: { ...spec, versions, conversion } };
+  return { ...crd, spec: { preserveUnknownFields: true, ...spec, versions, conversion } };
 }
 
 function withV1Columns(version: JsonObject): JsonObject {

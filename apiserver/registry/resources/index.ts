@@ -119,3 +119,4 @@ function rankOf({ group, version }: ResourceDefinition): number {
   // The newest version comes first: it is the group's preferred one.
   return ofGroup * 100 - Number(version.slice(1));
 }
+export { conversionCaErrors } from './extensions/conversion-ca';

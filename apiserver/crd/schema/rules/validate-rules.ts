@@ -19,10 +19,10 @@ import {
   requiredField,
   type FieldError,
 } from '../../../machinery/field-error';
-import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
+import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json } from '../../../machinery/object';
 import type { StructuralSchema, ValidationRule } from '../../../schema';
-import { oldItemsOf } from '../values';
+import { isUnchanged, oldItemsOf } from '../values';
 import { compiledRules, type CompiledRule } from './compile';
 import { normalizedPath } from './field-path';
 import { hasRules } from './has-rules';
@@ -99,7 +99,7 @@ class RuleRun {
 
   visit(schema: StructuralSchema, { value, old }: Change, place: Place): void {
     if (value === null || !hasRules(schema)) return;
-    const isSame = place.isSame || (old !== undefined && sameJson(old, value));
+    const isSame = place.isSame || isUnchanged(schema, old, value);
     const here = { ...place, isSame };
     const rules = compiledRules(schema, place.isRoot, this.#origin);
     if (rules.length > 0) this.#checkAll(schema, rules, { value, old }, here);

@@ -1,12 +1,35 @@
-/** Groups of Kubernetes itself need a sign that somebody has agreed (k8s: KEP-1111). */
+/** A CRD in one of Kubernetes' own groups needs an annotation about its review (k8s: KEP-1111). */
 import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
+import { goQuote } from '../../../machinery/go-quote';
 import { formatOf } from '../../../machinery/text-formats';
 
 type Annotations = Readonly<Record<string, string>> | undefined;
 
+/** What the annotation says, in the words of the CRD's condition. */
+export interface Approval {
+  readonly reason: `${'Approved' | 'Unapproved' | 'Missing' | 'Invalid'}Annotation`;
+  readonly message: string;
+}
+
 const annotation = 'api-approved.kubernetes.io';
 const at = `metadata.annotations[${annotation}]`;
 const link = 'see https://github.com/kubernetes/enhancements/pull/1111';
+
+/** Undefined if the group needs no approval. */
+export function approvalOf(group: string, annotations: Annotations): Approval | undefined {
+  if (!/(^|\.)(k8s|kubernetes)\.io$/.test(group)) return undefined;
+  const value = annotations?.[annotation] ?? '';
+  const start = `protected groups must have approval annotation "${annotation}"`;
+  if (value === '') return { reason: 'MissingAnnotation', message: `${start}, ${link}` };
+  if (value.startsWith('unapproved')) {
+    return { reason: 'UnapprovedAnnotation', message: `not approved: ${goQuote(value)}` };
+  }
+  if (/^[a-z]+:\/\/[^/]/i.test(value) && formatOf('uri')?.(value) === true) {
+    return { reason: 'ApprovedAnnotation', message: `approved in ${value}` };
+  }
+  const message = `${start} with either a URL or a reason starting with "unapproved", ${link}`;
+  return { reason: 'InvalidAnnotation', message };
+}
 
 /** What is wrong with the approval of a definition; one that stays as it was is fine. */
 export function approvalErrors(
@@ -14,13 +37,11 @@ export function approvalErrors(
   annotations: Annotations,
   old: Annotations,
 ): readonly FieldError[] {
-  if (!/(^|\.)(k8s|kubernetes)\.io$/.test(group)) return [];
-  const approval = annotations?.[annotation] ?? '';
-  if (old !== undefined && (old[annotation] ?? '') === approval) return [];
-  const start = `protected groups must have approval annotation "${annotation}"`;
-  if (approval === '') return [requiredField(at, `${start}, ${link}`)];
-  const isUrl = /^[a-z]+:\/\/[^/]/i.test(approval) && formatOf('uri')?.(approval) === true;
-  if (approval.startsWith('unapproved') || isUrl) return [];
-  const text = `${start} with either a URL or a reason starting with "unapproved", ${link}`;
-  return [invalidField(at, approval, text)];
+  const value = annotations?.[annotation] ?? '';
+  if (old !== undefined && (old[annotation] ?? '') === value) return [];
+  const approval = approvalOf(group, annotations);
+  if (approval?.reason === 'MissingAnnotation') return [requiredField(at, approval.message)];
+  return approval?.reason === 'InvalidAnnotation'
+    ? [invalidField(at, value, approval.message)]
+    : [];
 }

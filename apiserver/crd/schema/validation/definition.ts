@@ -18,7 +18,7 @@ import { subschemasOf } from '../subschemas';
 import { approvalErrors } from './approval';
 import { columnErrors, selectableFieldErrors, subresourceErrors } from './columns';
 import { missingNames, nameErrors } from './names';
-import { schemaErrors } from './schema';
+import { schemaErrors, type SchemaFacts } from './schema';
 
 type Errors = readonly FieldError[];
 
@@ -86,7 +86,8 @@ function versionErrors(spec: JsonObject, old: KubernetesObject | undefined): Err
     const text = 'must have exactly one version marked as storage version';
     errors.push(invalidField('spec.versions', shown, text));
   }
-  return [...errors, ...partErrors(versions, objectsAt(old, 'spec', 'versions'))];
+  const isUnpruned = [spec, old?.['spec']].every((each) => isTrueAt(each, 'preserveUnknownFields'));
+  return [...errors, ...partErrors(versions, objectsAt(old, 'spec', 'versions'), { isUnpruned })];
 }
 
 function deprecationErrors(version: JsonObject, at: string): Errors {
@@ -127,7 +128,11 @@ function partsOf(
   });
 }
 
-function partErrors(versions: readonly JsonObject[], old: readonly JsonObject[]): Errors {
+function partErrors(
+  versions: readonly JsonObject[],
+  old: readonly JsonObject[],
+  { isUnpruned }: Pick<SchemaFacts, 'isUnpruned'>,
+): Errors {
   const hasStatus = (version: JsonObject): boolean =>
     isJsonObject(objectAt(version, 'subresources')['status']);
   const schemas = partsOf(versions, 'schema', 'validation');
@@ -139,6 +144,7 @@ function partErrors(versions: readonly JsonObject[], old: readonly JsonObject[])
       return schemaErrors(schema, `${at}.openAPIV3Schema`, {
         hasStatus: schemas.length === 1 ? versions.some(hasStatus) : hasStatus(version),
         isOld: before !== undefined && sameJson(before['schema'], value),
+        isUnpruned,
       });
     }),
     ...partsOf(versions, 'subresources', 'subresources').flatMap(({ value, at }) =>

@@ -1,3 +1,5 @@
 /** What is refused of a CustomResourceDefinition. */
+export { approvalOf } from './approval';
 export { definitionErrors } from './definition';
 export { nameErrors } from './names';
+export { structuralErrors } from './structural';

@@ -27,13 +27,15 @@ export interface SchemaFacts {
   readonly hasStatus: boolean;
   /** Whether the version had this schema before. */
   readonly isOld: boolean;
+  /** Whether the CRD had and keeps `preserveUnknownFields`, which allows any schema. */
+  readonly isUnpruned: boolean;
 }
 
 /** What is wrong with a schema. */
 export function schemaErrors(
   schema: JsonObject,
   at: string,
-  { hasStatus, isOld }: SchemaFacts,
+  { hasStatus, isOld, isUnpruned }: SchemaFacts,
 ): readonly FieldError[] {
   const errors: FieldError[] = hasStatus ? [...rootErrors(schema, at)] : [];
   if (schema['nullable'] === true) {
@@ -48,6 +50,7 @@ export function schemaErrors(
   }
   // Each stage relies on the one before.
   let blocking = structuralErrors(schema, at);
+  if (blocking.length > 0 && isUnpruned) return plain;
   if (blocking.length === 0) blocking = defaultErrors(schema, at);
   if (blocking.length === 0 && !isOld) blocking = validateDefaultsByRules(schema, at);
   if (blocking.length > 0) return [...errors, ...blocking, ...words];

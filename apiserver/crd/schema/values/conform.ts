@@ -6,17 +6,19 @@
  * An object that is like that already comes back as it is, not as a copy.
  */
 import { goQuote } from '../../../machinery/go-quote';
-import { isJsonArray, isJsonObject } from '../../../machinery/json';
+import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
 import { fieldPath, setField } from '../../../machinery/json-parser';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
+import { isResourceField } from './embedded-resources';
 
 /** Decodes the `apiVersion`, `kind` or `metadata` of an embedded resource, found at this path. */
 export type DecodeResourceField = (value: Json, path: readonly (string | number)[]) => DecodedPart;
 
 /** A part of an object that has a type of its own. */
 export interface DecodedPart {
-  readonly value: Json;
+  /** Undefined to drop the field. */
+  readonly value: Json | undefined;
   /** Texts of strict decoding: `unknown field "spec.template.metadata.zz"`. */
   readonly unknownFields: readonly string[];
 }
@@ -27,9 +29,6 @@ export interface Conformed {
   /** `unknown field "spec.zz"`, in order (K50). */
   readonly unknownFields: readonly string[];
 }
-
-/** Fields that every resource has, whatever its schema says. */
-const resourceFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
 
 /**
  * The object as its schema wants it. Its own kind, apiVersion and metadata are left alone; those of
@@ -69,10 +68,17 @@ interface Place {
   readonly isKept: boolean;
 }
 
+interface Field {
+  readonly name: string;
+  readonly value: Json;
+}
+
 interface WalkOptions {
   readonly decodeResourceField?: DecodeResourceField | undefined;
   /** Fill in no defaults, and keep the nulls that one would replace. */
   readonly isPruningOnly?: boolean;
+  /** Fill in defaults, and drop no unknown field. */
+  readonly isDefaultingOnly?: boolean;
   /** Keep a null that no default replaces, for validation to reject: server-side apply does. */
   readonly keepsNulls?: boolean;
 }
@@ -100,24 +106,39 @@ class Walk {
     if (this.#options.isPruningOnly === true) return isSame ? object : found;
     for (const [name, property] of Object.entries(schema?.properties ?? {})) {
       if (property.default === undefined || Object.hasOwn(found, name)) continue;
-      setField(found, name, this.value(property, property.default, false));
+      // k8s decodes each default in metadata on its own, which leaves nothing of an empty map.
+      if (this.#options.isDefaultingOnly === true && sameJson(property.default, {})) continue;
+      const value = this.#default(schema, { name, value: property.default }, place);
+      if (value !== undefined) setField(found, name, value);
       isSame = false;
     }
     return isSame ? object : found;
   }
 
+  /** A default is conformed like a given value, but the client is not warned about its fields. */
+  #default(schema: StructuralSchema | undefined, field: Field, place: Place): Json | undefined {
+    const reported = this.unknownFields.length;
+    this.#path.push(field.name);
+    const value = this.#field(schema, field, place);
+    this.#path.pop();
+    this.unknownFields.length = reported;
+    return value;
+  }
+
   /** Undefined for a field that is to be left out. */
   #field(
     schema: StructuralSchema | undefined,
-    { name, value }: { readonly name: string; readonly value: Json },
+    { name, value }: Field,
     { isRoot, isKept }: Place,
   ): Json | undefined {
-    const isResource = isRoot || schema?.['x-kubernetes-embedded-resource'] === true;
-    if (isResource && resourceFields.has(name)) return this.#resourceField(value, isRoot);
+    if (isRoot && isResourceField(name)) return value;
     const { properties = {}, additionalProperties } = schema ?? {};
     const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    if (schema?.['x-kubernetes-embedded-resource'] === true && isResourceField(name)) {
+      return this.#resourceField(property, value);
+    }
     if (property === undefined && additionalProperties === undefined) {
-      if (isKept) return value;
+      if (isKept || this.#options.isDefaultingOnly === true) return value;
       this.unknownFields.push(`unknown field ${goQuote(fieldPath(this.#path))}`);
       return undefined;
     }
@@ -132,12 +153,18 @@ class Walk {
     return this.value(own, value, false);
   }
 
-  #resourceField(value: Json, isRoot: boolean): Json {
-    const { decodeResourceField } = this.#options;
-    if (isRoot || decodeResourceField === undefined) return value;
-    const { value: decoded, unknownFields } = decodeResourceField(value, this.#path);
-    this.unknownFields.push(...unknownFields);
-    return decoded;
+  /** Its Go type prunes such a field, not its schema, which may still give it defaults. */
+  #resourceField(schema: StructuralSchema | undefined, value: Json): Json | undefined {
+    const { decodeResourceField, isPruningOnly = false } = this.#options;
+    if (isPruningOnly) return value;
+    const dropsNull = schema !== undefined && !schema.nullable && schema.default === undefined;
+    if (value === null && dropsNull) return undefined;
+    const decoded = decodeResourceField?.(value, this.#path) ?? { value, unknownFields: [] };
+    this.unknownFields.push(...decoded.unknownFields);
+    if (schema === undefined || decoded.value === undefined) return decoded.value;
+    const defaulted = new Walk({ isDefaultingOnly: true }).value(schema, decoded.value, false);
+    if (defaulted === decoded.value || decodeResourceField === undefined) return defaulted;
+    return decodeResourceField(defaulted, this.#path).value;
   }
 
   value(schema: StructuralSchema | undefined, value: Json, isKeptAround: boolean): Json {

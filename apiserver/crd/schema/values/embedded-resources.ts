@@ -17,16 +17,24 @@ import type { Json, JsonObject } from '../../../machinery/object';
 import { ownerErrors } from '../../../machinery/owner-validation';
 import type { StructuralSchema } from '../../../schema';
 
+/** Whether every resource has this field, whatever its schema says. */
+export function isResourceField(name: string): boolean {
+  return name === 'apiVersion' || name === 'kind' || name === 'metadata';
+}
+
 /** What is wrong with the resources embedded in a value. */
 export function embeddedResourceErrors(
   schema: StructuralSchema,
   value: Json,
   at = '',
+  errorsOf = resourceErrors,
 ): readonly FieldError[] {
   if (isJsonArray(value)) {
     const { items } = schema;
     if (items === undefined) return [];
-    return value.flatMap((item, i) => embeddedResourceErrors(items, item, `${at}[${String(i)}]`));
+    return value.flatMap((item, i) =>
+      embeddedResourceErrors(items, item, `${at}[${String(i)}]`, errorsOf),
+    );
   }
   if (!isJsonObject(value)) return [];
   const { properties = {}, additionalProperties } = schema;
@@ -39,9 +47,10 @@ export function embeddedResourceErrors(
       own,
       field,
       property === undefined ? `${at}[${name}]` : child(at, name),
+      errorsOf,
     );
   });
-  return [...(isResource ? resourceErrors(value, at) : []), ...below];
+  return [...(isResource ? errorsOf(value, at) : []), ...below];
 }
 
 function resourceErrors(resource: JsonObject, at: string): readonly FieldError[] {

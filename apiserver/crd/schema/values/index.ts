@@ -8,6 +8,7 @@ export {
   type DecodeResourceField,
 } from './conform';
 export { defaultsOnTheWay } from './defaults-on-the-way';
-export { embeddedResourceErrors } from './embedded-resources';
+export { embeddedResourceErrors, isResourceField } from './embedded-resources';
 export { duplicateItems, oldItemsOf } from './list-types';
+export { isUnchanged } from './unchanged';
 export { PATTERN_STEPS_MAX, validateValue, type ValidationOptions } from './validate-value';

@@ -23,6 +23,7 @@ import {
 } from './faults';
 import { oldItemsOf } from './list-types';
 import { checkNumber, checkText, checkType } from './scalars';
+import { isUnchanged } from './unchanged';
 
 /** What a value is validated with. */
 export interface ValidationOptions {
@@ -73,8 +74,9 @@ function validateChild(
   const { errors } = findings;
   const before = errors.length;
   validate(schema, change, place, findings);
-  if (errors.length === before || change.old === undefined) return;
-  if (sameJson(change.old, change.value)) errors.length = before;
+  if (errors.length > before && isUnchanged(schema, change.old, change.value)) {
+    errors.length = before;
+  }
 }
 
 function validate(

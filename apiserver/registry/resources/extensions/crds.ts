@@ -7,6 +7,7 @@ import * as fill from '../defaults/fill';
 import type { KindRules } from '../kind-rules';
 import { all, fields, misplaced, object, required, when } from '../validation/check';
 import { listThat } from '../validation/lists';
+import { conversionCaUpdateErrors } from './conversion-ca';
 import { clientConfig, reviewVersions, servicePortDefault } from './webhooks';
 
 const derivedNames: Fill = (names) => {
@@ -69,6 +70,10 @@ export const crdRules: KindRules = {
       const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
       return isEmptied ? fill.ofObject(recordStoredVersion)(updated) : updated;
     },
-    validate: (crd, old) => [...definitionErrors(crd, old), ...webhookAndVersions(crd, '')],
+    validate: (crd, old) => [
+      ...definitionErrors(crd, old),
+      ...webhookAndVersions(crd, ''),
+      ...conversionCaUpdateErrors(crd, old),
+    ],
   },
 };
