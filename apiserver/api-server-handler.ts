@@ -10,6 +10,7 @@ import { healthChecks, storeProblem } from './health-checks';
 import {
   DiscoveryEndpoint,
   discoveryEndpoint,
+  flagzEndpoint,
   healthEndpoint,
   metricsEndpoint,
   OpenapiEndpoint,
@@ -20,6 +21,7 @@ import {
   pipeline,
   rootEndpoint,
   Router,
+  statuszEndpoint,
   versionEndpoint,
   type ApiMetrics,
   type NonResourceEndpoint,
@@ -176,6 +178,8 @@ function nonResourceEndpoints(
     healthEndpoint(healthChecks({ ...assembly, kv, clock, undecodable: options.undecodable })),
     metricsEndpoint(requestMetrics.registry),
     versionEndpoint(types.kubernetesVersion),
+    statuszEndpoint({ clock, kubernetesVersion: types.kubernetesVersion, paths: ROOT_PATHS }),
+    flagzEndpoint(options.flags ?? {}),
     discoveryEndpoint(discovery),
     openapiEndpoint(openapi),
     openapiV2Endpoint({
@@ -193,6 +197,7 @@ const ROOT_PATHS = [
   '/api',
   '/api/v1',
   '/apis',
+  '/flagz',
   '/healthz',
   '/livez',
   '/metrics',
@@ -200,5 +205,6 @@ const ROOT_PATHS = [
   '/openapi/v3',
   '/openid/v1/jwks',
   '/readyz',
+  '/statusz',
   '/version',
 ];

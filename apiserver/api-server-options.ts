@@ -61,6 +61,8 @@ export interface ApiServerOptions {
   readonly keyPrefix?: string;
   /** Names this server among those that share the store; `apiserver` by default. */
   readonly name?: string;
+  /** What `/flagz` shows, by the name of the flag. It must hold no secret. */
+  readonly flags?: Readonly<Record<string, string>>;
   /** What the cluster is told about certificates; by default nothing. */
   readonly authorities?: Authorities;
   /** How aggregated API servers recognize this server; by default it presents no certificate. */

@@ -71,7 +71,7 @@ t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K3
   });
   t.match(
     (await api.get(`${CM}/a`, { accept: 'application/yaml' })).text,
-    /^kind: ConfigMap\napiVersion: v1\n/m,
+    /^apiVersion: v1\ndata:\n {2}a: b\nkind: ConfigMap\n/,
   );
   t.match((await api.get(`${CM}/a?pretty=true`)).text, /^\{\n {2}"kind": "ConfigMap",\n/);
 });

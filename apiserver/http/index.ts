@@ -1,6 +1,7 @@
 /** The API over HTTP (layer 7): pipeline, router, handlers, and the server with its sockets. */
 export type { AuditLog } from './filters/audit-stage';
 export { aggregatedContentType, DiscoveryEndpoint, type Registration } from './discovery';
+export { flagzEndpoint, statuszEndpoint } from './endpoints/debug-pages';
 export { isProbe, type HealthCheck } from './endpoints/health';
 export { apiMetrics, type ApiMetrics } from './filters/metrics';
 export {

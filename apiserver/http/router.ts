@@ -10,6 +10,7 @@ import {
   notFound,
   notImplemented,
   resourceNotServed,
+  verbNotSupported,
 } from '../machinery/status';
 import { pathSegmentProblems } from '../machinery/name-validation';
 import type { GroupVersionKind, GroupVersionResource } from '../machinery/object';
@@ -223,8 +224,8 @@ function handlerOf(definition: ResourceDefinition, info: ResourceRequestInfo): V
   if (!isObjectView) throw notImplemented(unsupported(definition, subresource));
   const isServed = view.verbs.some((each) => each === verb);
   const handler = HANDLERS[verb];
-  if (!isServed || handler === undefined) throw methodNotAllowed();
-  return handler;
+  if (isServed && handler !== undefined) return handler;
+  throw definition.custom === undefined ? methodNotAllowed() : verbNotSupported(definition, verb);
 }
 
 /** The kind of what is posted: that of the resource, or that of its subresource. */

@@ -270,6 +270,13 @@ export function methodNotAllowed(
   return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details: {} });
 }
 
+/** 405 that names the resource, as the subresources of a custom resource send it. */
+export function verbNotSupported(resource: GroupResource, verb: string): ApiError {
+  const message = `${verb} is not supported on resources of kind ${quoted(groupResourceName(resource))}`;
+  const details = resourceDetails(resource, '');
+  return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details });
+}
+
 const MEDIA_TYPES = ['application/json', 'application/yaml', 'application/vnd.kubernetes.protobuf'];
 
 /** 406 (K29). */

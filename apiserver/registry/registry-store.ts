@@ -3,7 +3,7 @@
  * strategy where kinds differ. Objects come and go in the request's version.
  */
 import type { KubernetesObject } from '../machinery/object';
-import { notFound } from '../machinery/status';
+import { alreadyExists, isApiError, notFound } from '../machinery/status';
 import {
   objectAtRevision,
   type Freshness,
@@ -62,7 +62,7 @@ export class RegistryStore {
 
   async create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
     const hub = toDefaultedHub(this.definition, object);
-    return this.#served(await createObject(this.#parts, hub, context));
+    return this.#served(await this.#inOwnGroup(createObject(this.#parts, hub, context)));
   }
 
   async update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {
@@ -84,7 +84,9 @@ export class RegistryStore {
     request: DeletionRequest,
     context: WriteContext,
   ): Promise<DeletionResult> {
-    const { stored, kind } = await deleteObject(this.#parts, name, request, context);
+    const { stored, kind } = await this.#inOwnGroup(
+      deleteObject(this.#parts, name, request, context),
+    );
     return { stored: this.#served(stored), kind };
   }
 
@@ -94,6 +96,21 @@ export class RegistryStore {
     context: WriteContext,
   ): Promise<StoredList> {
     return deleteCollection(this.#parts, list, request, context);
+  }
+
+  /** Storage names its own group, which is not the request's for the Events of `events.k8s.io`. */
+  async #inOwnGroup<Result>(write: Promise<Result>): Promise<Result> {
+    const { definition } = this;
+    try {
+      return await write;
+    } catch (error) {
+      if (definition.storageGroup === undefined || !isApiError(error)) throw error;
+      const { kind, name = '' } = error.status.details ?? {};
+      if (kind !== definition.resource) throw error;
+      if (error.reason === 'NotFound') throw notFound(definition, name);
+      const isPlain = error.reason === 'AlreadyExists' && error.retryAfterSeconds === undefined;
+      throw isPlain ? alreadyExists(definition, name) : error;
+    }
   }
 
   /** The result of a write, which is in the hub version, in that of the request. */

@@ -5,6 +5,7 @@
 import type { Given } from '../../base/protobuf';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
 import type { Json, JsonObject } from '../machinery/object';
+import { stringifyYaml } from '../machinery/yaml';
 import * as proto from './generated/openapi-v2';
 
 /** The bytes of a document as `openapiV2Document` makes it. */
@@ -94,9 +95,8 @@ function extensionsOf(owner: JsonObject): readonly proto.NamedAny[] {
     .map(([name, value]) => ({ name, value: anyToProto(value) }));
 }
 
-/** Any JSON is valid YAML. */
 function anyToProto(value: Json | undefined): proto.Any {
-  return { yaml: JSON.stringify(value) };
+  return { yaml: stringifyYaml(value ?? null, 'kubernetes') };
 }
 
 /** gnostic represents a map as a list of names and values. */

@@ -56,7 +56,7 @@ t.test('kubectl gets the document as the protobuf it asks for (K61)', async (t) 
   )?.value.patch;
   t.match(patch?.vendorExtension?.at(-1), {
     name: 'x-kubernetes-group-version-kind',
-    value: { yaml: '{"group":"","version":"v1","kind":"Pod"}' },
+    value: { yaml: 'group: ""\nkind: Pod\nversion: v1\n' },
   });
   const queries = patch?.parameters.map((each) => each.parameter.nonBodyParameter?.queryParameter);
   t.match(queries?.[3], { in: 'query', name: 'fieldValidation', type: 'string' });
@@ -70,7 +70,7 @@ t.test('kubectl gets the document as the protobuf it asks for (K61)', async (t) 
   t.same(properties.get('containers')?.type?.value, ['array']);
   t.equal(properties.get('affinity')?._ref, '#/definitions/io.k8s.api.core.v1.Affinity');
   t.match(properties.get('containers')?.vendorExtension, [
-    { name: 'x-kubernetes-list-map-keys', value: { yaml: '["name"]' } },
+    { name: 'x-kubernetes-list-map-keys', value: { yaml: '- name\n' } },
   ]);
 });
 
@@ -112,7 +112,7 @@ t.test(
     );
     t.match(kinds.get('com.example.v1.Widget')?.value.vendorExtension?.at(-1), {
       name: 'x-kubernetes-group-version-kind',
-      value: { yaml: '[{"group":"example.com","version":"v1","kind":"Widget"}]' },
+      value: { yaml: '- group: example.com\n  kind: Widget\n  version: v1\n' },
     });
     t.ok(kinds.get('io.k8s.api.core.v1.Pod'));
     t.equal(kinds.size, decoded.definitions.additionalProperties.length, 'nothing is there twice');

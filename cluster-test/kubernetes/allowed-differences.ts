@@ -21,6 +21,8 @@ export interface AllowedDifference {
  * with them, so that their rules are compared rather than excused.
  */
 const GATES_ENABLED_BY_1_36: readonly string[] = [
+  'ComponentFlagz',
+  'ComponentStatusz',
   'ContainerRestartRules',
   'DRAConsumableCapacity',
   'DRADeviceBindingConditions',
@@ -118,26 +120,11 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /unknown field/,
   },
   {
-    reason:
-      'Go defaults an empty allocatable only when it reads the Node back, so without an owner',
-    caseName: /^node.*status\.allocatable empty/,
-    aspects: ['body'],
-    at: /fieldsV1\.f:status\.f:allocatable$/,
-    reference: ABSENT,
-  },
-  {
     reason: 'a strategic merge of lists with mixed item types is a bare 500 there',
     caseName: /: strategic, /,
     aspects: ['code'],
     at: /^422 for 500/,
     reference: /^list element types are not identical/,
-  },
-  {
-    reason: 'both reject an applied null at a scale path; kube-apiserver gives a second cause',
-    caseName: /: apply, .* null$/,
-    aspects: ['causes'],
-    keelson: ABSENT,
-    reference: /accessor error: <nil>/,
   },
   {
     reason: 'the error for a Service without an address names the flag that gives it one',

@@ -45,6 +45,7 @@ import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
+import { shownFlags } from './shown-flags';
 
 /** The options of an API server that do not depend on its store. */
 export interface ServeApiOptions
@@ -154,6 +155,7 @@ function apiServerOptions(
   defer(() => https.close());
   return {
     name: options.name,
+    flags: shownFlags(options),
     authorities: {
       clients: serving.clientCa,
       ...(serving.servingCa === undefined ? {} : { serving: serving.servingCa }),

@@ -114,6 +114,9 @@ export const USER_ROLES: readonly KubernetesObject[] = [
   clusterRole('system:public-info-viewer', [paths(`${HEALTH} /version /version/`)]),
   clusterRole('system:monitoring', [
     paths(`${HEALTH} /healthz/* /livez/* /metrics /metrics/slis /readyz/*`),
+    rule('get', '', 'nodes/metrics'),
+    paths('/flagz'),
+    paths('/statusz'),
   ]),
   clusterRole('system:basic-user', [
     rule('create', 'authorization.k8s.io', 'selfsubjectaccessreviews selfsubjectrulesreviews'),

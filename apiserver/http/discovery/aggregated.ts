@@ -4,27 +4,35 @@
  */
 import type { JsonObject } from '../../machinery/object';
 import type { ResourceDefinition, SubresourceDefinition } from '../../registry';
+import { sortedClauses } from '../encoding/negotiate';
 import { servedGroups, type Registration, type ServedGroup, type ServedVersion } from './groups';
 
 /** Versions of `apidiscovery.k8s.io` that are served; they differ in name only. */
 export type AggregatedVersion = 'v2' | 'v2beta1';
 
 /** The Content-Type must say which document it is: without, clients read the legacy one. */
-export function aggregatedContentType(version: AggregatedVersion): string {
-  return `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
+export function aggregatedContentType(
+  version: AggregatedVersion,
+  mediaType = 'application/json',
+): string {
+  return `${mediaType};g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
 }
 
-/** The version that the first fitting clause of `Accept` asks for; undefined means legacy. */
-export function aggregatedVersionOf(accept: string | undefined): AggregatedVersion | undefined {
-  for (const clause of (accept ?? '').split(',')) {
-    const [type = '', ...parts] = clause.split(';').map((part) => part.trim());
-    const parameters = new Set(parts);
-    const isJson = type === 'application/json';
-    if (isJson && !parts.some((part) => part.startsWith('as='))) return undefined;
-    if (!isJson || !parameters.has('g=apidiscovery.k8s.io')) continue;
-    if (!parameters.has('as=APIGroupDiscoveryList')) continue;
-    if (parameters.has('v=v2')) return 'v2';
-    if (parameters.has('v=v2beta1')) return 'v2beta1';
+/** An aggregated document in one encoding. */
+export interface AggregatedForm {
+  readonly version: AggregatedVersion;
+  readonly mediaType: 'application/json' | 'application/yaml';
+}
+
+/** What the first fitting clause of `Accept` asks for; undefined means legacy. */
+export function aggregatedFormOf(accept: string | undefined): AggregatedForm | undefined {
+  for (const { type: mediaType, parameters } of sortedClauses(accept ?? '')) {
+    if (mediaType !== 'application/json' && mediaType !== 'application/yaml') continue;
+    if (!parameters.has('as')) return undefined;
+    if (parameters.get('g') !== 'apidiscovery.k8s.io') continue;
+    if (parameters.get('as') !== 'APIGroupDiscoveryList') continue;
+    const version = parameters.get('v');
+    if (version === 'v2' || version === 'v2beta1') return { version, mediaType };
   }
   return undefined;
 }

@@ -2,12 +2,14 @@
  * Answers the discovery paths: which document, in which form, with ETag and 304 (K57, K58). The
  * documents are made when they are first asked for and kept until the list of resources changes.
  */
+import { utf8 } from '../../../base/encoding/bytes';
 import { crc32 } from '../../../base/encoding/crc32';
 import type { ApiResponse } from '../../machinery/api-handler';
-import { encodeJson } from '../../machinery/json';
+import { encodeJson, parseTrustedJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
+import { stringifyYaml } from '../../machinery/yaml';
 import type { ResourceDefinition } from '../../registry';
-import { aggregatedContentType, aggregatedDocument, aggregatedVersionOf } from './aggregated';
+import { aggregatedContentType, aggregatedDocument, aggregatedFormOf } from './aggregated';
 import type { Registration } from './groups';
 import { coreVersions, groupDocument, groupList, resourceList } from './legacy';
 
@@ -81,9 +83,10 @@ export class DiscoveryEndpoint {
     legacy: () => JsonObject,
   ): ApiResponse {
     const vary = { vary: 'Accept' };
-    const version = aggregatedVersionOf(request.accept);
+    const form = aggregatedFormOf(request.accept);
     // Not kept: the core document names the address that this client used.
-    if (version === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
+    if (form === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
+    const { version, mediaType } = form;
     const document = this.#document(`${root} ${version}`, () => {
       return aggregatedDocument(this.#resources, root, version, this.#registrations);
     });
@@ -91,12 +94,14 @@ export class DiscoveryEndpoint {
       ...vary,
       etag: document?.etag ?? '',
       'cache-control': 'public',
-      'content-type': aggregatedContentType(version),
+      'content-type': aggregatedContentType(version, mediaType),
     };
     if (document === undefined || isMatch(request.ifNoneMatch, document.etag)) {
       return { status: 304, headers, body: new Uint8Array(0) };
     }
-    return { status: 200, headers, body: document.bytes };
+    if (mediaType === 'application/json') return { status: 200, headers, body: document.bytes };
+    const text = stringifyYaml(parseTrustedJson(document.bytes), 'kubernetes');
+    return { status: 200, headers, body: utf8(text) };
   }
 
   #answerLegacy(path: string, make: () => JsonObject | undefined): ApiResponse | undefined {

@@ -1,10 +1,5 @@
 /** Discovery: which resources there are. */
-export {
-  aggregatedContentType,
-  aggregatedDocument,
-  aggregatedVersionOf,
-  type AggregatedVersion,
-} from './aggregated';
+export { aggregatedContentType, aggregatedDocument, type AggregatedVersion } from './aggregated';
 export { DiscoveryEndpoint, type DiscoveryRequest } from './discovery-endpoint';
 export { servedGroups, type Registration, type ServedGroup, type ServedVersion } from './groups';
 export { coreVersions, groupDocument, groupList, resourceList } from './legacy';

@@ -180,7 +180,8 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
   if (given !== '' && given !== kind.kind) {
     if (custom !== undefined) {
       const name = textAt(value, 'metadata', 'name');
-      throw invalid(kind, name, [{ ...invalidField('kind', given, `must be ${kind.kind}`) }]);
+      const cause = invalidField('kind', given, `must be ${kind.kind}`);
+      throw invalid({ group: kind.group, kind: given }, name, [{ ...cause }]);
     }
     throw badRequest(
       `${given} in version ${JSON.stringify(version)} cannot be handled as a ${kind.kind}: ` +

@@ -36,7 +36,8 @@ export const JSON_OBJECT: Representation = {
   form: { kind: 'object' },
 };
 
-interface Clause {
+/** One media range of an `Accept` header. */
+export interface Clause {
   readonly type: string;
   readonly parameters: ReadonlyMap<string, string>;
   readonly quality: number;
@@ -70,7 +71,8 @@ export function isPretty(query: URLSearchParams, userAgent: string | undefined):
   return /^(curl|Wget|Mozilla)\//.test(userAgent ?? '');
 }
 
-function sortedClauses(accept: string): readonly Clause[] {
+/** The clauses of an `Accept` header, the most preferred first. */
+export function sortedClauses(accept: string): readonly Clause[] {
   const clauses = accept.split(',').map(parseClause);
   // Array.sort is stable: equal clauses stay in the client's order.
   return clauses.sort((a, b) => b.quality - a.quality || wildness(a.type) - wildness(b.type));

@@ -87,7 +87,7 @@ export function bytesResponse(
     return respond(
       status,
       'application/yaml',
-      encoder.encode(stringifyYaml(parseTrustedJson(json))),
+      encoder.encode(stringifyYaml(parseTrustedJson(json), 'kubernetes')),
     );
   }
   if (!pretty) return respond(status, 'application/json', json);
@@ -114,7 +114,7 @@ export function statusResponse(context: StatusContext, code: number, status: Sta
   }
   const representation = negotiate(context.request.headers['accept'], PLAIN) ?? JSON_OBJECT;
   const isYaml = representation.mediaType === 'application/yaml';
-  const body = isYaml ? encoder.encode(stringifyYaml(status)) : encodeJson(status);
+  const body = isYaml ? encoder.encode(stringifyYaml(status, 'kubernetes')) : encodeJson(status);
   return respond(code, representation.mediaType, body);
 }
 

@@ -1,17 +1,16 @@
 /** The non-resource paths (K57 to K64), each as one endpoint of the router. */
 import type { MetricsRegistry } from '../../../base/metrics';
-import type { ApiRequest } from '../../machinery/api-handler';
+import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
-import { methodNotAllowed } from '../../machinery/status';
+import { methodNotAllowed, notAcceptable } from '../../machinery/status';
 import type { DiscoveryEndpoint } from '../discovery';
 import { answerHealth, type HealthCheck } from './health';
-import { PLAIN } from '../encoding/negotiate';
+import { negotiate, PLAIN } from '../encoding/negotiate';
 import type { OpenapiEndpoint } from './openapi-endpoint';
 import type { RequestContext } from '../request-context';
 import {
+  bytesResponse,
   documentResponse,
-  needsProtobuf,
-  protobufResponse,
   representationFor,
   textResponse,
   withHeaders,
@@ -30,11 +29,21 @@ export function discoveryEndpoint(discovery: DiscoveryEndpoint): NonResourceEndp
       serverAddress: request.headers['host'] ?? '',
     });
     if (response === undefined) return Promise.resolve(undefined);
-    const { status, headers, body } = onlyGet(request, response);
-    const isLegacy = headers['content-type'] === 'application/json' && body instanceof Uint8Array;
-    if (!isLegacy || !needsProtobuf(context)) return Promise.resolve(response);
-    return Promise.resolve(withHeaders(protobufResponse(context.types, status, body), headers));
+    return Promise.resolve(negotiated(context, onlyGet(request, response)));
   };
+}
+
+/** Legacy discovery documents are kept as JSON, and get any other encoding here. */
+function negotiated(context: RequestContext, response: ApiResponse): ApiResponse {
+  const { status, headers, body } = response;
+  const isLegacy = headers['content-type'] === 'application/json' && body instanceof Uint8Array;
+  if (!isLegacy) return response;
+  const representation = negotiate(context.request.headers['accept'], {
+    ...PLAIN,
+    protobuf: ['object'],
+  });
+  if (representation === undefined) throw notAcceptable();
+  return withHeaders(bytesResponse(context, representation, { status, json: body }), headers);
 }
 
 /** `/openapi/v3` (K60). */

@@ -5,7 +5,7 @@
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { isApiError } from '../../machinery/status';
+import { conflict, isApiError } from '../../machinery/status';
 import { KindCodec } from '../../schema';
 import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
 import { decodeError } from '../encoding/decode-errors';
@@ -71,7 +71,19 @@ function patched(
     { ...type, types: parts.types, fieldValidation, source: 'patch' },
   );
   checkUrlMatch(context, resource, object);
+  if (context.info.subresource === 'scale') checkScaleUid(resource, served, object);
   return object;
+}
+
+/** The uid of a Scale is a precondition, not a field of the scaled object. */
+function checkScaleUid(
+  { definition: { group, resource } }: ServedResource,
+  { metadata: { name = '', uid: stored = '' } }: KubernetesObject,
+  { metadata: { uid = stored } }: KubernetesObject,
+): void {
+  if (uid === stored) return;
+  const why = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${stored}`;
+  throw conflict({ group, resource: `${resource}/scale` }, name, why);
 }
 
 function checkPatchedKind(value: JsonObject, type: BodyType): void {

@@ -18,9 +18,11 @@ const SCHEMA = DEFAULT_SCHEMA.extend({
   ],
 });
 
-/** Returns the YAML text of a value. */
-export function stringifyYaml(value: Json): string {
+/** Returns the YAML text of a value. Kubernetes' layout sorts keys and does not indent lists. */
+export function stringifyYaml(value: Json, layout: 'asGiven' | 'kubernetes' = 'asGiven'): string {
   return dump(value, {
+    sortKeys: layout === 'kubernetes',
+    noArrayIndent: layout === 'kubernetes',
     schema: SCHEMA,
     flowLevel: BLOCK_DEPTH_MAX,
     lineWidth: -1,
