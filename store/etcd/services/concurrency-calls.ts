@@ -1,20 +1,19 @@
 /** The services `Lock` and `Election`: turns that the server takes for its clients. */
-import { keyAfter } from '../../../base/encoding/bytes';
-import type { KeyValue, Revision } from '../../kv';
+import type { Revision } from '../../kv';
+import {
+  dequeue,
+  firstEntry,
+  observeFirst,
+  setValue,
+  type QueueEntry,
+  type QueueStore,
+} from '../../lock';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import { requireKey } from './kv-requests';
 import { Election, Lock, type Given, type LeaderKey, type Of } from '../proto';
 import { headerOf, type ServedMember } from '../served-member';
-import {
-  changeValue,
-  firstInLine,
-  giveUp,
-  lineOf,
-  takeTurn,
-  type Place,
-  type TurnParts,
-} from './lock';
+import { takeTurn, type TurnParts } from './lock';
 
 type LeaderAnswer = Given<Of<typeof Election.leader.response>>;
 
@@ -46,21 +45,20 @@ export function electionCalls(member: ServedMember, access: Access): readonly Im
       return { header: headerOf(member), leader: { name, key, revision, leaseId: place.leaseId } };
     }),
     onUnary(Election.proclaim, async ({ leader, value }, call) => {
-      const parts = partsOf(member, access, call);
-      const revision = await changeValue(parts, placeOf(leader), value);
+      const revision = await setValue(access.storeOf(call), placeOf(leader), value);
       if (revision === undefined) throw new GrpcError('unknown', 'election: not leader');
       return { header: headerOf(member, revision) };
     }),
     onUnary(Election.leader, async ({ name }, call) => {
-      const { revision, first } = await firstInLine(partsOf(member, access, call), name);
+      const { revision, first } = await firstEntry(access.storeOf(call), name);
       if (first === undefined) throw new GrpcError('unknown', 'election: no leader');
       return { header: headerOf(member, revision), kv: first };
     }),
     onServerStream(Election.observe, ({ name }, call) =>
-      observe(member, partsOf(member, access, call), name, call.signal),
+      observe(member, access.storeOf(call), name, call.signal),
     ),
     onUnary(Election.resign, async ({ leader }, call) => {
-      const revision = await giveUp(partsOf(member, access, call), placeOf(leader));
+      const revision = await dequeue(access.storeOf(call), placeOf(leader));
       return { header: headerOf(member, revision) };
     }),
   ];
@@ -73,37 +71,16 @@ function partsOf({ clock }: ServedMember, access: Access, call: Call<never>): Tu
 /** Every leader, and every value that it proclaims, in their order. */
 async function* observe(
   member: ServedMember,
-  parts: TurnParts,
+  store: QueueStore,
   name: Uint8Array,
   signal: AbortSignal,
 ): AsyncGenerator<LeaderAnswer> {
-  const { store } = parts;
-  const answer = (revision: Revision, kv: KeyValue): LeaderAnswer => {
-    return { header: headerOf(member, revision), kv };
-  };
-  while (!signal.aborted) {
-    const { revision, first } = await firstInLine(parts, name);
-    const startRevision = (revision + 1) as Revision;
-    if (first === undefined) {
-      // Somebody has to begin.
-      const watch = store.watch(lineOf(name), { startRevision, noDeletes: true, signal });
-      for await (const { kind } of watch) if (kind === 'events') break;
-      continue;
-    }
-    yield answer(revision, first);
-    const range = { start: first.key, end: keyAfter(first.key) };
-    let isLeading = true;
-    for await (const batch of store.watch(range, { startRevision, signal })) {
-      for (const { kind, keyValue } of batch.kind === 'events' ? batch.events : []) {
-        isLeading &&= kind === 'put';
-        if (isLeading) yield answer(batch.revision, keyValue);
-      }
-      if (!isLeading) break;
-    }
+  for await (const { revision, first } of observeFirst(store, name, signal)) {
+    if (first !== undefined) yield { header: headerOf(member, revision), kv: first };
   }
 }
 
-function placeOf(leader: Of<typeof LeaderKey> | undefined): Place {
+function placeOf(leader: Of<typeof LeaderKey> | undefined): QueueEntry {
   if (leader === undefined) throw new GrpcError('unknown', '"leader" field must be provided');
   const { key, revision: createRevision, leaseId } = leader;
   requireKey(key);

@@ -1,0 +1,14 @@
+/** Locks and elections in etcd's key layout, for the etcd API and the store client alike. */
+export { observeFirst, type FirstEntry, firstEntry } from './observe';
+export {
+  awaitRemoval,
+  awaitTurn,
+  dequeue,
+  enqueue,
+  fenceOf,
+  isQueued,
+  queueRange,
+  setValue,
+  type QueueEntry,
+  type QueueStore,
+} from './queue';
