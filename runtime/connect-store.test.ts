@@ -1,19 +1,34 @@
 /** Options of `connectStore`. It runs against real replicas in testing/cluster. */
 import t from 'tap';
-import { connectStore } from './store-entry';
+import { connectStore, storeError } from './store-entry';
 
 t.test('bad options are rejected by name', (t) => {
   const endpoints = ['127.0.0.1:1'];
   const cases = [
     [{}, /either dataDir or endpoints/],
     [{ dataDir: 'a', endpoints }, /either dataDir or endpoints/],
-    [{ datadir: 'a' }, /Unknown option "datadir"/],
+    [{ datadir: 'a' }, /unknown option "datadir"/],
     [{ endpoints: [] }, /non-empty array/],
     [{ endpoints: '127.0.0.1:1' }, /non-empty array/],
     [{ endpoints: ['127.0.0.1'] }, /host:port/],
     [{ endpoints }, /requires ca, cert, key and peerName/],
     [{ dataDir: 'a', requestTimeoutMs: '5s' }, /positive number/],
+    ['.keelson', /expected an object of options/],
+    [{ dataDir: 7 }, /"dataDir" must be a non-empty string/],
+    [{ endpoints, insecurePlaintext: 'true' }, /"insecurePlaintext" must be true or false/],
+    [{ endpoints, key: '-----BEGIN PRIVATE KEY-----' }, /"key" must be the path .* content$/],
+    [{ endpoints, ca: Buffer.from('a') }, /"ca" must be the path/],
   ] as const;
-  for (const [options, message] of cases) t.throws(() => connectStore(options as never), message);
+  for (const [options, message] of cases) {
+    t.throws(() => connectStore(options as never), { name: 'TypeError', message });
+  }
+  t.end();
+});
+
+t.test('storeError rejects what is not a code or an option', (t) => {
+  t.match(storeError('STORE_TIMEOUT', 'late'), { retriable: true, outcome: 'unknown' });
+  t.throws(() => storeError('TIMEOUT' as never, 'late'), /"code" must be a key of STORE_ERRORS/);
+  t.throws(() => storeError('STORE_TIMEOUT', 7 as never), /"message" must be a string/);
+  t.throws(() => storeError('STORE_TIMEOUT', 'late', { detail: {} } as never), /"detail"/);
   t.end();
 });

@@ -1,7 +1,8 @@
 /** A store client for programs: the real network and clock, wired from plain options. */
-import { CommandError } from '../base/failure';
+import { BOOLEAN, checkFields, isRecord, STRING, type Rule } from '../base/arguments/check-fields';
 import { parseAddress, RealClock, systemRandom } from '../base/node';
-import { createKvClient, type KvClient } from '../store/wire';
+import { StoreClient } from '../store/client';
+import { createKvClient } from '../store/wire';
 import { openStoreAccess } from './store-access';
 
 /**
@@ -23,53 +24,64 @@ export interface ConnectStoreOptions {
   readonly requestTimeoutMs?: number;
 }
 
-const OPTION_NAMES: readonly string[] = [
-  'dataDir',
-  'endpoints',
-  'ca',
-  'cert',
-  'key',
-  'peerName',
-  'insecurePlaintext',
-  'requestTimeoutMs',
-] satisfies (keyof ConnectStoreOptions)[];
+const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
+  dataDir: STRING,
+  endpoints: {
+    expected: 'a non-empty array of "host:port"',
+    accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
+  },
+  ca: STRING,
+  cert: STRING,
+  key: STRING,
+  peerName: STRING,
+  insecurePlaintext: BOOLEAN,
+  requestTimeoutMs: {
+    expected: 'a positive number',
+    accepts: (value) => Number.isFinite(value) && Number(value) > 0,
+  },
+};
 
 /**
  * A client of a cluster's replicas. It connects at its first request, fails over, and follows
- * membership changes. Close it when done.
+ * membership changes. Close it when done, or declare it with `await using`.
  */
-export function connectStore(options: ConnectStoreOptions = {}): KvClient {
+export function connectStore(options: ConnectStoreOptions = {}): StoreClient {
   checkOptions(options);
   const { dataDir = '', requestTimeoutMs } = options;
   const { network, endpoints } = openStoreAccess({ ...options, dataDir });
-  return createKvClient({
+  const clock = new RealClock();
+  const kv = createKvClient({
     network,
     endpoints,
-    clock: new RealClock(),
+    clock,
     random: systemRandom().random,
     followsMembers: true,
     ...(requestTimeoutMs !== undefined && { requestTimeoutMs }),
   });
+  return new StoreClient(kv, clock);
 }
 
 function checkOptions(options: ConnectStoreOptions): void {
-  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown !== undefined) {
-    throw new CommandError(`Unknown option "${unknown}". Known: ${OPTION_NAMES.join(', ')}.`);
-  }
-  const { dataDir, endpoints, ca, cert, key, peerName, requestTimeoutMs = 1 } = options;
-  if (!(Number.isFinite(requestTimeoutMs) && requestTimeoutMs > 0)) {
-    throw new CommandError('requestTimeoutMs must be a positive number.');
-  }
+  // First, because the other messages show the value, which may be a private key.
+  if (isRecord(options)) rejectPem(options);
+  checkFields('connectStore', options, OPTION_RULES);
+  const { dataDir, endpoints, ca, cert, key, peerName } = options;
   if ((dataDir === undefined) === (endpoints === undefined)) {
-    throw new CommandError('Pass either dataDir or endpoints.');
+    throw new TypeError('connectStore: pass either dataDir or endpoints');
   }
-  if (endpoints === undefined) return;
-  if (!Array.isArray(endpoints) || endpoints.length === 0 || !endpoints.every(isAddress)) {
-    throw new CommandError('endpoints must be a non-empty array of "host:port".');
+  if (endpoints === undefined || options.insecurePlaintext === true) return;
+  if ([ca, cert, key, peerName].includes(undefined)) {
+    throw new TypeError(
+      'connectStore: endpoints requires ca, cert, key and peerName, or insecurePlaintext',
+    );
   }
-  if (options.insecurePlaintext !== true && [ca, cert, key, peerName].includes(undefined)) {
-    throw new CommandError('endpoints requires ca, cert, key and peerName, or insecurePlaintext.');
+}
+
+function rejectPem(options: Readonly<Record<string, unknown>>): void {
+  for (const name of ['ca', 'cert', 'key']) {
+    const value = options[name];
+    if (!ArrayBuffer.isView(value) && !String(value).includes('-----BEGIN')) continue;
+    throw new TypeError(`connectStore: "${name}" must be the path of a PEM file, not its content`);
   }
 }
 

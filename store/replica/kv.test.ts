@@ -5,6 +5,7 @@
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { Simulator, SimNetwork } from '../../cluster-test/sim';
+import { StoreClient } from '../client';
 import { MemoryEngine } from '../engine';
 import { kvConformance, type KvUnderTest } from '../kv-conformance';
 import { createKvClient, KvServer } from '../wire';
@@ -42,7 +43,7 @@ async function openDirect(): Promise<KvUnderTest> {
   };
 }
 
-async function openOverWire(): Promise<KvUnderTest> {
+async function openOverWire(isWrapped = false): Promise<KvUnderTest> {
   const simulator = new Simulator(`kv wire ${++runs}`);
   const stop = drive(simulator);
   const network = new SimNetwork(simulator);
@@ -68,7 +69,7 @@ async function openOverWire(): Promise<KvUnderTest> {
     endpoints: ['server:1'],
   });
   return {
-    kv,
+    kv: isWrapped ? new StoreClient(kv, client.clock) : kv,
     close: async () => {
       kv.close();
       kvServer.close();
@@ -84,4 +85,8 @@ t.test('the store called directly', async (t) => {
 
 t.test('the store over the wire', async (t) => {
   await kvConformance(t, openOverWire);
+});
+
+t.test('the client of keelson/store', async (t) => {
+  await kvConformance(t, () => openOverWire(true));
 });

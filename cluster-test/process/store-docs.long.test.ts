@@ -1,0 +1,61 @@
+/** The samples of docs/store-client.md compile against the built declarations, and run. */
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { packageRoot } from '../../base/node/package-info';
+import { startCluster } from '../../testing';
+import { npm } from '../fixtures/cache';
+import { run } from './kubectl';
+
+/** Programs against the types of earlier releases, and mistakes that must not compile. */
+const TYPE_CHECKS = `
+  import type { KeyValue, Kv, KvClient, Revision, StoreClient, Txn, TxnKv } from 'keelson/store';
+  export async function check(store: StoreClient, txn: Txn, pair: KeyValue) {
+    const clients: [Kv, TxnKv, KvClient] = [store, store, store];
+    await store.txn(txn);
+    await store.optimisticPut(pair.key, pair.value, 0 as Revision);
+    const found: KeyValue | undefined = (await store.get(pair.key)).keyValue;
+    let revision: Revision = await store.currentRevision();
+    revision += 1;
+    await clients[2].compact(revision - 1);
+    for await (const batch of store.watch({ start: pair.key, end: undefined })) {
+      if (batch.kind === 'events') batch.events[0]?.keyValue.value.toString('hex');
+    }
+    // @ts-expect-error
+    await store.put('key', 1);
+    // @ts-expect-error
+    await store.list({ prefx: '/' });
+    // @ts-expect-error
+    await store.get('key', { revision: '1' });
+    // @ts-expect-error
+    await store.txn({ compare: [{ key: 'key' }] });
+    // @ts-expect-error
+    await store.txn({ success: [{ kind: 'put', key: 'key' }] });
+    return found;
+  }`;
+
+t.test('the samples compile, and print what their comments say', async (t) => {
+  const page = readFileSync(join(packageRoot(), 'docs', 'store-client.md'), 'utf8');
+  const [first = '', ...others] = page.match(/(?<=^```ts\n)[^]*?(?=^```)/gm) ?? [];
+  const program = first + others.map((sample) => `{\n${sample}}\n`).join('');
+  const printed = [...program.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map((match) => match[1]);
+
+  const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
+  const dataDir = join(project, '.keelson');
+  writeFileSync(join(project, 'main.mts'), program.replace("'.keelson'", JSON.stringify(dataDir)));
+  mkdirSync(join(project, 'node_modules'));
+  symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: ['node'] };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+
+  // `npm test` builds without declarations.
+  npm(packageRoot(), 'run', 'build');
+  const tsc = await run(process.execPath, [require.resolve('typescript/bin/tsc'), '-p', project]);
+  t.equal(tsc.exitCode, 0, tsc.stdout);
+
+  await using cluster = await startCluster({ replicas: 1, dataDir, controllers: false });
+  const { stdout, stderr, exitCode } = await run(process.execPath, [join(project, 'main.mjs')]);
+  t.equal(exitCode, 0, stderr);
+  t.same(stdout.trim().split('\n'), printed);
+  await cluster.stop();
+});

@@ -1,0 +1,25 @@
+/** `storeError` for users, who build failures for their own tests and `Kv` implementations. */
+import { checkArgument, checkFields, isRecord } from '../../base/arguments/check-fields';
+import type { KeelsonErrorOptions } from '../../base/error';
+import { STORE_ERRORS, storeError, type StoreError, type StoreErrorCode } from '../errors';
+
+/** Makes a failure with the `retriable` and `outcome` of its code. */
+export function checkedStoreError(
+  code: StoreErrorCode,
+  message: string,
+  options: Pick<KeelsonErrorOptions, 'cause' | 'details'> = {},
+): StoreError {
+  checkArgument('storeError', 'code', code, {
+    expected: 'a key of STORE_ERRORS',
+    accepts: (value) => typeof value === 'string' && Object.hasOwn(STORE_ERRORS, value),
+  });
+  checkArgument('storeError', 'message', message, {
+    expected: 'a string',
+    accepts: (value) => typeof value === 'string',
+  });
+  checkFields('storeError', options, {
+    cause: { expected: 'any value', accepts: () => true },
+    details: { expected: 'an object', accepts: isRecord },
+  });
+  return storeError(code, message, options);
+}

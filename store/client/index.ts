@@ -1,0 +1,10 @@
+/** The client that `keelson/store` gives to programs, as a layer over `KvClient`. */
+export { checkedStoreError } from './checked-error';
+export type { BytesInput, RangeInput, Target } from './keys';
+export type { Election, Leadership } from './election';
+export type { Lease } from './lease';
+export type { Lock, LockOptions } from './lock';
+export type { DeleteOptions, DeleteResult, IterateOptions, PutOptions, PutResult } from './options';
+export { StoreClient } from './store-client';
+export type { CompareInput, OperationInput, TxnInput } from './txn';
+export type { Watch } from './watch';

@@ -1,0 +1,182 @@
+/**
+ * Leases that renew themselves and signal their loss.
+ *
+ * The store counts a TTL from when it receives a renewal, and never expires a lease early (S40).
+ * The client counts from when it sent that renewal, and gives up sooner. So a running client
+ * learns of the loss before the store deletes the lease's keys, even if it is partitioned.
+ */
+import { sharedAbortController } from '../../base/async/shared-abort';
+import { hasCode } from '../../base/error';
+import { delay, type Cancel, type Clock } from '../../base/ports/clock';
+import { isStoreError, storeError, type StoreError } from '../errors';
+import type { LeaseGrant, TxnKv } from '../kv';
+import { abortable, retryUnknown, retryUntilAborted } from './retry';
+
+/** Renewing after a third of the TTL leaves time for a failover. */
+const RENEW_AFTER = 1 / 3;
+/** The last tenth of the TTL covers clock drift and late timers. */
+const LOST_AFTER = 0.9;
+
+/** A lease that is renewed until it is revoked or lost. */
+export interface Lease {
+  /** For the `leaseId` option of a put. */
+  readonly leaseId: string;
+  /** As granted, which may be more than was requested. */
+  readonly ttlSeconds: number;
+  /** Aborts when the lease is lost or revoked, or the client closes. Its reason says which. */
+  readonly signal: AbortSignal;
+  /** Ends the lease and deletes its keys. Idempotent. If it rejects, the lease will expire. */
+  revoke(): Promise<void>;
+  /** Like `revoke`, but does not reject if the store is unavailable. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
+
+/** The leases of one client. */
+export class Leases {
+  readonly #kv: LeaseStore;
+  readonly #clock: Clock;
+  /** Renewed, or with a revocation in flight. */
+  readonly #open = new Set<RenewedLease>();
+  #closedBy: StoreError | undefined;
+
+  constructor(kv: LeaseStore, clock: Clock) {
+    this.#kv = kv;
+    this.#clock = clock;
+  }
+
+  /** Grants a lease and starts to renew it. An abandoned grant has no keys, and expires. */
+  async grant(ttlSeconds: number, signal?: AbortSignal): Promise<RenewedLease> {
+    signal?.throwIfAborted();
+    const { grant, sentMs } = await abortable(this.#grant(ttlSeconds), signal);
+    if (this.#closedBy !== undefined) throw this.#closedBy;
+    const lease: RenewedLease = new RenewedLease(grant, sentMs, {
+      kv: this.#kv,
+      clock: this.#clock,
+      onDone: () => this.#open.delete(lease),
+    });
+    this.#open.add(lease);
+    return lease;
+  }
+
+  /** Stops all renewals, and starts no new one. */
+  close(reason: StoreError): void {
+    this.#closedBy = reason;
+    for (const lease of this.#open) lease.abort(reason);
+  }
+
+  /** Revokes all leases, as far as the store is available. */
+  async revokeAll(): Promise<void> {
+    await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
+  }
+
+  async #grant(ttlSeconds: number): Promise<{ grant: LeaseGrant; sentMs: number }> {
+    const requestedMs = this.#clock.monotonicMs();
+    const grant = await retryUnknown(() => this.#kv.grantLease(ttlSeconds));
+    const grantedMs = this.#clock.monotonicMs();
+    if (grantedMs - requestedMs < grant.ttlSeconds * 1000 * RENEW_AFTER) {
+      return { grant, sentMs: requestedMs };
+    }
+    // After a wait for a connection or a leader, too little of the TTL is known to be left.
+    const renewal = await this.#kv.keepAliveLease(grant.leaseId);
+    if (renewal.ttlSeconds === 0) throw notFound(grant.leaseId);
+    return { grant, sentMs: grantedMs };
+  }
+}
+
+interface LeaseHost {
+  readonly kv: LeaseStore;
+  readonly clock: Clock;
+  /** The lease needs no more requests. */
+  readonly onDone: () => void;
+}
+
+/** Implements {@link Lease}. */
+export class RenewedLease implements Lease {
+  readonly leaseId: string;
+  readonly ttlSeconds: number;
+  readonly #host: LeaseHost;
+  readonly #controller = sharedAbortController();
+  #cancelDeadline: Cancel | undefined;
+  #revoking: Promise<void> | undefined;
+
+  constructor({ leaseId, ttlSeconds }: LeaseGrant, sentMs: number, host: LeaseHost) {
+    this.leaseId = leaseId;
+    this.ttlSeconds = ttlSeconds;
+    this.#host = host;
+    this.#renew(sentMs).catch((error: unknown) => this.lose(error));
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Stops the renewals and aborts the signal. The first reason counts. */
+  abort(reason: unknown): void {
+    this.#cancelDeadline?.();
+    this.#controller.abort(reason);
+  }
+
+  /** Like `abort`, and the client no longer revokes the lease when it is disposed of. */
+  lose(reason: unknown): void {
+    if (this.signal.aborted) return;
+    this.#host.onDone();
+    this.abort(reason);
+  }
+
+  revoke(): Promise<void> {
+    this.abort(storeError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
+    this.#revoking ??= this.#revoke();
+    return this.#revoking;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    try {
+      await this.revoke();
+    } catch (error) {
+      // The lease expires by itself, and a rejection would hide the result of the caller's block.
+      if (!isStoreError(error)) throw error;
+    }
+  }
+
+  async #renew(firstSentMs: number): Promise<never> {
+    const { kv, clock } = this.#host;
+    const ttlMs = this.ttlSeconds * 1000;
+    let sentMs = firstSentMs;
+    const msUntil = (share: number): number =>
+      Math.max(0, sentMs + ttlMs * share - clock.monotonicMs());
+    for (;;) {
+      this.signal.throwIfAborted();
+      this.#cancelDeadline?.();
+      this.#cancelDeadline = clock.after(msUntil(LOST_AFTER), () => this.#timeOut());
+      await delay(clock, msUntil(RENEW_AFTER), this.signal);
+      const renewal = await retryUntilAborted(clock, this.signal, () => {
+        sentMs = clock.monotonicMs();
+        return kv.keepAliveLease(this.leaseId);
+      });
+      if (renewal.ttlSeconds === 0) throw notFound(this.leaseId);
+    }
+  }
+
+  #timeOut(): void {
+    const message = `Lease ${this.leaseId} is lost: no renewal succeeded within its TTL`;
+    this.lose(storeError('STORE_TIMEOUT', `${message} of ${this.ttlSeconds} s`));
+  }
+
+  async #revoke(): Promise<void> {
+    try {
+      await retryUnknown(() => this.#host.kv.revokeLease(this.leaseId));
+    } catch (error) {
+      if (hasCode(error, 'STORE_LEASE_NOT_FOUND')) return;
+      this.#revoking = undefined;
+      throw error;
+    } finally {
+      this.#host.onDone();
+    }
+  }
+}
+
+function notFound(leaseId: string): StoreError {
+  return storeError('STORE_LEASE_NOT_FOUND', `Lease ${leaseId} is lost: it expired or was revoked`);
+}

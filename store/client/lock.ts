@@ -1,0 +1,165 @@
+/**
+ * A lock: an entry in the queue of `store/lock`, on a lease of its own. Releasing revokes that
+ * lease, so a write of the entry that is still in flight cannot take effect afterwards.
+ */
+import { checkFields, SIGNAL } from '../../base/arguments/check-fields';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { delay, type Clock } from '../../base/ports/clock';
+import { storeError, type StoreError } from '../errors';
+import type { Compare, Revision } from '../kv';
+import {
+  awaitRemoval,
+  awaitTurn,
+  enqueue,
+  fenceOf,
+  firstEntry,
+  isQueued,
+  type QueueEntry,
+  type QueueStore,
+} from '../lock';
+import { asBuffer } from './buffers';
+import { toBytes } from './keys';
+import type { Leases, RenewedLease } from './lease';
+import { INTEGER } from './options';
+import { onAbort, retryUntilAborted } from './retry';
+
+/** Outlasts a silent replica, which `KvClient` leaves after 5 s, plus an election. */
+const TTL_SECONDS = 15;
+/** How long a failed acquisition waits for the removal of its entry before it rejects. */
+const CLEANUP_MS = 1_000;
+
+/** Options of a lock or a campaign. */
+export interface LockOptions {
+  /** How long the lock outlives a holder that crashed; 15 by default. */
+  readonly ttlSeconds?: number;
+  /** Cancels the wait. It has no effect once the lock is held. */
+  readonly signal?: AbortSignal;
+}
+
+/** What the holder of a lock and the leader of an election have in common. */
+export interface Ownership {
+  /** `NAME/LEASE`. */
+  readonly key: Buffer;
+  /** Keys that are put with this lease are deleted when the lock is released or expires. */
+  readonly leaseId: string;
+  /** Greater than that of every earlier holder, so another system can reject their requests. */
+  readonly fencingRevision: Revision;
+  /** A comparison for `txn`, which holds only until the lock is released or lost. */
+  readonly fence: Compare;
+  /** Aborts when the lock is lost or released, or the client closes. Its reason says which. */
+  readonly signal: AbortSignal;
+  /** Releases the lock, and does not reject if the store is unavailable. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** A lock that was acquired. */
+export interface Lock extends Ownership {
+  /** Idempotent. If it rejects, the lock will expire. */
+  release(): Promise<void>;
+}
+
+/** What locks and elections need of their client. */
+export interface LockHost {
+  readonly kv: QueueStore;
+  readonly clock: Clock;
+  readonly leases: Leases;
+}
+
+/** An entry and the lease that keeps it. */
+export interface Claim {
+  readonly entry: QueueEntry;
+  readonly lease: RenewedLease;
+}
+
+/** A checked request for a lock. */
+export interface LockRequest extends LockOptions {
+  readonly name: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Checks and encodes the name of a lock or an election. */
+export function toName(caller: string, name: unknown): Uint8Array {
+  const bytes = toBytes(caller, 'name', name);
+  // Its queue would be every key that starts with a slash.
+  if (bytes.length === 0) throw new TypeError(`${caller}: "name" must not be empty`);
+  return bytes;
+}
+
+/** Checks the arguments of a lock. */
+export function toLockRequest(caller: string, name: unknown, options: LockOptions): LockRequest {
+  checkFields(caller, options, { ttlSeconds: INTEGER, signal: SIGNAL });
+  return { ...options, name: toName(caller, name), value: EMPTY_BYTES };
+}
+
+/** Waits for the lock. */
+export function acquire(host: LockHost, request: LockRequest): Promise<Claim> {
+  return enter(host, request, async (claim) => {
+    const { entry, lease } = claim;
+    await awaitTurn(host.kv, request.name, entry, lease.signal);
+    if (await isQueued(host.kv, entry)) return claim;
+    throw deleted(entry);
+  });
+}
+
+/** Takes the lock if no other client holds it or waits for it. */
+export async function tryAcquire(host: LockHost, request: LockRequest): Promise<Claim | undefined> {
+  const { claim, isFirst } = await enter(host, request, async (claim) => {
+    const { first } = await firstEntry(host.kv, request.name);
+    return { claim, isFirst: first?.leaseId === claim.lease.leaseId };
+  });
+  if (isFirst) return claim;
+  await claim.lease[Symbol.asyncDispose]();
+  return undefined;
+}
+
+/** The public face of a claim that has its turn. */
+export function ownershipOf({ entry, lease }: Claim): Ownership {
+  return {
+    key: asBuffer(entry.key),
+    leaseId: lease.leaseId,
+    fencingRevision: entry.createRevision,
+    fence: fenceOf(entry),
+    signal: lease.signal,
+    [Symbol.asyncDispose]: () => lease[Symbol.asyncDispose](),
+  };
+}
+
+/** The same for a lock. */
+export function lockOf(claim: Claim): Lock {
+  return { ...ownershipOf(claim), release: () => claim.lease.revoke() };
+}
+
+/** The failure of an entry that was deleted by another client, or together with its lease. */
+export function deleted({ key }: QueueEntry): StoreError {
+  const message = `Lock ${asBuffer(key).toString()} is lost: its key was deleted`;
+  return storeError('STORE_KEY_NOT_FOUND', message);
+}
+
+/** Joins the queue and runs `decide`, through failovers. On a failure it leaves the queue. */
+async function enter<T>(
+  { kv, clock, leases }: LockHost,
+  { name, value, ttlSeconds = TTL_SECONDS, signal }: LockRequest,
+  decide: (claim: Claim) => Promise<T>,
+): Promise<T> {
+  const lease = await leases.grant(ttlSeconds, signal);
+  const stopListening = onAbort(signal, (reason) => lease.abort(reason));
+  const retry = <R>(request: () => Promise<R>): Promise<R> =>
+    retryUntilAborted(clock, lease.signal, request);
+  try {
+    const entry = await retry(() => enqueue(kv, { name, value, leaseId: lease.leaseId }));
+    retry(() => awaitRemoval(kv, entry, lease.signal)).then(
+      () => lease.lose(deleted(entry)),
+      (error: unknown) => lease.lose(error),
+    );
+    const decision = await retry(() => decide({ entry, lease }));
+    lease.signal.throwIfAborted();
+    return decision;
+  } catch (error) {
+    const cleanup = new AbortController();
+    await Promise.race([lease[Symbol.asyncDispose](), delay(clock, CLEANUP_MS, cleanup.signal)]);
+    cleanup.abort();
+    throw error;
+  } finally {
+    stopListening();
+  }
+}

@@ -1,0 +1,371 @@
+/**
+ * The client of `keelson/store`. It checks and converts arguments, calls `KvClient`, and returns
+ * Buffers. A wrong type or an unknown option is a `TypeError`, and nothing is sent.
+ */
+import {
+  BOOLEAN,
+  checkArgument,
+  checkFields,
+  DURATION,
+  FUNCTION,
+  isOptions,
+  STRING,
+} from '../../base/arguments/check-fields';
+import { assert } from '../../base/assert';
+import type { Clock } from '../../base/ports/clock';
+import { storeError } from '../errors';
+import { asRange } from '../key-range';
+import type {
+  CountResult,
+  GetResult,
+  KeyValue,
+  LeaseClocks,
+  LeaseGrant,
+  LeaseList,
+  LeaseRenewal,
+  LeaseTimeToLive,
+  ListOptions,
+  ListResult,
+  MemberStatus,
+  Operation,
+  OperationResult,
+  OptimisticResult,
+  ReadOptions,
+  Revision,
+  TransferResult,
+  TxnResult,
+  WatchOptions,
+} from '../kv';
+import type { MemberAddress, MemberList } from '../membership';
+import type { EndpointStatus, KvClient } from '../wire';
+import { asBuffer, keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
+import { electionOf, type Election } from './election';
+import {
+  toBytes,
+  toDeleteTarget,
+  toRange,
+  toTarget,
+  type BytesInput,
+  type RangeInput,
+  type Target,
+} from './keys';
+import { Leases, type Lease } from './lease';
+import {
+  acquire,
+  lockOf,
+  toLockRequest,
+  toName,
+  tryAcquire,
+  type Lock,
+  type LockHost,
+  type LockOptions,
+} from './lock';
+import {
+  checkLeaseOption,
+  checkListOptions,
+  ID,
+  INTEGER,
+  ITERATE_RULES,
+  PUT_RULES,
+  READ_RULES,
+  toExpectedRevision,
+  WATCH_RULES,
+  type DeleteOptions,
+  type DeleteResult,
+  type IterateOptions,
+  type PutOptions,
+  type PutResult,
+} from './options';
+import { iterateRange } from './pages';
+import { toPut, toTxn, type TxnInput } from './txn';
+import { watchOf, type Watch } from './watch';
+
+/** A connection to a cluster's store. See docs/store-client.md. */
+export class StoreClient implements KvClient {
+  /** The lease calls of the connected replica, which rejects them unless it leads. */
+  readonly atLeader: LeaseClocks = {
+    keepAliveLease: (leaseId) => keepAlive(this.#kv.atLeader, leaseId),
+    leaseTimeToLive: (leaseId, options) => timeToLive(this.#kv.atLeader, leaseId, options),
+    leaseList: () => this.#kv.atLeader.leaseList(),
+  };
+  readonly #kv: KvClient;
+  readonly #host: LockHost;
+  readonly #closing = new AbortController();
+
+  constructor(kv: KvClient, clock: Clock) {
+    this.#kv = kv;
+    this.#host = { kv, clock, leases: new Leases(kv, clock) };
+  }
+
+  /** Reads one key. `keyValue` is undefined if it does not exist. */
+  async get(
+    key: BytesInput | { readonly key: BytesInput },
+    options: ReadOptions = {},
+  ): Promise<GetResult<Buffer>> {
+    const target = toTarget('get', key);
+    if (!('key' in target)) {
+      throw new TypeError('get: "key" must be one key. For a prefix or a range, use list().');
+    }
+    checkFields('get', options, READ_RULES);
+    const { revision, keyValue } = await this.#kv.get(target.key, options);
+    return { revision, keyValue: maybeKeyValueOf(keyValue) };
+  }
+
+  /** Reads one page of a range: up to `limit` keys or 4 MiB. `iterate` reads all pages. */
+  async list(range: RangeInput, options: ListOptions = {}): Promise<ListResult<Buffer>> {
+    checkListOptions(options);
+    const page = await this.#kv.list(toRange('list', range), options);
+    return { ...page, keyValues: page.keyValues.map(keyValueOf) };
+  }
+
+  /** Yields every key of a range in order, all at one revision. */
+  iterate(range: RangeInput, options: IterateOptions = {}): AsyncIterable<KeyValue<Buffer>> {
+    checkFields('iterate', options, ITERATE_RULES);
+    return iterateRange(this.#kv, toRange('iterate', range), options);
+  }
+
+  /** Counts the keys of a range. */
+  async count(range: RangeInput, options: ReadOptions = {}): Promise<CountResult> {
+    checkFields('count', options, READ_RULES);
+    return this.#kv.count(toRange('count', range), options);
+  }
+
+  /** Creates or overwrites a key. */
+  async put(key: BytesInput, value: BytesInput, options: PutOptions = {}): Promise<PutResult> {
+    checkFields('put', options, PUT_RULES);
+    const { revision, result } = await this.#run(
+      toPut('put', { ...options, kind: 'put', key, value }),
+    );
+    assert(result?.kind === 'put', 'a put has its result');
+    return { revision, previous: result.previous };
+  }
+
+  /** Deletes a key, or all keys of a range in one revision. */
+  async delete(target: Target, options: DeleteOptions = {}): Promise<DeleteResult> {
+    checkFields('delete', options, { withPrevious: BOOLEAN });
+    const { revision, result } = await this.#run({
+      kind: 'deleteRange',
+      range: toDeleteTarget('delete', target),
+      withPrevious: options.withPrevious ?? false,
+    });
+    assert(result?.kind === 'deleteRange', 'a delete has its result');
+    return { revision, deleted: result.deleted, previous: result.previous };
+  }
+
+  /** Writes if the key's `modRevision` is as expected. 0 or undefined expects no key. */
+  async optimisticPut(
+    key: BytesInput,
+    value: BytesInput,
+    expectedModRevision: number | undefined,
+    options: { readonly leaseId?: string } = {},
+  ): Promise<OptimisticResult<Buffer>> {
+    checkLeaseOption('optimisticPut', options);
+    const result = await this.#kv.optimisticPut(
+      toBytes('optimisticPut', 'key', key),
+      toBytes('optimisticPut', 'value', value),
+      toExpectedRevision('optimisticPut', expectedModRevision),
+      options,
+    );
+    return optimisticResultOf(result);
+  }
+
+  /** Deletes if the key's `modRevision` is as expected. */
+  async optimisticDelete(
+    key: BytesInput,
+    expectedModRevision: number | undefined,
+  ): Promise<OptimisticResult<Buffer>> {
+    const result = await this.#kv.optimisticDelete(
+      toBytes('optimisticDelete', 'key', key),
+      toExpectedRevision('optimisticDelete', expectedModRevision),
+    );
+    return optimisticResultOf(result);
+  }
+
+  /** Runs a transaction atomically. */
+  async txn(txn: TxnInput): Promise<TxnResult<Buffer>> {
+    return txnResultOf(await this.#kv.txn(toTxn('txn', txn)));
+  }
+
+  /** Watches a key or a range, without gaps or repetitions across failovers. */
+  watch(target: Target, options: WatchOptions = {}): Watch {
+    checkFields('watch', options, WATCH_RULES);
+    return watchOf(this.#kv.watch(asRange(toTarget('watch', target)), options));
+  }
+
+  /** Grants a lease, and renews it until it is revoked or lost. */
+  async lease(ttlSeconds: number): Promise<Lease> {
+    checkArgument('lease', 'ttlSeconds', ttlSeconds, INTEGER);
+    return this.#host.leases.grant(ttlSeconds);
+  }
+
+  /** Waits for a lock. Clients get it in the order of their arrival. It is not reentrant. */
+  async lock(name: BytesInput, options: LockOptions = {}): Promise<Lock> {
+    return lockOf(await acquire(this.#host, toLockRequest('lock', name, options)));
+  }
+
+  /** Takes a lock if it is free, and otherwise resolves with undefined. */
+  async tryLock(name: BytesInput, options: LockOptions = {}): Promise<Lock | undefined> {
+    const claim = await tryAcquire(this.#host, toLockRequest('tryLock', name, options));
+    return claim === undefined ? undefined : lockOf(claim);
+  }
+
+  /** Runs `work` under a lock, and releases the lock when `work` settles. */
+  async withLock<T>(
+    name: BytesInput,
+    work: (lock: Lock) => T | Promise<T>,
+    options: LockOptions = {},
+  ): Promise<T> {
+    checkArgument('withLock', 'work', work, FUNCTION);
+    await using lock = lockOf(await acquire(this.#host, toLockRequest('withLock', name, options)));
+    return await work(lock);
+  }
+
+  /** The leader election of this name. */
+  election(name: BytesInput): Election {
+    return electionOf(this.#host, toName('election', name), this.#closing.signal);
+  }
+
+  /** Grants a lease that the caller renews with `keepAliveLease`. */
+  async grantLease(
+    ttlSeconds: number,
+    options: { readonly leaseId?: string } = {},
+  ): Promise<LeaseGrant> {
+    checkArgument('grantLease', 'ttlSeconds', ttlSeconds, INTEGER);
+    checkLeaseOption('grantLease', options);
+    return this.#kv.grantLease(ttlSeconds, options);
+  }
+
+  /** Renews a lease once. `ttlSeconds` is 0 if the lease does not exist. */
+  keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
+    return keepAlive(this.#kv, leaseId);
+  }
+
+  /** Ends a lease and deletes its keys in one revision. */
+  async revokeLease(leaseId: string): Promise<{ readonly revision: Revision }> {
+    checkArgument('revokeLease', 'leaseId', leaseId, ID);
+    return this.#kv.revokeLease(leaseId);
+  }
+
+  /** The time that a lease has left, and optionally its keys. */
+  leaseTimeToLive(
+    leaseId: string,
+    options?: { readonly withKeys?: boolean },
+  ): Promise<LeaseTimeToLive<Buffer>> {
+    return timeToLive(this.#kv, leaseId, options);
+  }
+
+  leaseList(): Promise<LeaseList> {
+    return this.#kv.leaseList();
+  }
+
+  /** Drops the history below `revision`. */
+  async compact(revision: number): Promise<{ readonly revision: Revision }> {
+    checkArgument('compact', 'revision', revision, INTEGER);
+    return this.#kv.compact(revision as Revision);
+  }
+
+  /** The revision that a linearizable read would see. */
+  currentRevision(): Promise<Revision> {
+    return this.#kv.currentRevision();
+  }
+
+  /** The status of the connected replica. */
+  status(): Promise<MemberStatus> {
+    return this.#kv.status();
+  }
+
+  /** The status of each endpoint, in their order. */
+  async endpointStatus(timeoutMs?: number): Promise<readonly EndpointStatus[]> {
+    checkFields('endpointStatus', { timeoutMs }, { timeoutMs: DURATION });
+    return this.#kv.endpointStatus(timeoutMs);
+  }
+
+  memberList(): Promise<MemberList> {
+    return this.#kv.memberList();
+  }
+
+  /** The members as the replica at `address` knows them; undefined if it is unreachable. */
+  async memberListAt(address: string, timeoutMs?: number): Promise<MemberList | undefined> {
+    checkArgument('memberListAt', 'address', address, STRING);
+    checkFields('memberListAt', { timeoutMs }, { timeoutMs: DURATION });
+    return this.#kv.memberListAt(address, timeoutMs);
+  }
+
+  /** Adds a learner. */
+  async memberAdd(member: MemberAddress): Promise<MemberList> {
+    checkArgument('memberAdd', 'member', member, { expected: 'an object', accepts: isOptions });
+    checkArgument('memberAdd', 'memberId', member.memberId, ID);
+    checkArgument('memberAdd', 'name', member.name, STRING);
+    checkArgument('memberAdd', 'address', member.address, STRING);
+    return this.#kv.memberAdd(member);
+  }
+
+  /** Makes a learner a voter, once it has caught up. */
+  async memberPromote(memberId: string): Promise<MemberList> {
+    checkArgument('memberPromote', 'memberId', memberId, ID);
+    return this.#kv.memberPromote(memberId);
+  }
+
+  async memberRemove(memberId: string): Promise<MemberList> {
+    checkArgument('memberRemove', 'memberId', memberId, ID);
+    return this.#kv.memberRemove(memberId);
+  }
+
+  /** Changes a member's address. */
+  async memberMove(memberId: string, address: string): Promise<MemberList> {
+    checkArgument('memberMove', 'memberId', memberId, ID);
+    checkArgument('memberMove', 'address', address, STRING);
+    return this.#kv.memberMove(memberId, address);
+  }
+
+  /** Asks the connected replica, which must lead, to hand over. */
+  async transferLeadership(targetId?: string): Promise<TransferResult> {
+    checkFields('transferLeadership', { targetId }, { targetId: ID });
+    return this.#kv.transferLeadership(targetId);
+  }
+
+  /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
+  close(): void {
+    this.#stopRenewing();
+    this.#kv.close();
+  }
+
+  /** Revokes the client's leases, which releases its locks, and then closes it. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopRenewing();
+    try {
+      await this.#host.leases.revokeAll();
+    } finally {
+      this.#kv.close();
+    }
+  }
+
+  #stopRenewing(): void {
+    this.#closing.abort();
+    this.#host.leases.close(storeError('STORE_STOPPED', 'The store client is closed'));
+  }
+
+  async #run(
+    operation: Operation,
+  ): Promise<{ revision: Revision; result: OperationResult<Buffer> | undefined }> {
+    const txn = { compare: [], success: [operation], failure: [] };
+    const { revision, results } = txnResultOf(await this.#kv.txn(txn));
+    return { revision, result: results[0] };
+  }
+}
+
+async function keepAlive(clocks: LeaseClocks, leaseId: string): Promise<LeaseRenewal> {
+  checkArgument('keepAliveLease', 'leaseId', leaseId, ID);
+  return clocks.keepAliveLease(leaseId);
+}
+
+async function timeToLive(
+  clocks: LeaseClocks,
+  leaseId: string,
+  options: { readonly withKeys?: boolean } = {},
+): Promise<LeaseTimeToLive<Buffer>> {
+  checkArgument('leaseTimeToLive', 'leaseId', leaseId, ID);
+  checkFields('leaseTimeToLive', options, { withKeys: BOOLEAN });
+  const lease = await clocks.leaseTimeToLive(leaseId, options);
+  return { ...lease, keys: lease.keys.map(asBuffer) };
+}
