@@ -83,7 +83,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     rule: 'R84',
     patches: [
       {
-        file: 'store/replica/linearizable-read.ts',
+        file: 'raft/service/linearizable-read.ts',
         old: `const confirmation = this.#confirmation(answersBefore);`,
         new: `const confirmation = answersBefore === -1 ? this.#confirmation(0) : BY_QUORUM;`,
       },

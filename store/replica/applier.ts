@@ -17,11 +17,11 @@ import {
 } from '../../raft';
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
+import { decodeFencedProposal } from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 import { storeError } from '../errors';
 import type { Revision } from '../kv';
 import type { ApplyOutcome, StateEntry } from '../state';
-import { decodeFencedProposal } from './proposals/fenced-proposal';
 import type { ServedState, StateSnapshots } from './replica-state';
 
 /** Who hears what was applied; each in the turn in which reads begin to see it. */

@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
+import { LinearizableRead, type Proposer } from '../../raft/service';
 import type { CommandBody, CommandResult } from '../command';
 import type { StoreError } from '../errors';
 import { WatchFeed } from '../feed';
@@ -11,9 +12,8 @@ import type { Applier } from './applier';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { CountKeeper } from './maintenance/count-keeper';
 import { LeaseKeeper } from './leases/lease-keeper';
-import { LinearizableRead } from './linearizable-read';
+import { createError } from './proposals/create-error';
 import { PendingProposals } from './proposals/pending-proposals';
-import type { Proposer } from './proposals/proposer';
 import type { ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
 import { SnapshotReadings } from './snapshots/snapshot-readings';
@@ -91,13 +91,13 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { state, applier, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
   const { fail } = options;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
-  const proposals = new PendingProposals({ proposer, clock, memberId, incarnation, deadlineMs });
+  const requests = { proposer, clock, deadlineMs };
+  const proposals = new PendingProposals({ ...requests, memberId, incarnation });
   const reads = new LinearizableRead({
-    proposer,
-    clock,
+    ...requests,
     appliedIndex: () => state.applied().index,
-    deadlineMs,
     roundTimeoutMs: electionTimeoutMs,
+    createError,
   });
   const feed = new WatchFeed({
     state,

@@ -1,5 +1,5 @@
 /** One replica of the store: the only folder that joins raft and store. */
-export type { Leadership, Proposer } from './proposals/proposer';
+export type { Leadership, Proposer } from '../../raft/service';
 export { openLocalStore, type LocalStore, type LocalStoreOptions } from './local/local-store';
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';

@@ -11,6 +11,7 @@ import {
   type RaftSettings,
   type Wal,
 } from '../../raft';
+import { MemberPeers, peersOf } from '../../raft/service';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer } from '../wire';
 import { Applier } from './applier';
@@ -22,7 +23,6 @@ import {
 } from './assemble-store';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
-import { MemberPeers, peersOf } from './membership/member-peers';
 import { RaftProposer } from './proposals/raft-proposer';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';

@@ -4,8 +4,8 @@
  * member that has one.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Leadership, Proposer } from '../../raft/service';
 import type { LeaderHealth } from '../wire';
-import type { Leadership, Proposer } from './proposals/proposer';
 
 /** Watches a proposer. */
 export class ProposerHealth implements LeaderHealth {

@@ -5,11 +5,11 @@
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
+import type { Proposer } from '../../raft/service';
 import { isStoreError, storeError } from '../errors';
 import { createKvClient, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
-import type { Proposer } from './proposals/proposer';
 
 /** What a link is made of. */
 export interface LeaderLinkOptions {

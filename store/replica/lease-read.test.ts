@@ -2,8 +2,13 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { Simulator } from '../../cluster-test/sim';
-import { LinearizableRead } from './linearizable-read';
-import type { Leadership, LeaseUse, Proposer } from './proposals/proposer';
+import {
+  LinearizableRead,
+  type Leadership,
+  type LeaseUse,
+  type Proposer,
+} from '../../raft/service';
+import { createError } from './proposals/create-error';
 import { ReplicatedStore } from './replicated-store';
 
 /** A leader with a lease, whose answers a test gives. */
@@ -38,7 +43,13 @@ t.test('a leader that stood still between read and answer reads anew (R84)', asy
   const { clock } = simulator.process('member');
   const proposer = new LeaseProposer();
   const times = { deadlineMs: 3_000, roundTimeoutMs: 500 };
-  const reads = new LinearizableRead({ proposer, clock, appliedIndex: () => 9, ...times });
+  const reads = new LinearizableRead({
+    proposer,
+    clock,
+    appliedIndex: () => 9,
+    createError,
+    ...times,
+  });
   let value = 'old';
   let whileReading: (() => void) | undefined;
   const get = (): Promise<unknown> => {

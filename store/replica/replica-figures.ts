@@ -3,10 +3,10 @@
  * is asked for: the work itself reports nothing.
  */
 import type { DiskState, MemberId, RaftNode } from '../../raft';
+import type { Proposer } from '../../raft/service';
 import type { Revision } from '../kv';
 import type { KvServer, RequestCount } from '../wire';
 import type { AssembledStore } from './assemble-store';
-import type { Proposer } from './proposals/proposer';
 import type { ReplicaState } from './replica-state';
 
 /** One moment of a replica. */

@@ -7,6 +7,7 @@ import { assert } from '../../base/assert';
 import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { Random } from '../../base/ports/random';
+import type { LinearizableRead } from '../../raft/service';
 import { hasAlarm, type Alarm } from '../alarm';
 import type { AuthChange, AuthTable, Caller } from '../auth';
 import {
@@ -49,7 +50,6 @@ import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../
 import type { ServedStore, SnapshotReading, WatchHandle } from '../wire';
 import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
-import type { LinearizableRead } from './linearizable-read';
 import type { PendingProposals } from './proposals/pending-proposals';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';

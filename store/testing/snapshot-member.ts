@@ -8,14 +8,14 @@ import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';
+import type { Leadership, Proposer } from '../../raft/service';
 import type { CommandBody } from '../command';
 import { MemoryHome, type EngineHome } from '../engine';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
 import { Applier } from '../replica/applier';
 import { assembleStore, type AssembledStore } from '../replica/assemble-store';
-import { encodeFencedCommand } from '../replica/proposals/fenced-proposal';
-import type { Leadership, Proposer } from '../replica/proposals/proposer';
+import { encodeFencedCommand } from '../replica/proposals/fenced-command';
 import { ReplicaState, type ReplicaStateOptions } from '../replica/replica-state';
 
 /** All keys. */

@@ -7,12 +7,12 @@
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { mark } from '../../../base/mark';
+import type { Proposer } from '../../../raft/service';
 import type { Command, CommandBody, CommandResult } from '../../command';
 import { isStoreError, storeError } from '../../errors';
 import type { LeaseRenewal, Revision } from '../../kv';
 import { Lessor, type Lease, type TimeLeft } from '../../lease';
 import { LeaseRecorder } from './lease-recorder';
-import type { Proposer } from '../proposals/proposer';
 
 /** At most so many leases end with one command, and one command goes out a second. */
 const EXPIRE_BATCH_MAX = 1_000;

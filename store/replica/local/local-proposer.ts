@@ -4,7 +4,7 @@
  * proposes is applied as one batch.
  */
 import type { Entry, Index, StateMachine, Term } from '../../../raft';
-import type { Leadership, Proposer } from '../proposals/proposer';
+import type { Leadership, Proposer } from '../../../raft/service';
 
 const TERM = 1 as Term;
 

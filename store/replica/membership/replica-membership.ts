@@ -11,13 +11,13 @@ import {
   type MemberId,
   type RaftStatus,
 } from '../../../raft';
+import type { Proposer } from '../../../raft/service';
 import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
 import { storeError, type StoreError } from '../../errors';
 import type { TransferResult } from '../../kv';
 import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../membership';
 import type { Configuration, MemberTable } from '../../state';
 import { refusalError, type WantedChange } from './member-refusals';
-import type { Proposer } from '../proposals/proposer';
 import { toStoreError } from '../proposals/raft-proposer';
 
 /** What Raft is asked. */

@@ -10,6 +10,14 @@ import { nullLogger } from '../../../base/ports/logger';
 import { Simulator } from '../../../cluster-test/sim';
 import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../../../raft';
 import {
+  decodeFencedProposal,
+  encodeFencedProposal,
+  fenceAnew,
+  LinearizableRead,
+  type Leadership,
+  type Proposer,
+} from '../../../raft/service';
+import {
   decodeCommand,
   encodeCommand,
   type Command,
@@ -22,17 +30,11 @@ import type { Revision } from '../../kv';
 import { StateStore } from '../../state';
 import { Applier } from '../applier';
 import { AutoCompactor } from '../maintenance/auto-compactor';
-import {
-  decodeFencedProposal,
-  encodeFencedCommand,
-  encodeFencedProposal,
-  fenceAnew,
-} from './fenced-proposal';
 import { ProposerHealth } from '../leader-health';
 import { LeaseKeeper } from '../leases/lease-keeper';
-import { LinearizableRead } from '../linearizable-read';
+import { encodeFencedCommand } from './fenced-command';
+import { createError } from './create-error';
 import { PendingProposals } from './pending-proposals';
-import type { Leadership, Proposer } from './proposer';
 
 const PUT: CommandBody = {
   kind: 'put',
@@ -213,6 +215,7 @@ t.test('a round of confirmation serves those who came before it began', async (t
     appliedIndex: () => applied,
     deadlineMs: 3_000,
     roundTimeoutMs: 500,
+    createError,
   });
   const done: string[] = [];
   const read = (name: string): void => void reads.confirm().then(() => done.push(name));

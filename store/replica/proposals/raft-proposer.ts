@@ -1,7 +1,7 @@
 /** `Proposer` over Raft: the same calls, with the store's failures in place of Raft's. */
 import { isRaftError, type RaftError, type RaftNode } from '../../../raft';
+import type { Leadership, LeaseUse, Proposer } from '../../../raft/service';
 import { storeError, type StoreError } from '../../errors';
-import type { Leadership, LeaseUse, Proposer } from './proposer';
 
 /** Offers commands to a Raft group. */
 export class RaftProposer implements Proposer {

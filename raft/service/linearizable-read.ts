@@ -8,9 +8,10 @@
  * as long as it takes to elect another leader, and go on with an answer from before. So whoever has
  * produced an answer looks again whether the confirmation stands, and else begins anew (R84).
  */
+import { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
-import { isStoreError, storeError, type StoreError } from '../errors';
-import type { Proposer } from './proposals/proposer';
+import type { CreateError } from './failures';
+import type { Proposer } from './proposer';
 
 /** What confirmation is made of. */
 export interface LinearizableReadOptions {
@@ -21,6 +22,7 @@ export interface LinearizableReadOptions {
   readonly deadlineMs: number;
   /** How long one question may stay unanswered: its message may be lost. */
   readonly roundTimeoutMs: number;
+  readonly createError: CreateError;
 }
 
 /** That what is read now is linearizable. */
@@ -35,7 +37,7 @@ const BY_QUORUM: ReadConfirmation = { stands: () => true };
 interface Reader {
   readonly deadlineMs: number;
   readonly resolve: (confirmation: ReadConfirmation) => void;
-  readonly reject: (error: StoreError) => void;
+  readonly reject: (error: KeelsonError) => void;
 }
 
 interface Confirmed {
@@ -56,7 +58,7 @@ export class LinearizableRead {
   #isRoundRunning = false;
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
-  #lastError: StoreError | undefined;
+  #lastError: KeelsonError | undefined;
   #isStopped = false;
   readonly #abort = new AbortController();
   readonly #stopListening: () => void;
@@ -70,7 +72,7 @@ export class LinearizableRead {
   confirm(): Promise<ReadConfirmation> {
     return new Promise((resolve, reject) => {
       if (this.#isStopped) {
-        reject(storeError('STORE_STOPPED', 'Read failed: the member is shutting down'));
+        reject(this.#stoppedError());
         return;
       }
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.deadlineMs;
@@ -99,8 +101,12 @@ export class LinearizableRead {
     const readers = [this.#readers, ...this.#confirmed.map((each) => each.readers)].flat();
     this.#readers = [];
     this.#confirmed = [];
-    const error = storeError('STORE_STOPPED', 'Read failed: the member is shutting down');
+    const error = this.#stoppedError();
     for (const reader of readers) reader.reject(error);
+  }
+
+  #stoppedError(): KeelsonError {
+    return this.#options.createError('stopped', 'Read failed: the member is shutting down');
   }
 
   /** A microtask later, so that all requests of a frame share the round. */
@@ -118,7 +124,7 @@ export class LinearizableRead {
     const index = await this.#askIndex();
     this.#isRoundRunning = false;
     if (this.#isStopped) {
-      const error = storeError('STORE_STOPPED', 'Read failed: the member is shutting down');
+      const error = this.#stoppedError();
       for (const reader of readers) reader.reject(error);
       return;
     }
@@ -144,7 +150,7 @@ export class LinearizableRead {
     try {
       return await proposer.readIndex(round.signal);
     } catch (error) {
-      if (isStoreError(error)) this.#lastError = error;
+      if (error instanceof KeelsonError) this.#lastError = error as KeelsonError;
       else if (!round.signal.aborted) throw error;
       return undefined;
     } finally {
@@ -178,8 +184,8 @@ export class LinearizableRead {
     this.#cancelExpiry = clock.after(Math.max(0, first.deadlineMs - clock.monotonicMs()), () => {
       this.#cancelExpiry = undefined;
       const nowMs = clock.monotonicMs();
-      const error = storeError(
-        'STORE_TIMEOUT',
+      const error = this.#options.createError(
+        'readTimeout',
         'Read timed out: this member is lagging behind the leader',
       );
       this.#confirmed = this.#confirmed.flatMap((each) => {
@@ -209,7 +215,10 @@ export class LinearizableRead {
     this.#readers = this.#readers.filter((reader) => reader.deadlineMs > nowMs);
     const error =
       this.#lastError ??
-      storeError('STORE_TIMEOUT', 'Linearizable read timed out: the cluster may have lost quorum');
+      this.#options.createError(
+        'readTimeout',
+        'Linearizable read timed out: the cluster may have lost quorum',
+      );
     for (const reader of late) reader.reject(error);
   }
 }

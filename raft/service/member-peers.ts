@@ -1,14 +1,39 @@
 /**
- * What a replica does as its members change: it hears the table after every batch, and after a
+ * What a member does as its members change: it hears the table after every batch, and after a
  * snapshot. Who counts comes from there and from nowhere else (R59).
  */
-import { NO_ID } from '../../../base/encoding/hex-id';
-import type { MemberId, PeerOptions, Transport } from '../../../raft';
-import type { CommandBody, CommandResult } from '../../command';
-import { isStoreError } from '../../errors';
-import type { MemberAddress } from '../../membership';
-import type { MemberTable } from '../../state';
-import type { Proposer } from '../proposals/proposer';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { KeelsonError } from '../../base/error';
+import type { MemberId } from '../core';
+import type { PeerOptions, Transport } from '../transport';
+import type { Proposer } from './proposer';
+
+/** Where a member listens, and the name in its certificate. */
+export interface PeerAddress {
+  readonly memberId: string;
+  readonly name: string;
+  readonly address: string;
+}
+
+/** A member in the table. Its `logId` is `NO_ID` until the leader has recorded one (R66). */
+export interface PeerRecord extends PeerAddress {
+  readonly logId: string;
+  readonly incarnation: number;
+}
+
+/** The replicated member table, by member id. It is replaced on a change, never mutated. */
+export interface PeerTable {
+  readonly members: ReadonlyMap<string, PeerRecord>;
+  readonly removed: { has(memberId: string): boolean };
+}
+
+/** The command that records which log a member was seen with. */
+export interface LogIdRecord {
+  readonly kind: 'logId';
+  readonly memberId: string;
+  readonly logId: string;
+  readonly incarnation: number;
+}
 
 /**
  * The peers of a transport: all members of the table, and of `seeds` those that it does not know
@@ -16,8 +41,8 @@ import type { Proposer } from '../proposals/proposer';
  * a leader that it never heard of; whether somebody counts is not decided here.
  */
 export function peersOf(
-  { members, removed }: MemberTable,
-  seeds: readonly MemberAddress[],
+  { members, removed }: PeerTable,
+  seeds: readonly PeerAddress[],
 ): readonly PeerOptions[] {
   const unknown = seeds.filter(({ memberId }) => !members.has(memberId) && !removed.has(memberId));
   return [
@@ -34,12 +59,12 @@ export function peersOf(
 /** What it is made of. */
 export interface MemberPeersOptions {
   readonly memberId: string;
-  readonly table: () => MemberTable;
+  readonly table: () => PeerTable;
   /** As the configuration of this member names them. */
-  readonly seeds: readonly MemberAddress[];
+  readonly seeds: readonly PeerAddress[];
   readonly transport: Pick<Transport, 'setPeers'>;
   readonly proposer: Pick<Proposer, 'leadership' | 'onLeadershipChange'>;
-  readonly submit: (body: CommandBody) => Promise<CommandResult>;
+  readonly submit: (record: LogIdRecord) => Promise<unknown>;
   /** The table is another one now. */
   readonly onChange: () => void;
   /** This member's own log, for the others to know (R66). */
@@ -51,7 +76,7 @@ export class MemberPeers {
   readonly #options: MemberPeersOptions;
   readonly #seen = new Map<string, { readonly logId: string; readonly incarnation: number }>();
   readonly #stopListening: () => void;
-  #table: MemberTable;
+  #table: PeerTable;
   #isRecording = false;
   #isStopped = false;
 
@@ -105,7 +130,7 @@ export class MemberPeers {
         (error: unknown) => {
           // The next leader, or the next change, brings the next opportunity.
           this.#isRecording = false;
-          if (!isStoreError(error)) throw error;
+          if (!(error instanceof KeelsonError)) throw error;
         },
       );
       return;

@@ -1,7 +1,4 @@
-/**
- * What the store asks of consensus. Two implementations: `raft-proposer.ts`, and `LocalProposer`,
- * which has no log, for tests.
- */
+/** What a service asks of consensus. `RaftNode` provides it, or a stand-in without a log. */
 
 /** Who leads, as far as this member knows. */
 export interface Leadership {

@@ -1,7 +1,7 @@
 /**
  * A command on its way into the log, with the term it was offered in:
  *
- *   varint term ‖ command (store.proto)
+ *   varint term ‖ command
  *
  * The command takes effect only if its entry has that very term; every member sees both numbers in
  * the entry and decides alike (S2). So as soon as a member has applied an entry of a later term,
@@ -10,28 +10,13 @@
  * may be offered again without a doubt (S26), which is why a change of leader costs waiting and
  * not errors.
  */
-import type { Caller } from '../../auth';
-import { encodeCommandPooled, type CommandBody, type RequestId } from '../../command';
-import { VarintReader, varintLength, writeVarint } from '../../../base/encoding/varint';
+import { VarintReader, varintLength, writeVarint } from '../../base/encoding/varint';
 
 /** What an entry's data holds. */
 export interface FencedProposal {
   readonly term: number;
   /** Where in the data the command begins. */
   readonly start: number;
-}
-
-/** The data of an entry, from a command that has no bytes yet: written once, allocated once. */
-export function encodeFencedCommand(
-  term: number,
-  requestId: RequestId,
-  body: CommandBody,
-  caller?: Caller,
-): Uint8Array {
-  // Entries of about the same age share memory, and leave the log together.
-  const data = encodeCommandPooled(varintLength(term), requestId, body, caller);
-  writeVarint(data, 0, term);
-  return data;
 }
 
 /** The same command with the fence of another term. */

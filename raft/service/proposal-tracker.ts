@@ -1,0 +1,276 @@
+/**
+ * The commands of this member that wait to be applied, by the counter of their request id. Each
+ * ends exactly once (store 3.1, S26):
+ *
+ *   offered --applied--> its result
+ *   offered --refused, or fenced out by a later term--> certainly not applied: offered again
+ *   offered --a snapshot of its term or a later one is installed--> outcome unknown
+ *   offered --deadline--> outcome unknown
+ *   waiting (certainly not in any log) --deadline--> the last rejection, outcome none
+ *
+ * What certainly was not and will not be applied is offered again until the deadline, so a change
+ * of leader costs waiting. What may be applied is never offered twice (see `fenced-proposal.ts`).
+ */
+import { assert } from '../../base/assert';
+import { KeelsonError } from '../../base/error';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import { mark } from '../../base/mark';
+import type { CreateError } from './failures';
+import { fenceAnew } from './fenced-proposal';
+import type { Proposer } from './proposer';
+
+const SWEEP_INTERVAL_MS = 50;
+
+/** Options of a {@link ProposalTracker}. */
+export interface ProposalTrackerOptions {
+  readonly proposer: Proposer;
+  readonly clock: Clock;
+  readonly createError: CreateError;
+  /** From the request to its end. */
+  readonly deadlineMs: number;
+}
+
+interface Pending<Result> {
+  readonly counter: number;
+  /** The entry's data with the fence of `fence`. */
+  data: Uint8Array;
+  fence: number;
+  readonly deadlineMs: number;
+  readonly onlyInTerm: number | undefined;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: KeelsonError) => void;
+  /** The term it was offered in; -1 while it certainly is in no log. */
+  term: number;
+  /** Why it is in no log. */
+  refusal: KeelsonError | undefined;
+}
+
+interface Attempt<Result> {
+  readonly pending: Pending<Result>;
+  readonly term: number;
+}
+
+const NOT_OFFERED = -1;
+
+/** All commands of this member on their way. */
+export class ProposalTracker<Result> {
+  readonly #options: ProposalTrackerOptions;
+  /** In the order of their deadlines. */
+  readonly #pending = new Map<number, Pending<Result>>();
+  readonly #waiting = new Set<Pending<Result>>();
+  #lastCounter = 0;
+  #failed = 0;
+  #appliedTerm = 0;
+  #cancelSweep: Cancel | undefined;
+  #stopped: KeelsonError | undefined;
+  /** Whose handing over is one promise. */
+  #group: { readonly handedOver: Promise<void>; readonly attempts: Attempt<Result>[] } | undefined;
+  readonly #stopListening: () => void;
+
+  constructor(options: ProposalTrackerOptions) {
+    this.#options = options;
+    this.#stopListening = options.proposer.onLeadershipChange(() => this.#offerWaiting());
+  }
+
+  /** Commands that have not ended. */
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** How many were given up without the result of applying them. */
+  get failed(): number {
+    return this.#failed;
+  }
+
+  /**
+   * Replicates the entry data that `encode` returns, and resolves with the result of applying it.
+   * With `onlyInTerm` it is offered in that term or not at all.
+   */
+  track(
+    encode: (fence: number, counter: number) => Uint8Array,
+    onlyInTerm?: number,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (this.#stopped !== undefined) {
+        reject(this.#stopped);
+        return;
+      }
+      const { clock, deadlineMs } = this.#options;
+      const counter = ++this.#lastCounter;
+      const fence = this.#fence();
+      const pending: Pending<Result> = {
+        counter,
+        data: encode(fence, counter),
+        fence,
+        deadlineMs: clock.monotonicMs() + deadlineMs,
+        onlyInTerm,
+        resolve,
+        reject,
+        term: NOT_OFFERED,
+        refusal: undefined,
+      };
+      this.#pending.set(counter, pending);
+      this.#offer(pending);
+      this.#sweepLater();
+    });
+  }
+
+  /** An entry with request `counter` of this member was applied. */
+  resolve(counter: number, result: Result): void {
+    this.#take(counter)?.resolve(result);
+  }
+
+  /** The same, if the state machine rejected the command. */
+  reject(counter: number, error: KeelsonError): void {
+    this.#take(counter)?.reject(error);
+  }
+
+  /** An entry with request `counter`, offered in `term`, came into the log in a later one. */
+  fencedOut(counter: number, term: number): void {
+    const pending = this.#pending.get(counter);
+    if (pending?.term === term) this.#offer(pending);
+  }
+
+  /** Entries of `term` are being applied: what was offered earlier will never be. */
+  termApplied(term: number): void {
+    if (term <= this.#appliedTerm) return;
+    this.#appliedTerm = term;
+    for (const pending of [...this.#pending.values()]) {
+      if (pending.term !== NOT_OFFERED && pending.term < term) this.#offer(pending);
+    }
+  }
+
+  /**
+   * A snapshot that ends in `term` has taken the place of the state: what was offered up to that
+   * term is in it or will never be, and nobody can tell. What was offered later is not in it.
+   */
+  installed(term: number): void {
+    for (const pending of [...this.#pending.values()]) {
+      if (pending.term === NOT_OFFERED || pending.term > term) continue;
+      mark('proposal lost in a snapshot');
+      this.#giveUp(pending, this.#unknown('a snapshot replaced the log entries'));
+    }
+    this.termApplied(term);
+  }
+
+  /** Ends everything: no entry is applied here any more. */
+  stop(): void {
+    this.#stopped ??= this.#options.createError(
+      'stopped',
+      'Write rejected: the member is shutting down',
+    );
+    this.#stopListening();
+    this.#cancelSweep?.();
+    for (const pending of this.#pending.values()) {
+      pending.reject(
+        pending.term === NOT_OFFERED ? this.#stopped : this.#unknown('the member is shutting down'),
+      );
+    }
+    this.#pending.clear();
+    this.#waiting.clear();
+  }
+
+  #offer(pending: Pending<Result>): void {
+    const { proposer } = this.#options;
+    this.#waiting.delete(pending);
+    const leadership = proposer.leadership();
+    if (pending.onlyInTerm !== undefined && pending.onlyInTerm !== leadership.term) {
+      const message = `Proposal rejected: term ${pending.onlyInTerm} has ended`;
+      this.#giveUp(pending, this.#options.createError('termEnded', message));
+      return;
+    }
+    if (leadership.leaderId === undefined) {
+      this.#wait(pending, this.#options.createError('noLeader', 'Proposal rejected: no leader'));
+      return;
+    }
+    const term = this.#fence();
+    if (pending.fence !== term) {
+      pending.data = fenceAnew(pending.data, term);
+      pending.fence = term;
+    }
+    pending.term = term;
+    pending.refusal = undefined;
+    this.#hearRefusal(proposer.propose(pending.data), pending, term);
+  }
+
+  /** Never below what is applied: such an entry would be fenced out for sure. */
+  #fence(): number {
+    return Math.max(this.#options.proposer.leadership().term, this.#appliedTerm);
+  }
+
+  /** What a turn proposes shares one promise, and so one listener. */
+  #hearRefusal(handedOver: Promise<void>, pending: Pending<Result>, term: number): void {
+    if (this.#group?.handedOver === handedOver) {
+      this.#group.attempts.push({ pending, term });
+      return;
+    }
+    const attempts = [{ pending, term }];
+    this.#group = { handedOver, attempts };
+    // A rejection that is no failure of the table is a bug, and must end the process.
+    void handedOver.then(undefined, (error: unknown) => {
+      if (!(error instanceof KeelsonError)) throw error;
+      assert(error.outcome === 'none', 'a refused proposal was not appended', {
+        message: error.message,
+      });
+      for (const attempt of attempts) this.#refused(attempt, error as KeelsonError);
+    });
+  }
+
+  #refused({ pending, term }: Attempt<Result>, error: KeelsonError): void {
+    // A refusal is a certainty only about the attempt that was refused.
+    if (pending.term !== term || this.#pending.get(pending.counter) !== pending) return;
+    this.#wait(pending, error);
+  }
+
+  #wait(pending: Pending<Result>, refusal: KeelsonError): void {
+    pending.term = NOT_OFFERED;
+    pending.refusal = refusal;
+    this.#waiting.add(pending);
+  }
+
+  #offerWaiting(): void {
+    for (const pending of [...this.#waiting]) this.#offer(pending);
+  }
+
+  #sweepLater(): void {
+    if (this.#cancelSweep !== undefined || this.#pending.size === 0) return;
+    this.#cancelSweep = this.#options.clock.after(SWEEP_INTERVAL_MS, () => {
+      this.#cancelSweep = undefined;
+      this.#expire(this.#options.clock.monotonicMs());
+      this.#offerWaiting();
+      this.#sweepLater();
+    });
+  }
+
+  #expire(nowMs: number): void {
+    for (const pending of this.#pending.values()) {
+      if (pending.deadlineMs > nowMs) break;
+      this.#giveUp(
+        pending,
+        pending.refusal ?? this.#unknown('timed out waiting for it to be applied'),
+      );
+    }
+  }
+
+  #giveUp(pending: Pending<Result>, reason: KeelsonError): void {
+    this.#failed += 1;
+    this.#remove(pending);
+    pending.reject(reason);
+  }
+
+  /** Undefined if its deadline has passed. */
+  #take(counter: number): Pending<Result> | undefined {
+    const pending = this.#pending.get(counter);
+    if (pending !== undefined) this.#remove(pending);
+    return pending;
+  }
+
+  #unknown(condition: string): KeelsonError {
+    return this.#options.createError('unknownOutcome', `Write outcome unknown: ${condition}`);
+  }
+
+  #remove(pending: Pending<Result>): void {
+    this.#pending.delete(pending.counter);
+    this.#waiting.delete(pending);
+  }
+}

@@ -1,0 +1,14 @@
+/** The store's errors for proposals and reads that fail. */
+import type { CreateError, FailureKind } from '../../../raft/service';
+import { storeError, type StoreErrorCode } from '../../errors';
+
+const CODES: Readonly<Record<FailureKind, StoreErrorCode>> = {
+  noLeader: 'RAFT_NO_LEADER',
+  termEnded: 'RAFT_NOT_LEADER',
+  stopped: 'STORE_STOPPED',
+  readTimeout: 'STORE_TIMEOUT',
+  unknownOutcome: 'STORE_TIMEOUT',
+};
+
+/** For `raft/service`. */
+export const createError: CreateError = (kind, message) => storeError(CODES[kind], message);
