@@ -106,7 +106,7 @@ export class WsNetwork implements Network {
       perMessageDeflate: false,
       maxPayload: this.#limits.frameBytesMax,
       clientTracking: false,
-      handleProtocols: (offered) => [...offered].find((name) => PROTOCOLS.has(name)) ?? false,
+      handleProtocols: chooseProtocol,
     });
     const links = new Set<WsLink>();
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
@@ -245,6 +245,16 @@ export class WsNetwork implements Network {
       tell({ code, message: failure?.message ?? said });
     });
   }
+}
+
+/**
+ * Browsers send `Origin`, and members do not. Without this check, any web page could act as a peer
+ * on a plaintext loopback port.
+ */
+function chooseProtocol(offered: Set<string>, { headers }: IncomingMessage): string | false {
+  const isAllowed = (name: string): boolean =>
+    headers.origin === undefined ? PROTOCOLS.has(name) : name === SUBPROTOCOLS.kv;
+  return [...offered].find(isAllowed) ?? false;
 }
 
 /** Gives a dial up early if no machine answers: what was sent into a cut link is repeated late. */
