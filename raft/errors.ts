@@ -17,6 +17,14 @@ export const RAFT_ERRORS = {
   RAFT_CONF_CHANGE_REFUSED: { retriable: false, outcome: 'none' },
   /** The leader changed while an answer was awaited: a proposal may be in the log or not (R83). */
   RAFT_LEADER_CHANGED: { retriable: true, outcome: 'unknown' },
+  /** A write timed out or its member stopped. It may have taken effect, or may still. */
+  RAFT_OUTCOME_UNKNOWN: { retriable: false, outcome: 'unknown' },
+  /** No quorum confirmed a read in time, or this member is too far behind. */
+  RAFT_READ_TIMEOUT: { retriable: true, outcome: 'none' },
+  /** The command is committed, and the program's `apply` threw `cause` for it. */
+  RAFT_APPLY_FAILED: { retriable: false, outcome: 'unknown' },
+  /** A member's directory is locked, is not its own, or has no intact snapshot. */
+  RAFT_DIRECTORY_UNUSABLE: { retriable: false, outcome: 'none' },
   /** The node is closing or closed. */
   RAFT_STOPPED: { retriable: true, outcome: 'unknown' },
   /** A setting is outside of what the protocol allows. */

@@ -23,6 +23,11 @@ export function formatAddress(address: HostPort): string {
     : `${address.host}:${address.port}`;
 }
 
+/** Whether `host:port` can be reached only from this machine. */
+export function isLoopback(address: string): boolean {
+  return /^(127\.[\d.]+|::1|localhost)$/.test(parseAddress(address)?.host ?? '');
+}
+
 /** The failure to listen on an address, with a sentence a user can act on. */
 export function listenError(address: string, error: unknown): KeelsonError {
   const code = systemCode(error);

@@ -1,5 +1,5 @@
 /** The real edges: clock, chance, disk, sockets, certificates. Only the top floor imports them. */
-export { formatAddress, listenError, parseAddress, type HostPort } from './address';
+export { formatAddress, isLoopback, listenError, parseAddress, type HostPort } from './address';
 export { readApiFile } from './api-files';
 export { isCertificate, requestedOrganizations } from './certificate-reader';
 export {

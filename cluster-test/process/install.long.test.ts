@@ -12,9 +12,9 @@ import { ProcessCluster } from './process-cluster';
 
 const PROGRAM = `
   import { createApiServer } from 'keelson';
-  import { RawNode } from 'keelson/raft';
+  import { RawNode, startRaftNode } from 'keelson/raft';
   import { isStoreError } from 'keelson/store';
-  console.log(typeof createApiServer, typeof RawNode, typeof isStoreError);`;
+  console.log(typeof createApiServer, typeof RawNode, typeof startRaftNode, typeof isStoreError);`;
 
 function emptyProject(t: Test) {
   const project = mkdtempSync(join(tmpdir(), 'keelson-install-'));
@@ -51,7 +51,7 @@ t.test('installed from a tarball', async (t) => {
     const tsc = await run(process.execPath, [require.resolve('typescript/bin/tsc'), '-p', project]);
     t.equal(tsc.exitCode, 0, tsc.stdout);
     const { stdout, stderr } = await run(process.execPath, [join(project, 'main.mjs')]);
-    t.equal(stdout, 'function function function\n', stderr);
+    t.equal(stdout, 'function function function function\n', stderr);
   });
 });
 

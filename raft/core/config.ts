@@ -102,6 +102,9 @@ export const RAFT_FAST: RaftSettings = {
   electionTimeoutTicks: 10,
 };
 
+/** The profiles by name. */
+export const RAFT_PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST } as const;
+
 /** Checks a configuration; throws `RAFT_CONFIG_INVALID` naming the first setting that is wrong. */
 export function checkConfig(config: RaftConfig): void {
   const counts = {

@@ -17,6 +17,7 @@ export {
   leaseTicks,
   RAFT_DEFAULTS,
   RAFT_FAST,
+  RAFT_PROFILES,
   RAFT_UP,
   type RaftConfig,
   type RaftSettings,
@@ -66,6 +67,7 @@ export type { ProgressStatus, RaftStatus } from './status';
 export type { TransferRefusal, TransferStart } from './transfer';
 export {
   simpleConfState,
+  toMemberId,
   type ConfState,
   type Entry,
   type EntryKind,

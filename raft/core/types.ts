@@ -1,5 +1,6 @@
 /** The nouns of Raft (Ongaro's dissertation, §3) as the core, the log and the driver share them. */
 import type { Brand } from '../../base/brand';
+import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 
 /** A leader's period of office; rises by elections only (§3.3). 0 before the first election. */
 export type Term = Brand<number, 'Term'>;
@@ -49,6 +50,12 @@ export interface SnapshotMeta {
   readonly index: Index;
   readonly term: Term;
   readonly confState: ConfState;
+}
+
+/** Types an id of 16 lower-case hex digits, not all zero. Throws a `TypeError` otherwise. */
+export function toMemberId(id: string): MemberId {
+  if (isHexId(id) && id !== NO_ID) return id as MemberId;
+  throw new TypeError(`A member id must be 16 lower-case hex digits, not all zero, but is "${id}"`);
 }
 
 /** A configuration of voters only. */

@@ -1,7 +1,7 @@
 /** Validates the members of a cluster on several machines, and derives their addresses. */
 import { isIP } from 'node:net';
 import { CommandError } from '../../base/failure';
-import { formatAddress, parseAddress, type HostPort } from '../../base/node';
+import { formatAddress, isLoopback, parseAddress, type HostPort } from '../../base/node';
 import type { MemberAddress } from '../../store/membership';
 import {
   checkMemberName,
@@ -127,8 +127,4 @@ function checkDialable(owner: string, address: string): void {
   throw new CommandError(
     `Invalid address ${address} for ${owner}: give the host and port that other machines dial.`,
   );
-}
-
-function isLoopback(address: string): boolean {
-  return /^(127\.[\d.]+|::1|localhost)$/.test(hostOf(address));
 }

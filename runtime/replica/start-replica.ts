@@ -12,7 +12,7 @@ import {
 } from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { RAFT_DEFAULTS, RAFT_FAST, RAFT_UP } from '../../raft';
+import { RAFT_PROFILES } from '../../raft';
 import { LevelHome } from '../../store/engine/level-home';
 import { Replica, type ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
@@ -54,7 +54,7 @@ export interface StartReplicaOptions extends RetentionOptions {
 }
 
 /** Times of Raft, by what lies between the members. */
-export const PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST } as const;
+export const PROFILES = RAFT_PROFILES;
 
 /** Who this member is, where its files are, and how it proves itself. */
 interface Membership {

@@ -1,0 +1,207 @@
+/**
+ * One member of a program's Raft cluster, on injected clock, disk and network.
+ *
+ *   running --stop()--> finishing proposals, handing over --> closed
+ *   running --removed, or a failure-----------------------> closed
+ */
+import { hasCode } from '../../base/error';
+import { delay } from '../../base/ports/clock';
+import type { Listener } from '../../base/ports/network';
+import { raftError } from '../errors';
+import type { MemberStatus, RaftMember, RaftMemberStatus } from './contract';
+import { VALUE_BYTES_MAX } from './entry-codec';
+import { joinParts, stoppedError, type Parts } from './join-parts';
+import { openDirectory, REMEDY, type OpenDirectory } from './open-directory';
+import type { EmbeddedOptions } from './options';
+import { encodeValue } from './value-codec';
+
+type Ending = 'stopped' | 'removed';
+
+const DRAIN_POLL_MS = 5;
+
+/** See {@link RaftMember}. Ids and addresses must have been validated. */
+export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispose> {
+  readonly ended: Promise<Ending>;
+  readonly #options: EmbeddedOptions;
+  readonly #parts: Parts;
+  readonly #abort = new AbortController();
+  #listener: Listener | undefined;
+  #end: (ending: Ending) => void = () => undefined;
+  #fail: (error: unknown) => void = () => undefined;
+  #state: 'running' | 'failed' | Ending = 'running';
+
+  /** Restores the program's state, listens, and starts to dial. It does not wait for a leader. */
+  static async open(options: EmbeddedOptions): Promise<EmbeddedMember> {
+    let opened: OpenDirectory | undefined;
+    try {
+      opened = await openDirectory(options);
+      const member = new EmbeddedMember(options, opened);
+      await member.#start();
+      return member;
+    } catch (error) {
+      await opened?.wal.close();
+      throw withOwnRemedy(error);
+    }
+  }
+
+  private constructor(options: EmbeddedOptions, opened: OpenDirectory) {
+    this.#options = options;
+    const ending = new Promise<Ending>((resolve, reject) => {
+      this.#end = resolve;
+      this.#fail = reject;
+    });
+    this.#parts = joinParts(options, opened, {
+      onFailure: (error) => this.#fail(error),
+      onDismissed: () => this.#end('removed'),
+    });
+    this.ended = this.#closeAfter(ending);
+  }
+
+  async propose(command: unknown): Promise<unknown> {
+    const value = encodeValue(command, 'command');
+    if (value.length > VALUE_BYTES_MAX) {
+      throw new RangeError(`command has ${value.length} bytes; the limit is ${VALUE_BYTES_MAX}`);
+    }
+    this.#requireRunning();
+    return this.#parts.submit('command', value);
+  }
+
+  async read<Value>(query: () => Value): Promise<Value> {
+    this.#requireRunning();
+    await this.#parts.reads.confirm();
+    return query();
+  }
+
+  async addMember(name: string, address: string, { learner = false } = {}): Promise<void> {
+    this.#requireRunning();
+    const memberId = this.#options.idOf(name);
+    await this.#parts.changes.request({ kind: 'add', memberId, name, address });
+    if (!learner) await this.#parts.changes.request({ kind: 'promote', memberId, name });
+    await this.#catchUp();
+  }
+
+  async removeMember(name: string): Promise<void> {
+    const isSelf = name === this.#options.name;
+    try {
+      this.#requireRunning();
+      await this.#parts.changes.request({
+        kind: 'remove',
+        memberId: this.#options.idOf(name),
+        name,
+      });
+    } catch (error) {
+      // The leader closes its connection to a removed member before it can respond.
+      if (!isSelf || this.#state !== 'removed') throw error;
+    }
+    if (!isSelf) await this.#catchUp();
+  }
+
+  status(): RaftMemberStatus {
+    const { node, machine } = this.#parts;
+    const { term, isLeader, leaderId } = node.leadership();
+    return {
+      id: this.#options.name,
+      isLeader: isLeader && !this.#abort.signal.aborted,
+      leader: leaderId === undefined ? undefined : this.#nameOf(leaderId),
+      term,
+      appliedIndex: machine.applied().index,
+      snapshotIndex: machine.durableAppliedIndex(),
+      members: this.#members(),
+    };
+  }
+
+  onLeaderChange(listener: (status: RaftMemberStatus) => void): () => void {
+    return this.#parts.node.onLeadershipChange(() => {
+      const status = this.status();
+      // Outside the driver's turn, which the listener must neither re-enter nor fail.
+      void Promise.resolve().then(() => listener(status));
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#end('stopped');
+    await Promise.allSettled([this.ended]);
+  }
+
+  async #start(): Promise<void> {
+    const { network, members, name } = this.#options;
+    const { node, transport } = this.#parts;
+    this.#listener = await network.listen(members.get(name) ?? '', (link, protocol) =>
+      transport.accept(link, protocol),
+    );
+    node.run(this.#abort.signal).catch(this.#fail);
+  }
+
+  async #closeAfter(ending: Promise<Ending>): Promise<Ending> {
+    try {
+      this.#state = await ending;
+      if (this.#state === 'stopped') await this.#handOver();
+      return await ending;
+    } catch (error) {
+      this.#state = 'failed';
+      throw error;
+    } finally {
+      await this.#close();
+    }
+  }
+
+  /** Lets pending proposals finish, and spares the others an election. */
+  async #handOver(): Promise<void> {
+    const { clock, settings } = this.#options;
+    const { node, proposals } = this.#parts;
+    const timeoutMs = settings.electionTimeoutTicks * settings.tickMs;
+    const giveUpMs = clock.monotonicMs() + timeoutMs;
+    while (proposals.size > 0 && clock.monotonicMs() < giveUpMs) await delay(clock, DRAIN_POLL_MS);
+    const done = new AbortController();
+    await Promise.race([node.transferLeadership(), delay(clock, timeoutMs, done.signal)]);
+    done.abort();
+  }
+
+  async #close(): Promise<void> {
+    const { node, machine, proposals, reads, changes, peers } = this.#parts;
+    for (const part of [peers, changes, proposals, reads]) part.stop();
+    this.#abort.abort();
+    try {
+      await node.close();
+    } finally {
+      await this.#listener?.close();
+      await machine.close();
+    }
+  }
+
+  /** Makes `status` show a change. The change has succeeded even if this fails. */
+  async #catchUp(): Promise<void> {
+    await Promise.allSettled([this.#parts.reads.confirm()]);
+  }
+
+  /** A joining member hears of the leader before it has a table. */
+  #nameOf(memberId: string): string | undefined {
+    const { members, idOf } = this.#options;
+    const known = this.#parts.machine.table.members.get(memberId);
+    return known?.name ?? [...members.keys()].find((name) => idOf(name) === memberId);
+  }
+
+  #members(): readonly MemberStatus[] {
+    const { machine, transport } = this.#parts;
+    const voters = new Set<string>(machine.applied().confState.voters);
+    const peers = transport.peers();
+    return [...machine.table.members.values()].map(({ memberId, name, address }) => ({
+      id: name,
+      address: this.#options.members.get(name) ?? address,
+      role: voters.has(memberId) ? 'voter' : 'learner',
+      connectionError: peers.find(({ id }) => id === memberId)?.reason,
+    }));
+  }
+
+  #requireRunning(): void {
+    if (this.#state === 'running') return;
+    const what = this.#state === 'removed' ? 'was removed' : `has ${this.#state}`;
+    throw stoppedError(`Request rejected: the member "${this.#options.name}" ${what}`);
+  }
+}
+
+/** The WAL's errors recommend `keelson` commands, which manage only the store. */
+function withOwnRemedy(error: unknown): unknown {
+  if (!hasCode(error, 'RAFT_LOG_DAMAGED')) return error;
+  return raftError(error.code, error.message.replace(/Back up the .*$/s, REMEDY));
+}

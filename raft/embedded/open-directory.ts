@@ -1,0 +1,105 @@
+/**
+ * Opens or creates a member's directory: the WAL in `wal/`, and one snapshot.
+ *
+ * A new directory gets its WAL first, then a snapshot at index 0 that fixes the founders. The
+ * member votes only after both exist. So a snapshot without a WAL, or a used WAL without a
+ * snapshot, means lost data and not an interrupted first start (R66).
+ */
+import { simpleConfState, type Index, type Term } from '../core';
+import { raftError, type RaftError } from '../errors';
+import type { PeerAddress } from '../service';
+import { openWal, type Wal } from '../wal';
+import { foundingTable } from './member-table';
+import type { EmbeddedOptions } from './options';
+import {
+  decodeSnapshotFile,
+  encodeSnapshotFile,
+  SNAPSHOT_FILE,
+  type StoredSnapshot,
+} from './snapshot-file';
+import { encodeValue } from './value-codec';
+
+const WAL_DIRECTORY = 'wal';
+const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
+
+/** What to do about a member whose files are damaged or missing. */
+export const REMEDY =
+  'Replace the member: call removeMember on another one, then add a member with a new id';
+
+/** An open directory. */
+export interface OpenDirectory {
+  readonly wal: Wal;
+  readonly snapshot: StoredSnapshot;
+}
+
+/** The members that the options name. */
+export function configuredMembers({ members, idOf }: EmbeddedOptions): readonly PeerAddress[] {
+  return [...members].map(([name, address]) => ({ memberId: idOf(name), name, address }));
+}
+
+/** The caller closes the WAL. */
+export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
+  const bytes = await options.disk.readFile(SNAPSHOT_FILE);
+  if (bytes === undefined) return createDirectory(options);
+  const snapshot = decodeSnapshotFile(bytes);
+  if (snapshot === undefined) {
+    throw unusable(options, `its snapshot is corrupt or has a newer format. ${REMEDY}`);
+  }
+  if (snapshot.clusterId !== options.clusterId) {
+    throw unusable(options, 'it belongs to another cluster');
+  }
+  if (snapshot.name !== options.name) {
+    throw unusable(options, `it belongs to the member "${snapshot.name}"`);
+  }
+  return { wal: await openLog(options, snapshot), snapshot };
+}
+
+async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
+  const { disk } = options;
+  const stranger = (await disk.list('')).find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
+  if (stranger !== undefined) {
+    throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);
+  }
+  const snapshot = firstSnapshot(options);
+  const wal = await openLog(options, undefined);
+  try {
+    if ((wal.log.initialState().hardState?.term ?? 0) > 0) {
+      throw unusable(options, `its snapshot is missing. ${REMEDY}`);
+    }
+    await disk.replaceFile(SNAPSHOT_FILE, encodeSnapshotFile(snapshot));
+    return { wal, snapshot };
+  } catch (error) {
+    await wal.close();
+    throw error;
+  }
+}
+
+function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
+  const { clusterId, name, isJoining, machine, idOf } = options;
+  const table = foundingTable(isJoining ? [] : configuredMembers(options));
+  const confState = simpleConfState(table.founders.map(idOf));
+  const meta = { index: 0 as Index, term: 0 as Term, confState };
+  const state = encodeValue(machine.snapshot(), 'snapshot()');
+  return { clusterId, name, meta, isInstalled: false, table, state };
+}
+
+function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined): Promise<Wal> {
+  const { disk, clusterId, name, idOf, clock, random, logger, walSegmentBytes } = options;
+  return openWal({
+    disk,
+    directory: WAL_DIRECTORY,
+    clusterId,
+    memberId: idOf(name),
+    clock,
+    random: random.fork('wal'),
+    logger,
+    ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
+    isCreationAllowed: snapshot === undefined,
+    ...(snapshot !== undefined && { durableAppliedIndex: snapshot.meta.index }),
+    ...(snapshot?.isInstalled === true && { installedSnapshot: snapshot.meta }),
+  });
+}
+
+function unusable({ directory }: EmbeddedOptions, reason: string): RaftError {
+  return raftError('RAFT_DIRECTORY_UNUSABLE', `Cannot use the directory ${directory}: ${reason}`);
+}

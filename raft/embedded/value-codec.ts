@@ -1,0 +1,60 @@
+/**
+ * A program's commands and snapshots as bytes: 0 and JSON text, or 1 and raw bytes.
+ *
+ * `JSON.stringify` silently turns a Map into `{}` and NaN into `null`, which would lose state at the
+ * next restart. So values that do not survive the round trip are rejected.
+ */
+import { types } from 'node:util';
+import { isOptions, show } from '../../base/arguments/check-fields';
+import { concatBytes, fromUtf8, utf8 } from '../../base/encoding/bytes';
+
+const JSON_TAG = 0;
+const BYTES_TAG = 1;
+
+/** Throws a `TypeError` that names the first unsupported part of `value`, starting from `name`. */
+export function encodeValue(value: unknown, name: string): Uint8Array {
+  if (types.isUint8Array(value)) return concatBytes(Uint8Array.of(BYTES_TAG), value);
+  const fault = findFault(value, new Set());
+  if (fault !== undefined) {
+    throw new TypeError(
+      `${name} must be a JSON value or a Uint8Array, but ${name}${fault.path} is ${fault.found}`,
+    );
+  }
+  return concatBytes(Uint8Array.of(JSON_TAG), utf8(JSON.stringify(value)));
+}
+
+/** Returns a value that shares no memory with `bytes`. */
+export function decodeValue(bytes: Uint8Array): unknown {
+  const body = bytes.subarray(1);
+  return bytes[0] === BYTES_TAG ? Buffer.from(body) : JSON.parse(fromUtf8(body));
+}
+
+interface Fault {
+  readonly path: string;
+  readonly found: string;
+}
+
+function findFault(value: unknown, ancestors: Set<unknown>): Fault | undefined {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
+  if (Number.isFinite(value)) return undefined;
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlainObject(value)) return { path: '', found: show(value) };
+  if (ancestors.has(value)) return { path: '', found: 'a circular reference' };
+  ancestors.add(value);
+  for (const [key, child] of isArray ? value.entries() : Object.entries(value)) {
+    // An undefined property reads the same after it was dropped.
+    const fault = child === undefined && !isArray ? undefined : findFault(child, ancestors);
+    if (fault !== undefined) {
+      return { ...fault, path: `${isArray ? `[${key}]` : `.${key}`}${fault.path}` };
+    }
+  }
+  ancestors.delete(value);
+  return undefined;
+}
+
+/** Not an instance of a class, whose methods would be lost. Works across realms. */
+function isPlainObject(value: unknown): value is object {
+  if (!isOptions(value)) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}

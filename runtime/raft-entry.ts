@@ -1,0 +1,29 @@
+/** `keelson/raft`: `startRaftNode`, and the core, WAL, transport and driver with their ports. */
+export * from '../raft';
+export type {
+  MemberStatus,
+  RaftMember,
+  RaftMemberStatus,
+  RaftStateMachine,
+} from '../raft/embedded';
+export type { RaftLogger, StartRaftNodeOptions } from './raft/options';
+export { startRaftNode } from './raft/start-raft-node';
+
+export type { Cancel, Clock } from '../base/ports/clock';
+export type { DirectoryLock, Disk, DiskFile } from '../base/ports/disk';
+export { nullLogger, type LogFields, type Logger } from '../base/ports/logger';
+export type {
+  Acceptor,
+  CloseReason,
+  Link,
+  LinkHandler,
+  Listener,
+  Network,
+  Protocol,
+} from '../base/ports/network';
+export { SeededRandom, type Random } from '../base/ports/random';
+
+export { RealClock } from '../base/node/real-clock';
+export { RealDisk } from '../base/node/real-disk';
+export { systemRandom } from '../base/node/real-random';
+export { createNetwork, type NetworkOptions, type RaftTls } from './raft/create-network';
