@@ -1,0 +1,28 @@
+/** `keelson`: the API server as a library, with defaults, and the parts to replace them. */
+export * from '../apiserver';
+// These two take the place of the functions in `apiserver`, which have no defaults.
+export {
+  createApiServer,
+  standardPlugins,
+  type ListeningApiServer,
+} from './embedded-api/create-api-server';
+export type { Endpoint, EndpointOptions } from './embedded-api/listen';
+export { openMemoryStore, type InMemoryStore } from './embedded-api/open-memory-store';
+export type { CreateApiServerOptions } from './embedded-api/options';
+
+export type { AdmissionAttributes, AdmissionParts, AdmissionPlugin } from '../apiserver/admission';
+export {
+  allowAllAuthorizer,
+  mastersAuthorizer,
+  rbacAuthorizer,
+  ServiceAccountAuthenticator,
+  ServiceAccountTokens,
+  StaticTokenAuthenticator,
+  unionAuthorizer,
+  X509Authenticator,
+  type Authenticator,
+  type Authorizer,
+  type UserInfo,
+} from '../apiserver/auth';
+export { forbidden } from '../apiserver/machinery/status';
+export { NodeHttpsClient } from '../base/node/https-client';

@@ -1,0 +1,67 @@
+/** The main export, used as its page describes. */
+import { request } from 'node:https';
+import { KubeConfig } from '@kubernetes/client-node';
+import t from 'tap';
+import { createApiServer, forbidden, openMemoryStore, standardPlugins } from '../api-entry';
+import type { AdmissionPlugin } from '../api-entry';
+
+const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
+
+function post(url: string, tls: object, body: object): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    const headers = { 'content-type': 'application/json' };
+    request(url, { method: 'POST', headers, agent: false, ...tls }, (response) => {
+      response.resume().on('end', () => resolve(response.statusCode));
+    })
+      .on('error', reject)
+      .end(JSON.stringify(body));
+  });
+}
+
+t.test('with only a store and a plugin, it serves the API under RBAC', async (t) => {
+  const plugin: AdmissionPlugin = {
+    name: 'NoTemp',
+    resources: ['configmaps'],
+    validate: ({ resource, name }) =>
+      name === 'temp' ? Promise.reject(forbidden(resource, name, 'no')) : Promise.resolve(),
+  };
+  await using store = await openMemoryStore();
+  await using api = createApiServer({
+    kv: store.kv,
+    admissionPlugins: (parts) => [...standardPlugins(parts), plugin],
+    limits: { shutdownWatchSpreadMs: 0 },
+  });
+  await api.start();
+  const { url, ca, kubeconfig } = await api.listen();
+  const config = new KubeConfig();
+  config.loadFromString(kubeconfig);
+  const { certData = '', keyData = '' } = config.getCurrentUser()!;
+  const admin = { ca, cert: atob(certData), key: atob(keyData) };
+  const create = (tls: object, name: string, path = CONFIGMAPS) =>
+    post(url + path, tls, { metadata: { name } });
+  t.equal(await create(admin, 'kept'), 201);
+  t.equal(await create(admin, 'temp'), 403, 'the added plugin');
+  t.equal(await create(admin, 'a', CONFIGMAPS.replace('default', 'none')), 404, 'a standard one');
+  t.equal(await create({ ca }, 'anonymous'), 403, 'RBAC');
+  await t.rejects(api.listen({ port: Number(new URL(url).port) }), /address already in use/);
+  await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
+});
+
+t.test('a wrong option is a TypeError that names it', async (t) => {
+  await using store = await openMemoryStore();
+  for (const [extra, message] of [
+    [{ kv: undefined }, /"kv" must be a store/],
+    [{ kv: store }, /"kv" must be a store/],
+    [{ anonymousAuth: false }, /unknown option "anonymousAuth"/],
+    [{ allowAnonymous: 'false' }, /"allowAnonymous" must be true or false/],
+    [{ authenticators: [] }, /"authenticators" must be a function/],
+    [{ controllers: ['*'] }, /"controllers" must be an array of/],
+    [{ limits: { requestTimeoutMs: '5s' } }, /limits: "requestTimeoutMs" must be a number/],
+    [{ cacheLimits: { history: 1 } }, /cacheLimits: unknown option "history"/],
+    [{ control: { faults: 'yes' } }, /control: "faults" must be/],
+    [{ undecodable: true }, /"undecodable" must be 'reject' or 'allow'/],
+  ] as const) {
+    const options = { kv: store.kv, ...extra };
+    t.throws(() => createApiServer(options as never), { name: 'TypeError', message });
+  }
+});

@@ -1,0 +1,93 @@
+/** The public `createApiServer`: validates its options, and fills in the missing parts. */
+import * as apiserver from '../../apiserver';
+import type { AdmissionParts, AdmissionPlugin } from '../../apiserver/admission';
+import {
+  mastersAuthorizer,
+  rbacAuthorizer,
+  ServiceAccountAuthenticator,
+  unionAuthorizer,
+  X509Authenticator,
+} from '../../apiserver/auth';
+import { checkFields, STRINGS } from '../../base/arguments/check-fields';
+import {
+  isCertificate,
+  readApiFile,
+  RealClock,
+  requestedOrganizations,
+  systemRandom,
+} from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
+import { serviceAccountTokens } from '../memory/start-memory-server';
+import { listen, type Endpoint, type EndpointOptions } from './listen';
+import { checkOptions, type CreateApiServerOptions } from './options';
+
+/** An API server that can open its own ports. `close` closes them. */
+export interface ListeningApiServer extends apiserver.ApiServer {
+  /** Serves the API over HTTPS, with certificates that are generated for this call. */
+  listen(options?: EndpointOptions): Promise<Endpoint>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+type PluginParts = Parameters<typeof apiserver.standardPlugins>[0];
+
+/** Kubernetes' default admission plugins, changed by `selection`, in Kubernetes' order. */
+export function standardPlugins(
+  parts: AdmissionParts & Partial<PluginParts>,
+  selection: apiserver.PluginSelection = {},
+): readonly AdmissionPlugin[] {
+  // Other keys pass: callers hand in larger objects, such as their parsed flags.
+  const { enableAdmissionPlugins, disableAdmissionPlugins } = selection;
+  checkFields(
+    'standardPlugins',
+    { enableAdmissionPlugins, disableAdmissionPlugins },
+    { enableAdmissionPlugins: STRINGS, disableAdmissionPlugins: STRINGS },
+  );
+  const { certificates = { isCertificate, requestedOrganizations } } = parts;
+  return apiserver.standardPlugins({ ...parts, certificates }, selection);
+}
+
+/**
+ * Assembles an API server on the store `kv`; nothing runs before `start`. By default it accepts
+ * client certificates and service account tokens, enforces RBAC, and runs the standard admission
+ * plugins and all controllers.
+ */
+export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
+  checkOptions(given);
+  const options = withDefaults(given);
+  const api = apiserver.createApiServer(options);
+  const ports: apiserver.ApiHttpServer[] = [];
+  const close = async (): Promise<void> => {
+    await api.close();
+    await Promise.all(ports.splice(0).map((http) => http.close()));
+  };
+  return {
+    ...api,
+    listen: async (where = {}) => {
+      const { endpoint, http } = await listen(api, options, where);
+      ports.push(http);
+      return endpoint;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions {
+  const { clock = new RealClock(), serviceAccountTokens: tokens = serviceAccountTokens() } = given;
+  const defaultAuthenticators: apiserver.ApiServerOptions['authenticators'] = ({ storageOf }) => [
+    new X509Authenticator(),
+    new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
+  ];
+  return {
+    ...given,
+    clock,
+    random: given.random ?? systemRandom().random,
+    logger: given.logger ?? nullLogger,
+    readApiFile: given.readApiFile ?? readApiFile,
+    serviceAccountTokens: tokens,
+    authenticators: given.authenticators ?? defaultAuthenticators,
+    authorizer:
+      given.authorizer ?? ((parts) => unionAuthorizer(mastersAuthorizer, rbacAuthorizer(parts))),
+    admissionPlugins: given.admissionPlugins ?? ((parts) => standardPlugins(parts)),
+  };
+}
