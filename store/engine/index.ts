@@ -21,3 +21,5 @@ export {
   type WriteObserver,
 } from './memory-engine';
 export { MemoryHome } from './memory-home';
+export { OverlayEngine } from './overlay/overlay-engine';
+export { OverlayHome } from './overlay/overlay-home';

@@ -127,9 +127,12 @@ function damaged(directory: string, reason: string, error: unknown): StoreError 
 
 class LevelSnapshot implements EngineSnapshot {
   readonly snapshot: ReturnType<Database['snapshot']>;
+  /** Names the encodings, or `getSync` would copy the options to add them. */
+  readonly getOptions: object;
 
   constructor(snapshot: ReturnType<Database['snapshot']>) {
     this.snapshot = snapshot;
+    this.getOptions = { snapshot, keyEncoding: 'view', valueEncoding: 'view' };
   }
 
   close(): void {
@@ -168,7 +171,7 @@ class LevelEngine implements KvEngine {
     return this.#unlessClosed(() =>
       options.snapshot === undefined
         ? this.#database.getSync(key)
-        : this.#database.getSync(key, readOptions(options)),
+        : this.#database.getSync(key, asLevel(options.snapshot).getOptions),
     );
   }
 
@@ -339,7 +342,10 @@ class LevelEngine implements KvEngine {
 }
 
 function readOptions({ snapshot }: EngineReadOptions): object {
-  if (snapshot === undefined) return {};
+  return snapshot === undefined ? {} : { snapshot: asLevel(snapshot).snapshot };
+}
+
+function asLevel(snapshot: EngineSnapshot): LevelSnapshot {
   assert(snapshot instanceof LevelSnapshot, 'a snapshot is used on the engine it came from');
-  return { snapshot: snapshot.snapshot };
+  return snapshot;
 }

@@ -311,11 +311,14 @@ t.test('a member that reads damaged data stops, its clients move on (S7)', async
   const { kv } = cluster.client(addresses);
   const run = <T>(promise: Promise<T>): Promise<T> => simulator.runUntilSettled(promise);
   await run(kv.optimisticPut(utf8('a'), utf8('1'), 0 as Revision));
+  await simulator.runFor(500); // The overlay drains.
   const batch = damaged.engines.current.batch();
   batch.put(currentKey(utf8('a')), new Uint8Array(20));
   await batch.write();
-  // Reads see the engine as it was after the last apply.
+  // Reads see the engine as it was at the first apply after a drain.
   await run(kv.optimisticPut(utf8('b'), utf8('1'), 0 as Revision));
+  await simulator.runFor(500);
+  await run(kv.optimisticPut(utf8('c'), utf8('1'), 0 as Revision));
   const own = cluster.client([damaged.address]).kv;
   const error = await run(own.get(utf8('a')).catch((error: unknown) => error));
   t.ok(error instanceof KeelsonError, 'no wrong answer');

@@ -4,7 +4,7 @@
  * running classes are wrapped, for the length of a run.
  */
 import { PeerTransport, RaftNode, type Message } from '../../../raft';
-import type { KvEngine } from '../../../store/engine';
+import { OverlayEngine, type KvEngine } from '../../../store/engine';
 import { StateStore, type ApplyOutcome, type StateEntry } from '../../../store/state';
 import type { SeenConfiguration } from '../../check/configuration-observer';
 
@@ -41,6 +41,7 @@ function tapStates(sink: TapSink): () => void {
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
   const { apply } = StateStore.prototype;
   StateStore.open = async (options) => {
+    const engine = options.engine instanceof OverlayEngine ? options.engine.base : options.engine;
     const opened: { state?: StateStore } = {};
     const state = await open.call(StateStore, {
       ...options,
@@ -48,14 +49,14 @@ function tapStates(sink: TapSink): () => void {
         const { state: own } = opened;
         const batch = own === undefined ? undefined : pending.get(own)?.shift();
         if (own !== undefined && batch !== undefined) {
-          sink.applied(options.engine, own, { ...batch, outcome });
+          sink.applied(engine, own, { ...batch, outcome });
         }
         options.onApplied?.(outcome);
       },
     });
     opened.state = state;
     pending.set(state, []);
-    sink.opened(options.engine, state);
+    sink.opened(engine, state);
     return state;
   };
   StateStore.prototype.apply = function (this: StateStore, entries, confState) {

@@ -163,6 +163,7 @@ t.test('what rots is found though nobody reads it, and ends the member (S7)', as
       await simulator.runUntilSettled(kv.optimisticPut(utf8(key), utf8(NO_ID), 0 as Revision));
     }
     const rotten = cluster.members.find((member) => member !== leader)!;
+    await simulator.runFor(500); // The overlay drains.
     // As a damaged block of LevelDB does: the record is not there, and there is no error.
     const { start } = revisionBounds(NAMESPACE.revisionLog, 3);
     rotten.engines.current.corrupt(lost === 'key' ? currentKey(utf8('b')) : start, undefined);

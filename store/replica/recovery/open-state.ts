@@ -1,6 +1,6 @@
 /** Opens the state of a replica, or has it built anew if it is damaged (S7). */
 import { nullLogger } from '../../../base/ports/logger';
-import type { KvEngine } from '../../engine';
+import { OverlayHome, type KvEngine } from '../../engine';
 import { corrupt, META_KEYS } from '../../mvcc';
 import type { Parts } from '../join-parts';
 import type { ReplicaOptions } from '../replica-options';
@@ -20,9 +20,10 @@ export interface OpenedReplicaState {
 
 /** Opens it; `opened` gets the parts that are told of what is applied. */
 export async function openReplicaState(
-  options: ReplicaOptions,
+  given: ReplicaOptions,
   opened: { readonly parts?: Parts },
 ): Promise<OpenedReplicaState> {
+  const options = { ...given, engines: withOverlay(given, (error) => opened.parts?.fail(error)) };
   const { config, engines, random, faults, disk, logger = nullLogger } = options;
   const open = (engine: KvEngine): Promise<ReplicaState> =>
     ReplicaState.open({
@@ -73,6 +74,13 @@ export async function openReplicaState(
       throw final;
     }
   }
+}
+
+function withOverlay(
+  { engines, clock, faults }: ReplicaOptions,
+  onFailure: (error: unknown) => void,
+): OverlayHome {
+  return new OverlayHome(engines, { clock, faults, onFailure });
 }
 
 /**

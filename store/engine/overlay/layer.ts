@@ -1,0 +1,76 @@
+/** Changes that the base engine does not have yet, readable as of any write among them. */
+import { bytesId } from '../../../base/encoding/bytes';
+import type { EngineBatch, EngineRange } from '../engine';
+
+/** A put or a deletion, with its own copy of the bytes. */
+export interface Change {
+  /** The key's `bytesId`. Ids sort as their keys do. */
+  readonly id: string;
+  readonly key: Uint8Array;
+  /** Undefined deletes. */
+  readonly value: Uint8Array | undefined;
+}
+
+interface Version {
+  readonly change: Change;
+  /** The number of the write that made it. */
+  readonly sequence: number;
+  readonly older: Version | undefined;
+}
+
+/** The changes of consecutive writes. Nothing is removed from it, so snapshots can share it. */
+export class Layer {
+  readonly #versions = new Map<string, Version>();
+  #bytes = 0;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#versions.size === 0;
+  }
+
+  /** Adds the changes of one write. `sequence` rises from call to call. */
+  add(changes: readonly Change[], sequence: number, bytes: number): void {
+    for (const change of changes) {
+      this.#versions.set(change.id, { change, sequence, older: this.#versions.get(change.id) });
+    }
+    this.#bytes += bytes;
+  }
+
+  /** The last change of a key up to write `sequence`. */
+  find(id: string, sequence: number): Change | undefined {
+    return changeAt(this.#versions.get(id), sequence);
+  }
+
+  /** The same for every key of a range, in no order. */
+  findAll(range: EngineRange, sequence: number): Change[] {
+    const start = bytesId(range.start);
+    const end = range.end && bytesId(range.end);
+    const found: Change[] = [];
+    this.#versions.forEach((version, id) => {
+      if (id < start || (end !== undefined && id >= end)) return;
+      const change = changeAt(version, sequence);
+      if (change !== undefined) found.push(change);
+    });
+    return found;
+  }
+
+  /** Adds the last change of each key to a batch. */
+  copyTo(batch: EngineBatch): void {
+    this.#versions.forEach(({ change }) => addChange(batch, change));
+  }
+}
+
+/** Adds a change to a batch. */
+export function addChange(batch: EngineBatch, { key, value }: Change): void {
+  if (value === undefined) batch.delete(key);
+  else batch.put(key, value);
+}
+
+function changeAt(newest: Version | undefined, sequence: number): Change | undefined {
+  let version = newest;
+  while (version !== undefined && version.sequence > sequence) version = version.older;
+  return version?.change;
+}

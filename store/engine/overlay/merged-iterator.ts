@@ -1,0 +1,67 @@
+/** An iterator of the base engine, with the overlay's changes merged in. */
+import { compareBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import type { EngineEntry, EngineIterateOptions, EngineIterator } from '../engine';
+import type { Change } from './layer';
+
+/** Merges two sorted sequences. For a key in both, the change wins. */
+export class MergedIterator implements EngineIterator {
+  readonly #base: EngineIterator;
+  /** Sorted against the direction of the walk: the next one is the last. */
+  readonly #changes: Change[];
+  readonly #direction: 1 | -1;
+  readonly #keysOnly: boolean;
+  #chunk: readonly EngineEntry[] = [];
+  #at = 0;
+  #isBaseAtEnd = false;
+
+  /** `changes` has at most one change per key, all within the range of `base`. */
+  constructor(base: EngineIterator, changes: readonly Change[], options: EngineIterateOptions) {
+    const direction = options.reverse === true ? -1 : 1;
+    this.#base = base;
+    this.#changes = changes.toSorted((a, b) => (a.id < b.id ? direction : -direction));
+    this.#direction = direction;
+    this.#keysOnly = options.keysOnly === true;
+  }
+
+  async next(count: number): Promise<readonly EngineEntry[]> {
+    for (;;) {
+      if (this.#at === this.#chunk.length && !this.#isBaseAtEnd) {
+        this.#chunk = await this.#base.next(count);
+        this.#at = 0;
+        this.#isBaseAtEnd = this.#chunk.length === 0;
+      }
+      const entries = this.#take(count);
+      // A chunk may consist of deleted keys only, and an empty result would mean the end.
+      if (entries.length > 0 || this.#isBaseAtEnd) return entries;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#base.close();
+  }
+
+  /** Stops at the end of the chunk, because the base's next key may precede the next change. */
+  #take(count: number): EngineEntry[] {
+    const entries: EngineEntry[] = [];
+    while (entries.length < count) {
+      const entry = this.#chunk[this.#at];
+      const change = this.#changes.at(-1);
+      if (entry !== undefined && (change === undefined || this.#precedes(entry, change))) {
+        entries.push(entry);
+        this.#at += 1;
+        continue;
+      }
+      if (change === undefined || (entry === undefined && !this.#isBaseAtEnd)) break;
+      this.#changes.pop();
+      const { key, value } = change;
+      if (entry !== undefined && compareBytes(entry.key, key) === 0) this.#at += 1;
+      if (value === undefined) continue;
+      entries.push({ key: copyBytes(key), value: this.#keysOnly ? EMPTY_BYTES : copyBytes(value) });
+    }
+    return entries;
+  }
+
+  #precedes(entry: EngineEntry, change: Change): boolean {
+    return this.#direction * compareBytes(entry.key, change.key) < 0;
+  }
+}

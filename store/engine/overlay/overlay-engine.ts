@@ -1,0 +1,234 @@
+/**
+ * Keeps small unsynced batches in memory, and writes many of them to the base engine as one (S8).
+ * The WAL has already made them durable, so a response need not wait for LevelDB's thread.
+ *
+ *   write ──> open layer ──(full, or after a delay)──> draining layer ──one batch──> base
+ *   read  ──> open layer, then draining layer, then base
+ *
+ * Layers reach the base whole and in order, and a synced or large batch waits for them. A crash
+ * therefore loses a suffix of the unsynced batches, as `engine.ts` allows, and Raft applies those
+ * entries again. After a failed drain its layer stays readable and every write fails.
+ */
+import { assert } from '../../../base/assert';
+import { bytesId, copyBytes } from '../../../base/encoding/bytes';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
+import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
+import type {
+  EngineBatch,
+  EngineIterateOptions,
+  EngineIterator,
+  EngineRange,
+  EngineReadOptions,
+  EngineSnapshot,
+  KvEngine,
+} from '../engine';
+import { Layer, type Change } from './layer';
+import { MergedIterator } from './merged-iterator';
+import { OverlayBatch, type BatchTarget } from './overlay-batch';
+import { OverlaySnapshot, SharedSnapshot, type Moment } from './overlay-snapshot';
+
+/** What an overlay needs besides its base. */
+export interface OverlayOptions {
+  readonly clock: Clock;
+  /** Steps: `overlayBeforeDrain`, `overlayAfterDrain`. */
+  readonly faults?: FaultPoint | undefined;
+  /** Told of a failed drain, for which no write may be waiting. */
+  readonly onFailure?: (error: unknown) => void;
+}
+
+/** The bounds of an overlay. It holds at most two layers, each one batch beyond `layerBytes`. */
+export const OVERLAY_LIMITS = {
+  /** A larger batch is worth its own trip to the base's thread. */
+  batchBytes: 32 * 1024,
+  /** Each iterator scans the layers' keys, so they stay small. */
+  layerBytes: 128 * 1024,
+  delayMs: 100,
+  /** Deferred writes do no I/O, so a backlog of them would keep heartbeats waiting (R92). */
+  writesPerYield: 4,
+} as const;
+
+/** An engine whose small writes resolve before its base has them. */
+export class OverlayEngine implements KvEngine {
+  readonly base: KvEngine;
+  readonly #clock: Clock;
+  readonly #faults: FaultPoint;
+  readonly #onFailure: OverlayOptions['onFailure'];
+  readonly #target: BatchTarget;
+  #open = new Layer();
+  #draining: Layer | undefined;
+  /** The last drain. Once it has failed, so do all later ones. */
+  #drained: Promise<void> = Promise.resolve();
+  #hasFailed = false;
+  #sequence = 0;
+  /** Serves all snapshots until the base changes. */
+  #baseSnapshot: SharedSnapshot | undefined;
+  #cancelTimer: Cancel | undefined;
+
+  constructor(base: KvEngine, { clock, faults = noFaults, onFailure }: OverlayOptions) {
+    this.base = base;
+    this.#clock = clock;
+    this.#faults = faults;
+    this.#onFailure = onFailure;
+    this.#target = {
+      deferredBytesMax: OVERLAY_LIMITS.batchBytes,
+      baseBatch: () => base.batch(),
+      defer: (changes, bytes) => this.#defer(changes, bytes),
+      writeThrough: (batch, sync) => this.#writeThrough(batch, sync),
+    };
+  }
+
+  get location(): string {
+    return this.base.location;
+  }
+
+  get unflushedBytes(): number {
+    return this.base.unflushedBytes + this.#open.bytes;
+  }
+
+  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
+    const moment = this.#momentOf(options);
+    const change = findChange(moment, key);
+    if (change !== undefined) return valueOf(change);
+    return this.base.getSync(key, { snapshot: moment.base?.snapshot });
+  }
+
+  async getMany(
+    keys: readonly Uint8Array[],
+    options?: EngineReadOptions,
+  ): Promise<readonly (Uint8Array | undefined)[]> {
+    const moment = this.#momentOf(options);
+    const changes = keys.map((key) => findChange(moment, key));
+    const values = await this.base.getMany(keys, { snapshot: moment.base?.snapshot });
+    return changes.map((change, at) => (change === undefined ? values[at] : valueOf(change)));
+  }
+
+  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
+    const { layers, sequence, base } = this.#momentOf(options);
+    const iterator = this.base.iterate(range, { ...options, snapshot: base?.snapshot });
+    const oldestFirst = layers.toReversed().flatMap((layer) => layer.findAll(range, sequence));
+    if (oldestFirst.length === 0) return iterator;
+    const newest = new Map(oldestFirst.map((change) => [change.id, change]));
+    return new MergedIterator(iterator, [...newest.values()], options);
+  }
+
+  batch(): EngineBatch {
+    return new OverlayBatch(this.#target);
+  }
+
+  snapshot(): EngineSnapshot {
+    this.#baseSnapshot ??= new SharedSnapshot(this.base.snapshot());
+    return new OverlaySnapshot(this.#layers(), this.#sequence, this.#baseSnapshot);
+  }
+
+  async flush(onRoom?: () => void): Promise<void> {
+    await this.#drain();
+    await this.base.flush(onRoom);
+  }
+
+  async reclaim(range: EngineRange): Promise<void> {
+    await this.#drain();
+    await this.base.reclaim(range);
+  }
+
+  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.base.checkFiles(pause);
+  }
+
+  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.base.checkUsedFiles(pause);
+  }
+
+  async sizeBytes(): Promise<number> {
+    return (await this.base.sizeBytes()) + this.#open.bytes;
+  }
+
+  /** Drains, so that the base can be closed. What fails to drain is lost as in a crash. */
+  async settle(): Promise<void> {
+    await this.#drain().catch(() => undefined);
+    this.#releaseBaseSnapshot();
+  }
+
+  async close(): Promise<void> {
+    await this.settle();
+    await this.base.close();
+  }
+
+  async #defer(changes: readonly Change[], bytes: number): Promise<void> {
+    if (this.#hasFailed) return this.#drained;
+    this.#sequence += 1;
+    this.#open.add(changes, this.#sequence, bytes);
+    if (this.#open.bytes >= OVERLAY_LIMITS.layerBytes) {
+      // Waiting for the previous drain bounds the memory.
+      const previous = this.#drained;
+      void this.#drain();
+      await previous;
+      return;
+    }
+    this.#cancelTimer ??= this.#clock.after(OVERLAY_LIMITS.delayMs, () => void this.#drain());
+    if (this.#sequence % OVERLAY_LIMITS.writesPerYield === 0) await delay(this.#clock, 0);
+  }
+
+  async #writeThrough(batch: EngineBatch, sync: boolean): Promise<void> {
+    await this.#drain();
+    await batch.write({ sync });
+    this.#releaseBaseSnapshot();
+  }
+
+  /** Resolves when the base has all earlier writes. */
+  #drain(): Promise<void> {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    if (this.#open.isEmpty) return this.#drained;
+    this.#drained = this.#drained.then(() => this.#drainOpenLayer());
+    this.#drained.catch((error: unknown) => {
+      this.#hasFailed = true;
+      this.#onFailure?.(error);
+    });
+    return this.#drained;
+  }
+
+  async #drainOpenLayer(): Promise<void> {
+    const layer = this.#open;
+    if (layer.isEmpty) return;
+    this.#draining = layer;
+    this.#open = new Layer();
+    const batch = this.base.batch();
+    layer.copyTo(batch);
+    await this.#faults('overlayBeforeDrain');
+    await batch.write();
+    await this.#faults('overlayAfterDrain');
+    // In one turn: a snapshot needs either the layer or a base snapshot that includes it.
+    this.#draining = undefined;
+    this.#releaseBaseSnapshot();
+  }
+
+  #releaseBaseSnapshot(): void {
+    this.#baseSnapshot?.release();
+    this.#baseSnapshot = undefined;
+  }
+
+  #layers(): readonly Layer[] {
+    return this.#draining === undefined ? [this.#open] : [this.#open, this.#draining];
+  }
+
+  #momentOf({ snapshot }: EngineReadOptions = {}): Moment {
+    if (snapshot === undefined) {
+      return { layers: this.#layers(), sequence: this.#sequence, base: undefined };
+    }
+    assert(snapshot instanceof OverlaySnapshot, 'a snapshot is used on the engine it came from');
+    return snapshot;
+  }
+}
+
+function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {
+  const id = bytesId(key);
+  for (const layer of layers) {
+    const change = layer.find(id, sequence);
+    if (change !== undefined) return change;
+  }
+  return undefined;
+}
+
+function valueOf({ value }: Change): Uint8Array | undefined {
+  return value && copyBytes(value);
+}

@@ -1,0 +1,89 @@
+/** Gives each engine of a home an overlay, and drains it before the home closes the engine. */
+import { assert } from '../../../base/assert';
+import type { KvEngine } from '../engine';
+import type { EngineHome } from '../engine-home';
+import { OverlayEngine, type OverlayOptions } from './overlay-engine';
+
+/** A home whose engines are {@link OverlayEngine}s. */
+export class OverlayHome implements EngineHome {
+  readonly #home: EngineHome;
+  readonly #options: OverlayOptions;
+  /** In the order of their creation. */
+  #engines: OverlayEngine[] = [];
+  #inUse: OverlayEngine | undefined;
+
+  constructor(home: EngineHome, options: OverlayOptions) {
+    this.#home = home;
+    this.#options = options;
+  }
+
+  get location(): string {
+    return this.#home.location;
+  }
+
+  async open(): Promise<KvEngine> {
+    this.#inUse = this.#add(await this.#home.open());
+    return this.#inUse;
+  }
+
+  async replaceDamaged(): Promise<KvEngine> {
+    await this.#remove(this.#engines);
+    return this.#add(await this.#home.replaceDamaged());
+  }
+
+  async create(): Promise<KvEngine> {
+    return this.#add(await this.#home.create());
+  }
+
+  async discard(engine: KvEngine): Promise<void> {
+    const overlay = asOverlay(engine);
+    await this.#remove([overlay]);
+    await this.#home.discard(overlay.base);
+  }
+
+  async switchTo(engine: KvEngine): Promise<void> {
+    const overlay = asOverlay(engine);
+    await this.#home.switchTo(overlay.base);
+    this.#inUse = overlay;
+  }
+
+  async dropOthers(): Promise<void> {
+    await this.#remove(this.#replaced());
+    await this.#home.dropOthers();
+  }
+
+  async putAside(): Promise<void> {
+    await this.#remove(this.#replaced());
+    await this.#home.putAside();
+  }
+
+  async close(): Promise<void> {
+    await this.#remove(this.#engines);
+    await this.#home.close();
+  }
+
+  #add(base: KvEngine): OverlayEngine {
+    // A snapshot that fails to arrive is not fatal, and its receiver learns of it by flushing.
+    const onFailure = (error: unknown): void => {
+      if (overlay === this.#inUse) this.#options.onFailure?.(error);
+    };
+    const overlay = new OverlayEngine(base, { ...this.#options, onFailure });
+    this.#engines.push(overlay);
+    return overlay;
+  }
+
+  #replaced(): readonly OverlayEngine[] {
+    const count = this.#engines.findIndex((each) => each === this.#inUse);
+    return this.#engines.slice(0, Math.max(0, count));
+  }
+
+  async #remove(overlays: readonly OverlayEngine[]): Promise<void> {
+    this.#engines = this.#engines.filter((each) => !overlays.includes(each));
+    for (const overlay of overlays) await overlay.settle();
+  }
+}
+
+function asOverlay(engine: KvEngine): OverlayEngine {
+  assert(engine instanceof OverlayEngine, 'an engine belongs to the home it came from');
+  return engine;
+}

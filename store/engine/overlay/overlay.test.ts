@@ -1,0 +1,205 @@
+/** The overlay against a model that keeps every state, with a slow base and crashes. */
+import t from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { RealClock } from '../../../base/node';
+import type { Clock } from '../../../base/ports/clock';
+import { SeededRandom } from '../../../base/ports/random';
+import { engineConformance } from '../conformance';
+import { readAll, type EngineIterateOptions, type EngineSnapshot, type KvEngine } from '../engine';
+import { MemoryEngine } from '../memory-engine';
+import { MemoryHome } from '../memory-home';
+import { OVERLAY_LIMITS, OverlayEngine } from './overlay-engine';
+import { OverlayHome } from './overlay-home';
+
+const ALL = { start: new Uint8Array(0) };
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+/** A clock whose delays pass when `fire` is called. */
+function manualClock() {
+  const timers = new Set<() => void>();
+  const clock: Clock = {
+    monotonicMs: () => 0,
+    wallMs: () => 0,
+    after(ms, run) {
+      if (ms === 0) setImmediate(run);
+      else timers.add(run);
+      return () => void timers.delete(run);
+    },
+  };
+  return { clock, timers, fire: () => [...timers].forEach((run) => run()) };
+}
+
+async function put(engine: KvEngine, key: string, value: string, sync = false) {
+  const batch = engine.batch();
+  batch.put(utf8(key), utf8(value));
+  await batch.write({ sync });
+}
+
+async function pairs(engine: KvEngine, options: EngineIterateOptions = {}) {
+  const entries = await readAll(engine, ALL, options);
+  return entries.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]);
+}
+
+t.test('the overlay is an engine', (t) => {
+  // The suite reopens only the engine that it created last.
+  let base = new MemoryEngine();
+  const over = (next: MemoryEngine) => new OverlayEngine((base = next), { clock: new RealClock() });
+  return engineConformance(t, {
+    create: () => Promise.resolve(over(new MemoryEngine())),
+    reopen: async (engine) => {
+      await engine.close();
+      return over(base.fork());
+    },
+  });
+});
+
+t.test('S8 small writes reach the base together, after the delay', async (t) => {
+  const { clock, timers, fire } = manualClock();
+  const base = new MemoryEngine();
+  const engine = new OverlayEngine(base, { clock });
+  for (let i = 0; i < 10; i++) await put(engine, 'a', String(i));
+  t.same(await pairs(engine), [['a', '9']]);
+  t.same(await pairs(base), []);
+  fire();
+  await turn();
+  t.same(await pairs(base), [['a', '9']]);
+  t.equal(base.unsyncedBatches, 1);
+  t.equal(timers.size, 0, 'an empty overlay sets no timer');
+});
+
+t.test('S8 a synced write and a flush make all earlier writes durable', async (t) => {
+  for (const finish of [
+    (engine: KvEngine) => engine.flush(),
+    (engine: KvEngine) => engine.batch().write({ sync: true }),
+  ]) {
+    const base = new MemoryEngine();
+    const engine = new OverlayEngine(base, manualClock());
+    await put(engine, 'a', '1');
+    await finish(engine);
+    t.same(await pairs(base.crash(0)), [['a', '1']]);
+  }
+});
+
+t.test('S8 writes wait while the base is stuck with two layers full', async (t) => {
+  let resume = (): void => undefined;
+  const stuck = new Promise<void>((resolve) => (resume = resolve));
+  const engine = new OverlayEngine(new MemoryEngine({ gate: () => stuck }), manualClock());
+  const value = 'x'.repeat(OVERLAY_LIMITS.layerBytes / 8);
+  let written = 0;
+  const writing = (async () => {
+    for (; written < 40; written++) await put(engine, String(written), value);
+  })();
+  for (let i = 0; i < 40; i++) await turn();
+  t.equal(written, 15);
+  resume();
+  await writing;
+  t.equal((await pairs(engine)).length, 40);
+});
+
+t.test('R92 a series of deferred writes lets the event loop turn', async (t) => {
+  const engine = new OverlayEngine(new MemoryEngine(), manualClock());
+  let hasTurned = false;
+  setImmediate(() => (hasTurned = true));
+  for (let i = 0; i < OVERLAY_LIMITS.writesPerYield; i++) await put(engine, 'a', '1');
+  t.ok(hasTurned);
+});
+
+t.test('after a failed drain reads are complete and every write fails', async (t) => {
+  const { clock, fire } = manualClock();
+  const failure = new Error('ENOSPC');
+  const base = new MemoryEngine({ gate: () => Promise.reject(failure) });
+  const engine = new OverlayEngine(base, { clock });
+  await put(engine, 'a', '1');
+  fire();
+  await turn();
+  await t.rejects(put(engine, 'b', '2'), failure);
+  await t.rejects(put(engine, 'b', '2', true), failure);
+  await t.rejects(engine.flush(), failure);
+  t.same(await pairs(engine), [['a', '1']]);
+  await engine.close();
+});
+
+t.test('a failed drain is fatal for the engine in use only', async (t) => {
+  const { clock, fire } = manualClock();
+  const failures: unknown[] = [];
+  const base = new MemoryHome({ gate: ({ location }) => Promise.reject(new Error(location)) });
+  const home = new OverlayHome(base, { clock, onFailure: (error) => void failures.push(error) });
+  for (const engine of [await home.open(), await home.create()]) await put(engine, 'a', '1');
+  fire();
+  await turn();
+  t.same(failures, [new Error('memory/1')]);
+});
+
+t.test('a home drains an engine before it closes it', async (t) => {
+  const { clock, timers } = manualClock();
+  const base = new MemoryHome();
+  const home = new OverlayHome(base, { clock });
+  await put(await home.open(), 'old', '1');
+  const [discarded, next] = [await home.create(), await home.create()];
+  await put(discarded, 'discarded', '1');
+  await home.discard(discarded);
+  await home.switchTo(next);
+  await home.dropOthers();
+  t.equal(timers.size, 0);
+  await put(next, 'new', '1');
+  await home.close();
+  t.same(await pairs(base.current), [['new', '1']]);
+});
+
+t.test('S8 reads and snapshots match a model, and the base holds a prefix', async (t) => {
+  const random = new SeededRandom('overlay');
+  const { clock, fire } = manualClock();
+  const held: (() => void)[] = [];
+  const hold = () => new Promise<void>((resolve) => held.push(resolve));
+  const base = new MemoryEngine({ gate: hold });
+  const engine = new OverlayEngine(base, { clock, faults: hold });
+  const model = new Map<string, string>();
+  const states = new Set(['[]']);
+  const snapshots: { snapshot: EngineSnapshot | undefined; expected: string[][] }[] = [];
+  const anyKey = () => `k${random.below(30)}`;
+  const wrong: unknown[] = [];
+  const check = (round: number, found: unknown, expected: unknown) => {
+    if (JSON.stringify(found) !== JSON.stringify(expected)) wrong.push({ round, found, expected });
+  };
+
+  for (let round = 0; round < 400; round++) {
+    const batch = engine.batch();
+    for (let i = random.below(5); i >= 0; i--) {
+      const key = anyKey();
+      const value = String(round).padEnd(random.below(60) === 0 ? OVERLAY_LIMITS.batchBytes : 0);
+      const isDeletion = random.below(3) === 0;
+      if (isDeletion) batch.delete(utf8(key));
+      else batch.put(utf8(key), utf8(value));
+      if (isDeletion) model.delete(key);
+      else model.set(key, value.trim());
+    }
+    const expected = [...model].sort(([a], [b]) => (a < b ? -1 : 1));
+    states.add(JSON.stringify(expected));
+    const written = batch.write({ sync: random.below(30) === 0 }).then(() => true);
+    while ((await Promise.race([written, turn().then(turn)])) !== true) held.shift()?.();
+    if (random.below(4) === 0) fire();
+    if (random.below(2) === 0) held.shift()?.();
+    await turn();
+
+    snapshots.push({ snapshot: engine.snapshot(), expected });
+    if (snapshots.length > 4) snapshots.splice(random.below(4), 1)[0]!.snapshot!.close();
+    for (const each of [...snapshots, { snapshot: undefined, expected }]) {
+      const [start, end] = [anyKey(), anyKey()].sort() as [string, string];
+      const reverse = random.below(2) === 0;
+      const range = { start: utf8(start), end: utf8(end) };
+      const iterator = engine.iterate(range, { snapshot: each.snapshot, reverse });
+      const found: string[][] = [];
+      for (let chunk; (chunk = await iterator.next(1 + random.below(3))).length > 0;) {
+        found.push(...chunk.map(({ key, value }) => [fromUtf8(key), fromUtf8(value).trim()]));
+      }
+      const inRange = each.expected.filter(([key]) => key! >= start && key! < end);
+      check(round, found, reverse ? inRange.reverse() : inRange);
+      const value = engine.getSync(utf8(start), each);
+      const pair = each.expected.find(([key]) => key === start);
+      check(round, value && fromUtf8(value).trim(), pair?.[1]);
+    }
+    const stored = (await pairs(base)).map(([key, value]) => [key, value!.trim()]);
+    check(round, states.has(JSON.stringify(stored)), true);
+  }
+  t.same(wrong.slice(0, 3), []);
+});
