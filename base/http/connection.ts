@@ -17,8 +17,9 @@ import type { Duplex } from 'node:stream';
 import type { Cancel, Clock } from '../ports/clock';
 import { HEADER_BYTES_MAX, headerListBytes, joinHeaders, type Http2Headers } from './headers';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
-import { Http2Stream, type StreamReader } from './stream';
+import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
 import { TokenBucket } from './token-bucket';
+import { SocketRelay } from './wrap-socket';
 
 /** Limits and callbacks of a connection. */
 export interface Http2ConnectionOptions extends SessionLimits {
@@ -51,6 +52,7 @@ const ignore = (): void => undefined;
 export class Http2Connection {
   readonly #socket: Duplex;
   readonly #options: Http2ConnectionOptions;
+  readonly #streamOptions: StreamOptions;
   readonly #session: ServerHttp2Session;
   readonly #resets: TokenBucket;
   readonly #closeSession: () => void;
@@ -63,6 +65,8 @@ export class Http2Connection {
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    const onTrailersDue = socket instanceof SocketRelay ? () => socket.expectTrailers() : ignore;
+    this.#streamOptions = { clock: options.clock, onQueued: options.onQueued, onTrailersDue };
     this.#resets = new TokenBucket(options.clock, RESET_RATE);
     this.#lastActiveMs = options.clock.monotonicMs();
     const session = performServerHandshake(socket, sessionOptions(options));
@@ -129,7 +133,7 @@ export class Http2Connection {
       if (native.aborted || native.rstCode !== constants.NGHTTP2_NO_ERROR) this.#countReset();
       this.#endIfDrained();
     });
-    const stream = new Http2Stream(native, this.#options);
+    const stream = new Http2Stream(native, this.#streamOptions);
     stream.attach(onStream(stream, joinHeaders(raw, separator)));
   }
 

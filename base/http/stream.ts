@@ -21,9 +21,12 @@ export interface StreamReader {
   onClose(): void;
 }
 
-interface StreamOptions {
+/** What a stream needs of its connection. */
+export interface StreamOptions {
   readonly clock: Clock;
   readonly onQueued: (bytes: number) => void;
+  /** The last data of a response is being written, and trailers follow. */
+  readonly onTrailersDue: () => void;
 }
 
 const RESET_CODES = {
@@ -105,11 +108,12 @@ export class Http2Stream {
     if (this.#canSend) this.#native.additionalHeaders({ ':status': 100 });
   }
 
-  /** Sends the response headers. */
+  /** Sends the response headers. A response with trailers is gRPC's, and has no `date`. */
   respond(headers: OutgoingHttpHeaders, { hasTrailers = false } = {}): void {
     const native = this.#native;
     if (!this.#canSend) return;
-    native.respond(headers, { waitForTrailers: hasTrailers });
+    const options = { waitForTrailers: hasTrailers, sendDate: !hasTrailers };
+    native.respond(headers, options);
     if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
   }
 
@@ -186,8 +190,10 @@ export class Http2Stream {
       this.#report();
       this.#flush();
     });
-    if (this.#isEnding && count === this.#queue.length) native.end();
-    else native.uncork();
+    if (this.#isEnding && count === this.#queue.length) {
+      if (this.#trailers !== undefined) this.#options.onTrailersDue();
+      native.end();
+    } else native.uncork();
   }
 
   /** Joins all but the last chunk, which may be of any size. */
