@@ -38,4 +38,4 @@ export {
   WatchCreateRequest,
 } from './generated/etcd';
 export { fromJson, toJson, type Json } from './json';
-export { encodePieces } from './pieces';
+export { encodePieces, withSharedEncoding } from './pieces';

@@ -5,6 +5,7 @@ import type { Operation, OperationResult, Revision, Txn, TxnResult } from '../..
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
+import { HotRanges } from './hot-ranges';
 import { toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
 import { inParts } from './parts';
 import { KV, type Given, type Of, type RangeRequest, type ResponseOp } from '../proto';
@@ -29,6 +30,7 @@ export function kvCalls(
 ): readonly Implementation[] {
   // The smallest linearizable read. `currentRevision` would not refuse where the members disagree.
   const catchUp = (): Promise<unknown> => member.store.get(ANY_KEY);
+  const hotRanges = new HotRanges(member.store, member.clock);
   const sourceOf = (call: Call<never>): RangeSource => {
     return { store: access.storeOf(call), catchUp, memory, call };
   };
@@ -43,12 +45,9 @@ export function kvCalls(
     onUnary(KV.range, async (request, call) => {
       requireLeader(member, call);
       const operation = toRangeOperation(request);
-      const { revision, ...found } = await readRange(
-        sourceOf(call),
-        operation,
-        request.serializable,
-      );
-      return { header: headerOf(member, revision), ...toRange(found) };
+      const found = await hotRanges.read(sourceOf(call), operation, request.serializable);
+      const { revision, keyValues: kvs, more, count } = found;
+      return { header: headerOf(member, revision), kvs, more, count };
     }),
     onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
     onUnary(KV.put, async (request, call) => {
