@@ -1,5 +1,6 @@
 /** All bugs that the tests are tried against. */
 import { AUTH_MUTANTS } from './auth-mutants';
+import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { LOG_MUTANTS } from './log-mutants';
@@ -17,6 +18,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
   ...STORE_MUTANTS,
+  ...OVERLAY_MUTANTS,
+  ...HOT_RANGE_MUTANTS,
   ...AUTH_MUTANTS,
   ...INTEGRITY_MUTANTS,
   ...SNAPSHOT_MUTANTS,

@@ -1,0 +1,66 @@
+/** Bugs of what a replica keeps in memory for speed: the overlay over LevelDB, and hot ranges. */
+import { sim, test, type Mutant } from './mutant';
+
+const OVERLAY = test('store/engine/overlay/overlay');
+const file = 'store/engine/overlay/overlay-engine.ts';
+
+/** Each breaks one clause of S8. */
+export const OVERLAY_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'overlay: a flush leaves deferred writes in memory',
+    rule: 'S8',
+    patches: [
+      {
+        file,
+        old: `    await this.#drain();\n    await this.base.flush(onRoom);`,
+        new: `    await this.base.flush(onRoom);`,
+      },
+    ],
+    killers: [OVERLAY, sim()],
+  },
+  {
+    name: 'overlay: a synced or large batch overtakes deferred writes',
+    rule: 'S8',
+    patches: [
+      {
+        file,
+        old: `    await this.#drain();\n    await batch.write({ sync });`,
+        new: `    await batch.write({ sync });`,
+      },
+    ],
+    killers: [OVERLAY],
+  },
+  {
+    name: 'overlay: reads miss the layer that is being written',
+    rule: 'S8',
+    patches: [{ file, old: `    this.#draining = layer;\n`, new: '' }],
+    killers: [OVERLAY, sim()],
+  },
+];
+
+const HOT_RANGES = test('store/etcd/services/hot-ranges');
+const hotRanges = 'store/etcd/services/hot-ranges.ts';
+
+/** Each breaks one clause of S56. */
+export const HOT_RANGE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'hot range: it is served before its watch has caught up',
+    rule: 'S56',
+    patches: [
+      {
+        file: hotRanges,
+        old: `this.#store.openWatch(range, (validAt + 1) as Revision, sink)`,
+        new: `this.#store.openWatch(range, 0 as Revision, sink)`,
+      },
+    ],
+    killers: [HOT_RANGES],
+  },
+  {
+    name: 'hot range: a linearizable read is not confirmed',
+    rule: 'S56',
+    patches: [
+      { file: hotRanges, old: `      if (!serializable) await source.catchUp();\n`, new: '' },
+    ],
+    killers: [HOT_RANGES],
+  },
+];
