@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   checkFields,
+  FUNCTION,
+  isOptions,
   isRecord,
   oneOf,
   PORT,
@@ -70,14 +72,15 @@ export function encodeOptions(options: KeelsonOptions): string {
     manifests: {
       expected: 'an array of paths and objects',
       accepts: (value) =>
-        Array.isArray(value) && value.every((each) => STRING.accepts(each) || isRecord(each)),
+        Array.isArray(value) &&
+        value.every((each) => STRING.accepts(each) || each instanceof URL || isOptions(each)),
     },
     webhooks: {
       expected: 'a boolean or { host, port }',
       accepts: (value) => typeof value === 'boolean' || isRecord(value),
     },
     ...API_OPTION_RULES,
-    log: { expected: 'a function', accepts: (value) => typeof value === 'function' },
+    log: FUNCTION,
   });
   if (typeof options.webhooks === 'object') {
     checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });

@@ -1,6 +1,6 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../runtime/control/client';
-import { isRecord } from '../base/arguments/check-fields';
+import { checkFields, isRecord } from '../base/arguments/check-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
 import { controlApi } from './control/control-api';
@@ -89,8 +89,9 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
       checkRunning('reset');
       await thread.call('reset', id, snapshotId(snapshot));
     },
-    fork: async () => {
+    fork: async (options: object = {}) => {
       checkRunning('fork');
+      checkFields('fork', options, {});
       return launch(thread, { log, isFork: true }, (forkId) => thread.call('fork', forkId, id));
     },
     stop,

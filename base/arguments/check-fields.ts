@@ -89,7 +89,7 @@ export function checkFields<Options>(
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
   if (unknown !== undefined) {
-    const available = Object.keys(rules).join(', ');
+    const available = Object.keys(rules).join(', ') || 'none';
     throw new TypeError(`${caller}: unknown option "${unknown}". Available: ${available}.`);
   }
   for (const [name, rule] of Object.entries<Rule>(rules)) {

@@ -2,6 +2,14 @@
 import type { IncomingMessage } from 'node:http';
 import { request, type Agent } from 'node:https';
 import { Readable } from 'node:stream';
+import { types } from 'node:util';
+import {
+  checkFields,
+  isOptions,
+  SIGNAL,
+  STRING,
+  type Rule,
+} from '../../base/arguments/check-fields';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
 export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {
@@ -10,8 +18,38 @@ export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'sig
 
 const BODILESS_STATUSES = [204, 205, 304];
 
+const ANY: Rule = { expected: 'any value', accepts: () => true };
+/** The other options of the global `fetch`, which a wrapper may pass on. They have no effect. */
+const IGNORED_OPTIONS = [
+  'cache',
+  'credentials',
+  'dispatcher',
+  'duplex',
+  'integrity',
+  'keepalive',
+  'mode',
+  'priority',
+  'redirect',
+  'referrer',
+  'referrerPolicy',
+  'window',
+];
+const INIT_RULES: Record<keyof FetchInit, Rule> = {
+  method: STRING,
+  // `Headers` checks them.
+  headers: ANY,
+  body: {
+    expected: 'a string, bytes, a stream or a JSON value',
+    accepts: (value) =>
+      typeof value !== 'function' &&
+      ![types.isPromise, types.isMap, types.isSet].some((is) => is(value)),
+  },
+  signal: { ...SIGNAL, accepts: (value) => value === null || SIGNAL.accepts(value) },
+};
+
 /** Resolves with any response, and rejects if there is none. It follows no redirect. */
 export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Promise<Response> {
+  checkInit(init);
   const method = (init.method ?? 'GET').toUpperCase();
   const signal = init.signal ?? undefined;
   const body = await encodeBody(init.body ?? undefined);
@@ -39,6 +77,13 @@ export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Pro
     outgoing.on('error', reject);
     outgoing.end(body);
   });
+}
+
+function checkInit(init: FetchInit): void {
+  if (init instanceof Request) return;
+  const isUsed = ([name]: [string, unknown]): boolean => !IGNORED_OPTIONS.includes(name);
+  const used = isOptions(init) ? Object.fromEntries(Object.entries(init).filter(isUsed)) : init;
+  checkFields<FetchInit>('fetch', used, INIT_RULES);
 }
 
 async function encodeBody(body: FetchInit['body']): Promise<string | Buffer | undefined> {

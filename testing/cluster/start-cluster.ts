@@ -47,10 +47,15 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       await clients.close();
       control.close();
     }));
-  const action = (name: Parameters<ClusterHost['act']>[0]) => async (member: string) => {
-    checkRunning(name);
-    await thread.call('act', name, memberName(name, member));
-  };
+  const action =
+    (name: Parameters<ClusterHost['act']>[0]) => async (member: string, second?: unknown) => {
+      checkRunning(name);
+      // As a callback of `map`, it gets an index.
+      if (second !== undefined && typeof second !== 'number') {
+        throw new TypeError(`${name}: expected only one argument, a member's name`);
+      }
+      await thread.call('act', name, memberName(name, member));
+    };
   return {
     ...clients.add('keelson-admin', info.admin),
     ...controlApi(control, checkRunning, () => thread.call('ui')),
@@ -81,8 +86,12 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       const members = given.flat().map((member) => memberName('partition', member));
       await thread.call('partition', members);
     },
-    heal: async () => {
+    heal: async (given?: unknown) => {
       checkRunning('heal');
+      // Other arguments are ignored: as a hook, it gets the test runner's context.
+      if (typeof given === 'string' && [...info.replicas, ...info.apiservers].includes(given)) {
+        throw new TypeError('heal: it heals all members. For one, call restart() or resume().');
+      }
       await thread.call('heal');
     },
     stop,

@@ -47,7 +47,8 @@ t.test('a fault fires, is counted and logged, and a reset clears both', async (t
   await k.reset();
   t.same([await k.faults.list(), await k.requests()], [[], []]);
   await t.rejects(fault.fired(), /removed or reset/);
-  await t.rejects(k.faults.add({ action: 'hold', match: (() => true) as never }), /JSON data/);
+  const match = { name: (() => true) as never };
+  await t.rejects(k.faults.add({ action: 'hold', match }), /JSON data/);
 });
 
 t.test('resets reach requests and open watches, but not the control calls', async (t) => {
@@ -149,6 +150,30 @@ t.test('a filter that a query cannot carry is rejected', async (t) => {
     await t.rejects(k.watches(filter as never), TypeError);
   }
   await t.rejects(k.waitFor({ ...mapA, namespace: {} as never }, 'deleted'), /"namespace" must/);
+});
+
+t.test('an argument that would be ignored or misread is a TypeError', async (t) => {
+  const fault = await k.faults.add({ match: { resource: 'pods' }, action: 'error', code: 503 });
+  const cases = [
+    [() => k.fetch(MAPS, 'POST' as never), /expected an object of options/],
+    [() => k.fetch(MAPS, { method: 'POST', json: {} } as never), /unknown option "json"/],
+    [() => k.fetch(MAPS, { method: 'POST', body: Promise.resolve({}) }), /"body" must be/],
+    [() => k.requests(/pods/ as never), /expected an object of fields/],
+    [() => k.minimalRoles('dev', true as never), /expected an object of fields/],
+    [() => k.minimalRoles(['a', 'b'] as never), /"user" must be/],
+    [() => k.faults.add({ match: /pods/ as never, action: 'error', code: 503 }), /"match" must/],
+    [() => k.faults.clear(...([fault] as never as [])), /fault\.remove/],
+    [() => fault.waitUntilFired({ timeoutMs: 1 } as never), /"times" must be/],
+    [() => fault.held({ timeoutMs: '1s' as never }), /^held: "timeoutMs" must be/],
+    [() => k.fork(...([{ port: 1 }] as never as [])), /unknown option "port"/],
+    [() => k.ui(...([{ port: 1 }] as never as [])), /unknown option "port"/],
+    [() => startKeelson({ manifests: [Buffer.from('kind: Pod')] }), /"manifests" must be/],
+    [() => startKeelson(Promise.resolve({}) as never), /expected an object of options/],
+  ] as const;
+  for (const [call, message] of cases)
+    await t.rejects<unknown>(call, { name: 'TypeError', message });
+  t.equal((await k.faults.list()).length, 1);
+  t.equal((await k.fetch(MAPS, { redirect: 'manual', signal: null } as never)).status, 200);
 });
 
 t.test('a streaming route is not buffered for compression', { timeout: 20_000 }, async (t) => {

@@ -10,7 +10,7 @@ import type {
 } from '../../apiserver/control';
 import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
-import { isRecord } from '../../base/arguments/check-fields';
+import { checkArgument, checkFields, isRecord, STRING } from '../../base/arguments/check-fields';
 import { faultsOf, type Faults } from './faults';
 import { queryOf } from './query';
 import { waitForOn, type WaitFor } from './wait-for';
@@ -70,14 +70,17 @@ export function controlApi(
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
-    minimalRoles: async (user, options) =>
-      items('minimalRoles', 'rbac', queryOf('minimalRoles', { ...options, user })),
+    minimalRoles: async (user, options) => {
+      checkArgument('minimalRoles', 'user', user, STRING);
+      return items('minimalRoles', 'rbac', { ...queryOf('minimalRoles', options), user });
+    },
     history: async (object) => {
       if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
       return fetchHistory(clientFor('history'), { query: queryOf('history', object) });
     },
-    ui: async () => {
+    ui: async (options: object = {}) => {
       checkRunning('ui');
+      checkFields('ui', options, {});
       return startUi();
     },
   };

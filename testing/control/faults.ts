@@ -1,5 +1,6 @@
 /** `k.faults`: fault injection through the `/keelson/v1/faults` routes. */
 import type { FaultSpec, FaultStatus, HeldRequest } from '../../apiserver/control';
+import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
 import { waitQuery, type ClientFor, type WaitOptions } from './wait-for';
 
 /** A request that a `hold` fault is holding. */
@@ -37,15 +38,30 @@ interface FaultList {
   readonly items: FaultStatus[];
 }
 
+const COUNT: Rule = { expected: 'an integer', accepts: Number.isInteger };
+/** As JSON, a regular expression or a Map is `{}`, which matches every request. */
+const MATCH: Rule = {
+  expected: 'an object of fields to match',
+  accepts: (value) => value === undefined || isOptions(value),
+};
+
 /** Implements {@link Faults}. */
 export function faultsOf(clientFor: ClientFor): Faults {
   return {
     add: async (body) => {
+      checkArgument('faults.add', 'spec', body, { expected: 'an object', accepts: isOptions });
+      checkArgument('faults.add', 'match', body.match, MATCH);
       const { id } = await clientFor('faults.add').call<FaultStatus>('POST', 'faults', { body });
       return faultOf(clientFor, id);
     },
     list: async () => (await clientFor('faults.list').call<FaultList>('GET', 'faults')).items,
-    clear: async () => (await clientFor('faults.clear').call<FaultList>('DELETE', 'faults')).items,
+    clear: async (given?: unknown) => {
+      // Other arguments are ignored: as a hook, it gets the test runner's context.
+      if (typeof given === 'string' || (isRecord(given) && 'waitUntilFired' in given)) {
+        throw new TypeError('faults.clear: it removes all faults. For one, call fault.remove().');
+      }
+      return (await clientFor('faults.clear').call<FaultList>('DELETE', 'faults')).items;
+    },
   };
 }
 
@@ -63,10 +79,11 @@ function faultOf(clientFor: ClientFor, id: string): Fault {
     status: () => status('status'),
     fired: async () => (await status('fired')).fired,
     waitUntilFired: async (fired = 1, options) => {
-      await wait('waitUntilFired', { ...waitQuery(options), fired });
+      checkArgument('waitUntilFired', 'times', fired, COUNT);
+      await wait('waitUntilFired', { ...waitQuery('waitUntilFired', options), fired });
     },
     held: async (options) => {
-      const { held } = await wait('held', { ...waitQuery(options), held: 1 });
+      const { held } = await wait('held', { ...waitQuery('held', options), held: 1 });
       const request = held[0] as HeldRequest;
       return { ...request, release: () => release(request.id).then(() => undefined) };
     },

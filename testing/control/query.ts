@@ -1,6 +1,6 @@
 /** Turns a test's filter into query parameters. The server validates their names and values. */
 import type { Query } from '../../runtime/control/client';
-import { isRecord } from '../../base/arguments/check-fields';
+import { isOptions } from '../../base/arguments/check-fields';
 
 const SCALARS = ['string', 'number', 'boolean'];
 
@@ -9,7 +9,7 @@ const SCALARS = ['string', 'number', 'boolean'];
  * everything, and a regular expression nothing, so an assertion could pass by mistake.
  */
 export function queryOf(method: string, filter: unknown = {}): Query {
-  if (!isRecord(filter)) throw new TypeError(`${method}: expected an object of fields to match`);
+  if (!isOptions(filter)) throw new TypeError(`${method}: expected an object of fields to match`);
   for (const [name, value] of Object.entries(filter)) {
     if (value === undefined) continue;
     const values = [value].flat();

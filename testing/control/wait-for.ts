@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
-import { isRecord } from '../../base/arguments/check-fields';
+import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
 import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */
@@ -60,13 +60,9 @@ type State = Seen | Seen[] | undefined;
 const OBJECTS_SHOWN_MAX = 10;
 
 /** Validates the options, and returns them as query parameters. */
-export function waitQuery(options: WaitOptions = {}): { timeoutMs?: number } {
-  if (typeof options !== 'object') {
-    throw new TypeError('The options must be an object such as { timeoutMs: 1000 }.');
-  }
-  const unknown = Object.keys(options).find((name) => name !== 'timeoutMs');
-  if (unknown === undefined) return options;
-  throw new TypeError(`unknown option "${unknown}" (supported: timeoutMs)`);
+export function waitQuery(method: string, options: WaitOptions = {}): { timeoutMs?: number } {
+  checkFields(method, options, { timeoutMs: DURATION });
+  return options;
 }
 
 /** Implements {@link WaitFor}. */
@@ -82,7 +78,7 @@ async function waitFor(
   options?: WaitOptions,
 ): Promise<State> {
   const isMet = predicateOf(target, condition);
-  const query = queryOf('waitFor', { ...target, ...waitQuery(options) });
+  const query = queryOf('waitFor', { ...target, ...waitQuery('waitFor', options) });
   const objects = new Map<string, Seen>();
   let state: State;
   let hasRead = false;
@@ -113,7 +109,7 @@ async function waitFor(
 }
 
 function predicateOf(target: Target, condition: unknown): (state: State) => unknown {
-  if (!isRecord(target) || ('name' in target && typeof target.name !== 'string')) {
+  if (!isOptions(target) || ('name' in target && typeof target.name !== 'string')) {
     const example = "{ resource: 'configmaps', name: 'settings' }";
     throw new TypeError(`waitFor() needs a target such as ${example}, got ${inspect(target)}.`);
   }
