@@ -28,7 +28,8 @@ import {
   type Of,
 } from './proto';
 import type { ServedMember } from './served-member';
-import { lineOf, takeTurn } from './services/lock';
+import { queueRange } from '../lock';
+import { takeTurn } from './services/lock';
 
 t.test('reads and writes have etcd’s answers', async (t) => {
   const { caller } = await withEtcd(t);
@@ -309,7 +310,7 @@ t.test('who fails to wait for its turn is in nobody’s way (S47)', async (t) =>
   const wanted = { name: utf8('lock'), leaseId: NO_ID, signal: new AbortController().signal };
   await t.rejects(takeTurn(member, wanted), { code: 'STORE_TIMEOUT' });
   t.match(await store.get(utf8('lock/')), { revision: 3 }, 'it came and left');
-  t.equal((await store.count(lineOf(wanted.name))).count, 0);
+  t.equal((await store.count(queueRange(wanted.name))).count, 0);
 });
 
 t.test('who never came to stand in line does not renew its lease for ever', async (t) => {

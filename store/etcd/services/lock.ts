@@ -6,8 +6,6 @@ import { GrpcError } from '../grpc';
 import { toGrpcError } from '../refusals';
 import type { UserStore } from '../user-store';
 
-export { queueRange as lineOf } from '../../lock';
-
 /** What turns are taken in. */
 export interface TurnParts {
   readonly store: Pick<
