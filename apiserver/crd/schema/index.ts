@@ -1,5 +1,5 @@
 /** CustomResourceDefinitions and the objects they define, as pure functions (layer 1). */
-export { conformanceOf, withConformance } from './conformance';
+export { conformanceOf, withConformance } from './policy-conditions';
 export {
   deprecationWarningOf,
   hasCondition,
