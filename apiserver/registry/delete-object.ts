@@ -13,6 +13,7 @@ import {
 import type { Preconditions, StoredObject } from '../storage';
 import { admitDeletion } from './admit';
 import {
+  isDefinitionResource,
   isNamespaceResource,
   mayBeRemoved,
   namespaceFinalizers,
@@ -158,8 +159,11 @@ function checkPreconditions(
   { uid, resourceVersion }: Preconditions,
   current: StoredObject,
 ): void {
-  // K39: these conflicts name the Kind where all others name the resource.
-  const subject = { group: definition.group, resource: definition.kind };
+  // K39: these conflicts name the stored Kind, except for the two resources that Kubernetes
+  // deletes with code of their own.
+  const namesResource = isNamespaceResource(definition) || isDefinitionResource(definition);
+  const { group, storageGroup = group, kind, resource } = definition;
+  const subject = { group: storageGroup, resource: namesResource ? resource : kind };
   const storedUid = current.object.metadata.uid ?? '';
   if (uid !== undefined && uid !== storedUid) {
     throw uidConflict(subject, name, { precondition: uid, stored: storedUid });
