@@ -13,6 +13,8 @@ export interface ControlTarget {
   readonly url: string;
   readonly tls: Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
   readonly token?: string | undefined;
+  /** Sent with every request, to impersonate a user. */
+  readonly headers?: Readonly<Record<string, string[]>>;
   /** What to try if the server is unreachable, as a sentence. */
   readonly unreachableHint?: string | undefined;
 }
@@ -97,6 +99,7 @@ export class ControlClient {
       'content-type': 'application/json',
       'content-length': Buffer.byteLength(payload),
       'user-agent': 'keelson',
+      ...this.#target.headers,
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
     };
     return new Promise((resolve, reject) => {

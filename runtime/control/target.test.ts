@@ -1,4 +1,5 @@
 /** Finding a server and its credentials. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { findControlTarget } from './target';
@@ -14,7 +15,7 @@ contexts:
 - { name: cloud, context: { cluster: one, user: plugin } }
 users:
 - { name: admin, user: { token: secret } }
-- { name: plugin, user: { exec: { command: login } } }
+- { name: plugin, user: {} }
 `;
 
 t.test('a target comes from a data directory, a kubeconfig and a context', (t) => {
@@ -30,8 +31,94 @@ t.test('a target comes from a data directory, a kubeconfig and a context', (t) =
   const { url, tls, backendContexts } = find({ context: 'keelson-apiserver-1' });
   t.same([url, tls.ca, backendContexts], ['https://127.0.0.1:2', 'CA', []]);
   t.throws(() => find({ context: 'other' }), /has no context "other"/);
-  t.throws(() => find({ context: 'cloud' }), /no client certificate or token/);
+  t.throws(() => find({ context: 'cloud' }), /no client certificate, token or exec plugin/);
   t.throws(() => find({ dataDir: join(dataDir, 'none') }), /No cluster is running/);
   t.throws(() => find({ kubeconfig: join(dataDir, 'broken') }), /broken: line 2: [\w ]+$/);
+  t.end();
+});
+
+const withUser = (user: string, cluster = '') => `current-context: c
+contexts: [{ name: c, context: { cluster: c, user: u } }]
+clusters:
+- { name: c, cluster: { server: "https://127.0.0.1:1", ${cluster} } }
+users:
+- name: u
+  user: { ${user} }
+`;
+
+function finder(directory: string) {
+  return (text: string) => {
+    writeFileSync(join(directory, 'kubeconfig'), text);
+    return findControlTarget({ dataDir: directory });
+  };
+}
+
+t.test('a kubeconfig is read as client-go reads it', (t) => {
+  const find = finder(t.testdir({ token: 'from-file\n' }));
+  const plain = withUser('token: a');
+  for (const text of [
+    `${plain}---\n`,
+    `current-context: other\n${plain}`,
+    plain.replaceAll('\n', '\r'),
+    withUser('token: a, tokenFile: absent, password: "", as: null'),
+  ]) {
+    t.equal(find(text).token, 'a');
+  }
+  t.equal(find(withUser('token: a, tokenFile: token')).token, 'from-file');
+  t.equal(
+    find(withUser('token: a', 'insecure-skip-tls-verify: yes')).tls.rejectUnauthorized,
+    false,
+  );
+  const as = 'as: alice, as-uid: "1", as-groups: [a, b], as-user-extra: { x.io/scope: [c] }';
+  t.strictSame(find(withUser(`token: a, ${as}`)).headers, {
+    'impersonate-user': ['alice'],
+    'impersonate-uid': ['1'],
+    'impersonate-group': ['a', 'b'],
+    'impersonate-extra-x.io%2Fscope': ['c'],
+  });
+  t.end();
+});
+
+t.test('a field that cannot be honoured is rejected by name', (t) => {
+  const find = finder(t.testdir());
+  const cases: [string, RegExp][] = [
+    ['token: a, as: no', /users\[0\]\.user\.as must be a string/],
+    ['token: a, as-groups: [g]', /as is required with/],
+    ['token: a, as: b, as-groups: g', /as-groups must be a list/],
+    ['token: a, username: b', /username is not supported/],
+    ['token: a, auth-provider: { name: oidc }', /auth-provider is not supported/],
+    ['client-certificate-data: DATA+OMITTED', /client-certificate-data is redacted.*--raw/],
+    ['client-certificate-data: Q0E=', /client-key or client-key-data is required/],
+  ];
+  for (const [user, message] of cases) t.throws(() => find(withUser(user)), message);
+  t.throws(() => find(withUser('token: a', 'proxy-url: "http://a.test"')), /proxy-url is not/);
+  t.throws(() => find(`${withUser('token: a')}- name: u\n`), /more than one user "u"/);
+  t.end();
+});
+
+t.test('an exec plugin provides the credentials', (t) => {
+  const directory = t.testdir();
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const script = `#!${process.execPath}
+    const info = JSON.parse(process.env.KUBERNETES_EXEC_INFO);
+    if (process.argv[2] === 'fail') process.exit(3);
+    const token = [process.argv[2], process.env.WHO, info.spec.cluster.server, process.pid].join();
+    console.log(JSON.stringify({ ...info, status: process.argv[2] === 'empty' ? {} : { token } }));`;
+  writeFileSync(join(directory, 'login'), script, { mode: 0o755 });
+  const find = (fields: object, user = '') => {
+    const exec = {
+      ...{ apiVersion, command: './login', interactiveMode: 'Never', provideClusterInfo: true },
+      ...{ env: [{ name: 'WHO', value: 'alice' }], ...fields },
+    };
+    return finder(directory)(withUser(`exec: ${JSON.stringify(exec)}, ${user}`));
+  };
+  const { token } = find({ args: ['ok'] });
+  t.match(token, /^ok,alice,https:\/\/127.0.0.1:1,/);
+  t.equal(find({ args: ['ok'] }).token, token, 'it does not run again at once');
+  t.equal(find({ args: ['fail'] }, 'token: own').token, 'own');
+  t.throws(() => find({ args: ['fail'] }), /login failed: it exited with 3/);
+  t.throws(() => find({ args: ['empty'] }), /returned no token/);
+  t.throws(() => find({ command: './absent', installHint: 'Get it.' }), /not installed\. Get it\./);
+  t.throws(() => find({ interactiveMode: null }), /interactiveMode must be/);
   t.end();
 });

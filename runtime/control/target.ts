@@ -1,15 +1,13 @@
 /** Finds an API server and its credentials from a data directory or a kubeconfig. */
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { parseDocument } from 'yaml';
-import { isTrueAt, objectAt, objectsAt, textAt } from '../../apiserver/machinery/fields';
-import type { Json, JsonObject } from '../../apiserver/machinery/object';
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { trustAnchors } from '../../base/tls';
 import { loadConfigFile } from '../apiserver/config-file';
 import { readUpFile } from '../cluster/up-file';
 import { dataPaths } from '../data-dir/data-directory';
 import type { ControlTarget } from './client';
+import { connectionOf } from './kubeconfig/connection';
+import { parseSection, type Section } from './kubeconfig/section';
 
 /** Selects a server. `$KUBECONFIG` is ignored on purpose: it may point at production. */
 export interface TargetOptions {
@@ -30,17 +28,9 @@ export interface FoundTarget extends ControlTarget {
 export function findControlTarget(options: TargetOptions): FoundTarget {
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {
-    const config = parseKubeconfig(text);
-    return targetOf(config, options.context ?? textAt(config, 'current-context'), dirname(file));
+    const config = parseSection(text);
+    return targetOf(config, options.context ?? config.text('current-context'), dirname(file));
   });
-}
-
-function parseKubeconfig(text: string): Json {
-  // A pretty error would quote the line, which may hold a private key.
-  const document = parseDocument(text, { prettyErrors: false, merge: true });
-  const [error] = document.errors;
-  if (error === undefined) return document.toJS() as Json;
-  throw new Error(`line ${text.slice(0, error.pos[0]).split('\n').length}: ${error.message}`);
 }
 
 function kubeconfigOf(dataDir: string): string {
@@ -52,53 +42,37 @@ function kubeconfigOf(dataDir: string): string {
   );
 }
 
-function targetOf(config: Json, contextName: string, directory: string): FoundTarget {
+function targetOf(config: Section, contextName: string, directory: string): FoundTarget {
   if (contextName === '') throw new Error('it has no current-context; set --context');
   const context = namedEntry(config, 'context', contextName);
-  const cluster = namedEntry(config, 'cluster', textAt(context, 'cluster'));
-  const user = namedEntry(config, 'user', textAt(context, 'user'));
-  const url = textAt(cluster, 'server');
-  if (!url.startsWith('https://') || !URL.canParse(url)) {
-    throw new Error(`server "${url}" is not an https URL`);
-  }
-  const content = (entry: JsonObject, field: string): string | undefined => {
-    const inline = textAt(entry, `${field}-data`);
-    if (inline !== '') return Buffer.from(inline, 'base64').toString();
-    const path = textAt(entry, field);
-    return path === '' ? undefined : readFileSync(resolve(directory, path), 'utf8');
+  const cluster = namedEntry(config, 'cluster', context.text('cluster'));
+  const user = namedEntry(config, 'user', context.text('user'));
+  const backendContexts = config
+    .sections('contexts')
+    .map((each) => each.text('name'))
+    .filter((name) => name.startsWith(`${context.text('cluster')}-apiserver-`));
+  return {
+    ...connectionOf({ cluster, user, directory }),
+    unreachableHint: otherContextsHint(config, contextName, context.text('user')),
+    context: contextName,
+    backendContexts,
   };
-  const servername = textAt(cluster, 'tls-server-name');
-  const authority = content(cluster, 'certificate-authority');
-  const tls = {
-    ca: authority === undefined ? undefined : trustAnchors(authority, Date.now()),
-    cert: content(user, 'client-certificate'),
-    key: content(user, 'client-key'),
-    rejectUnauthorized: !isTrueAt(cluster, 'insecure-skip-tls-verify'),
-    ...(servername === '' ? {} : { servername }),
-  };
-  const token = textAt(user, 'token') || content(user, 'tokenFile')?.trim();
-  if (tls.cert === undefined && token === undefined) {
-    throw new Error(`the user of context "${contextName}" has no client certificate or token`);
-  }
-  const backendContexts = objectsAt(config, 'contexts')
-    .map((each) => textAt(each, 'name'))
-    .filter((name) => name.startsWith(`${textAt(context, 'cluster')}-apiserver-`));
-  const unreachableHint = otherContextsHint(config, contextName, textAt(context, 'user'));
-  return { url, tls, token, unreachableHint, context: contextName, backendContexts };
 }
 
 /** A cluster with several API servers has a context for each, all with the same user. */
-function otherContextsHint(config: Json, current: string, user: string): string | undefined {
-  const others = objectsAt(config, 'contexts')
-    .filter((each) => textAt(objectAt(each, 'context'), 'user') === user)
-    .map((each) => textAt(each, 'name'))
+function otherContextsHint(config: Section, current: string, user: string): string | undefined {
+  const others = config
+    .sections('contexts')
+    .filter((each) => each.section('context').text('user') === user)
+    .map((each) => each.text('name'))
     .filter((name) => name !== current);
   if (others.length === 0) return undefined;
   return `To use another API server, set --context to one of: ${others.join(', ')}.`;
 }
 
-function namedEntry(config: Json, kind: string, name: string): JsonObject {
-  const entry = objectsAt(config, `${kind}s`).find((each) => each['name'] === name);
+function namedEntry(config: Section, kind: string, name: string): Section {
+  const [entry, second] = config.sections(`${kind}s`).filter((each) => each.text('name') === name);
   if (entry === undefined) throw new Error(`it has no ${kind} "${name}"`);
-  return objectAt(entry, kind);
+  if (second !== undefined) throw new Error(`it has more than one ${kind} "${name}"`);
+  return entry.section(kind);
 }
