@@ -1,15 +1,14 @@
 /**
  * `npm run diff:etcd`: random operations to a keelson store and to a real etcd, every answer
- * compared. `--operations=N` (100,000), `--seed=S`, `--etcd=PATH`, `--face=wire` for keelson's own
- * wire in place of gRPC; `--from=N` goes on behind the first N, a multiple of 5,000. A difference
- * is printed with a short list of steps that leads to it; `--replay=FILE` takes such a list again.
- * `--face=follower` sends them to a follower of three replicas. Every run first calls each method
- * of the API through a follower of each cluster.
+ * compared. A difference is printed with a short list of steps that leads to it.
+ * Every run first calls each method of the API through a follower of each cluster.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Command, Option } from 'commander';
 import { installNativeCrc32 } from '../../base/node';
+import { integerFrom } from '../harness/number-flags';
 import { etcdVersion, whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
 import { describe, runRound, runSteps } from './run';
@@ -17,25 +16,50 @@ import type { Step } from './step';
 
 const FAILURES = join(process.cwd(), 'cluster-test', 'failures');
 
+interface Flags {
+  readonly etcd: string;
+  readonly seed: string;
+  readonly face: 'grpc' | 'wire' | 'follower';
+  readonly operations: number;
+  readonly from: number;
+  readonly replay?: string;
+}
+
+function readFlags(): Flags {
+  const count = integerFrom(0);
+  return new Command('npm run diff:etcd --')
+    .description('Send the same random operations to keelson and etcd, and compare the responses.')
+    .option('--operations <n>', 'number of operations', count, 100_000)
+    .addOption(
+      new Option('--seed <seed>', 'seed of the operations').default(
+        String(randomInt(1e9)),
+        'random',
+      ),
+    )
+    .option('--from <n>', 'skip this many operations, a multiple of 5000', count, 0)
+    .option('--replay <file>', 'run the steps that a failure has saved')
+    .option('--etcd <path>', 'the etcd program', 'etcd')
+    .addOption(
+      new Option(
+        '--face <protocol>',
+        'wire is the native protocol; follower is gRPC to a follower of three',
+      )
+        .choices(['grpc', 'wire', 'follower'])
+        .default('grpc'),
+    )
+    .parse()
+    .opts<Flags>();
+}
+
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 async function main(): Promise<boolean> {
   installNativeCrc32();
-  const given = new Map(
-    process.argv.slice(2).map((each): [string, string] => {
-      const [name = '', value = ''] = each.replace(/^--/, '').split('=');
-      return [name, value];
-    }),
-  );
-  const etcd = given.get('etcd') ?? 'etcd';
-  const seed = given.get('seed') ?? String(randomInt(1e9));
-  const face = (['wire', 'follower'] as const).find((each) => each === given.get('face')) ?? 'grpc';
-  const operations = Number(given.get('operations') ?? 100_000);
+  const { etcd, seed, face, operations, from, replay } = readFlags();
   const reason = whyUnusable(etcd);
   if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);
-  const replay = given.get('replay');
   if (replay !== undefined) {
     const steps = JSON.parse(readFileSync(replay, 'utf8')) as readonly Step[];
     const { failure } = await runRound({ etcd, seed, face }, steps);
@@ -51,7 +75,7 @@ async function main(): Promise<boolean> {
     seed,
     face,
     operations,
-    from: Number(given.get('from') ?? 0),
+    from,
     onProgress: (done) => say(`${done} operations without an unexplained difference`),
   });
   for (const [outcome, count] of [...outcomes].sort())

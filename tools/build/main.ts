@@ -6,7 +6,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { Command } from 'commander';
 import { bundleCommand } from './bundle';
 import { compileSources } from './compile';
 import { bundlePageIfChanged } from './page';
@@ -14,7 +14,11 @@ import { generateProtobufIfChanged } from './protobuf';
 import { listSources } from './sources';
 import { importedFiles, runIfChanged } from './steps';
 
-const { values } = parseArgs({ options: { 'no-declarations': { type: 'boolean' } } });
+const { declarations } = new Command('npm run build --')
+  .description('Rebuild what has changed into dist/.')
+  .option('--no-declarations', 'skip the .d.ts files')
+  .parse()
+  .opts<{ declarations: boolean }>();
 process.chdir(join(__dirname, '..', '..'));
 
 function runNode(...args: readonly string[]): void {
@@ -37,7 +41,7 @@ runIfChanged('image', imageInputs, () => runNode('dist/tools/generate-image/main
 
 runIfChanged('bundle', productSources, bundleCommand);
 bundlePageIfChanged();
-if (values['no-declarations'] !== true) {
+if (declarations) {
   runIfChanged('declarations', [...productSources, 'tsconfig.build.json'], () =>
     runNode(require.resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json'),
   );
