@@ -79,28 +79,34 @@ export class SpaceKeeper {
   }
 
   async #look(): Promise<void> {
-    const { memberId, state, alarms, quotaBytes } = this.#options;
+    const { memberId, state, clock, alarms, quotaBytes } = this.#options;
+    const alarm = { kind: 'noSpace', memberId } as const;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const limit = isUp ? quotaBytes * ROOM : quotaBytes;
     let bytes = await state.sizeBytes();
     this.#bytesAfterReclaim = Math.min(this.#bytesAfterReclaim ?? bytes, bytes);
-    const pass = this.#duePass(bytes, bytes > limit);
+    const isOver = bytes > limit;
+    const pass = this.#duePass(bytes, { isOver, isUp });
     if (pass !== undefined) {
+      // A short pass can make the alarm unnecessary. During a long one the state must not grow.
+      if (isOver) this.#cancel = clock.after(INTERVAL_MS, () => alarms.set(alarm, true));
       await this.#run(pass);
+      this.#cancel?.();
       bytes = await state.sizeBytes();
       this.#bytesAfterReclaim = bytes;
     }
     if (this.#isStopped) return;
     if (isUp && bytes <= limit) mark('quota raised and cleared');
-    alarms.set({ kind: 'noSpace', memberId }, bytes > limit);
+    alarms.set(alarm, bytes > limit);
   }
 
-  #duePass(bytes: number, isOver: boolean): Pass | undefined {
+  #duePass(bytes: number, { isOver, isUp }: { isOver: boolean; isUp: boolean }): Pass | undefined {
     const { state, clock } = this.#options;
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
     const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * (this.#bytesAfterReclaim ?? 0));
     if (isCompacted && (isOver || bytes >= worthBytes)) return 'reclaim';
-    return isOver && clock.monotonicMs() >= this.#rewriteAtMs ? 'rewrite' : undefined;
+    if (!isOver || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
+    return isUp ? 'rewrite' : 'reclaim';
   }
 
   async #run(pass: Pass): Promise<void> {

@@ -85,6 +85,18 @@ t.test(
   },
 );
 
+t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
+  const cluster = new SimReplicas('slow reclaim', 1, { quotaBytes: 10_000 });
+  const { simulator } = cluster;
+  await cluster.startAll();
+  await simulator.runFor(70_000);
+  cluster.members[0]!.engines.current.reclaim = () => new Promise(() => undefined);
+  const put = cluster.client().kv.optimisticPut(utf8('k'), new Uint8Array(20_000), 0 as Revision);
+  await simulator.runUntilSettled(put);
+  await simulator.runFor(2_200);
+  t.match((await cluster.statuses())[0]?.alarms, [{ kind: 'noSpace' }]);
+});
+
 t.test('history of a number of revisions is kept if it is asked for', async (t) => {
   const cluster = new SimReplicas('by revisions', 3, { historyKeptRevisions: 5 });
   const { simulator } = cluster;
