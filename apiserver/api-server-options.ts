@@ -91,9 +91,10 @@ export interface ApiServerOptions {
   readonly encryption?: Encryption;
   /**
    * Built-in objects that cannot be decoded fail `/readyz` (K81). With `reject` they also fail
-   * `start`; with `allow` only the requests that read them.
+   * `start`; with `allow` only the requests that read them. `report` is `reject` for those that
+   * the encryption configuration cannot read, and `allow` for the others.
    */
-  readonly undecodable?: 'reject' | 'allow' | undefined;
+  readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
   /** Where requests are written down, and which. */
   readonly auditLog?: AuditLog;
 }

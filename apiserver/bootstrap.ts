@@ -16,7 +16,7 @@ import {
   type KeptObject,
   type ResourceDefinition,
 } from './registry';
-import { isDecodeFailure } from './storage';
+import { isTolerated } from './undecodable';
 
 /** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
 export type BootstrapStep = 'defaults' | 'keptObjects';
@@ -25,8 +25,8 @@ export type BootstrapStep = 'defaults' | 'keptObjects';
 export interface BootstrapParts {
   /** All by default. */
   readonly steps?: readonly BootstrapStep[] | undefined;
-  /** With `allow`, defaults that depend on an undecodable object are skipped. */
-  readonly undecodable?: 'reject' | 'allow' | undefined;
+  /** Defaults that depend on an undecodable object are skipped if this tolerates it. */
+  readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
   readonly loopback: Loopback;
   readonly keptObjects: readonly KeptObject[];
   /** All that is built in. */
@@ -91,8 +91,7 @@ async function unlessUndecodable(parts: BootstrapParts, step: Promise<void>): Pr
   try {
     await step;
   } catch (error) {
-    const isUndecodable = isApiError(error) && isDecodeFailure(error.message);
-    if (!isUndecodable || parts.undecodable !== 'allow') throw error;
+    if (!isApiError(error) || !isTolerated(error.message, parts.undecodable)) throw error;
   }
 }
 

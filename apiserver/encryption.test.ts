@@ -3,6 +3,7 @@ import { createDecipheriv } from 'node:crypto';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { ciphers } from '../base/node';
+import { nullLogger } from '../base/ports/logger';
 import { Encryption, parseEncryptionConfig } from './storage';
 import { startTestApi, TestApi } from './testing/test-api';
 
@@ -259,3 +260,58 @@ t.test('a configuration that is wrong is refused by field, without its secrets',
 function escaped(text: string): string {
   return text.replace(/[[\](){}.*+?^$|\\]/g, '\\$&');
 }
+
+t.test('a value that is no object is reported, and a missing key is fatal (K81)', async (t) => {
+  const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
+  const { kv, clock } = await startTestApi(t, { encryption });
+  const keys = ['/registry/namespaces/kube-public', '/registry/secrets/default/a b'];
+  await kv.commit(keys.map((key) => ({ key: utf8(key), value: utf8('garbage') })));
+  const open = (options = {}) => {
+    const warnings: unknown[] = [];
+    const logger = { ...nullLogger, warn: (_: string, fields: unknown) => warnings.push(fields) };
+    const api = new TestApi({ undecodable: 'report', logger, ...options }, clock, kv);
+    t.teardown(() => api.close());
+    return { api, warnings };
+  };
+  const { api, warnings } = open({ encryption });
+  await api.server.start();
+  t.equal((await api.get(SECRETS)).status, 500);
+  t.equal((await api.get('/api/v1/namespaces/kube-system/secrets')).status, 200);
+  const commands = warnings.flatMap((fields) => (fields as { remove?: string }).remove ?? []);
+  t.match(commands.sort(), [`keelson kv delete '${keys[1]}' `, `keelson kv delete ${keys[0]} `]);
+  t.equal(commands.length, 2, 'each once');
+  t.match(await api.get('/readyz?verbose'), { status: 200, text: '[!]stored-objects warning' });
+  t.match(await api.get('/readyz/stored-objects'), { status: 500, text: keys[1] });
+  t.match((await api.get('/metrics')).text, /^keelson_undecodable_objects 2$/m);
+  await open({ encryption, withoutCache: true }).api.server.start();
+
+  t.equal((await api.post(SECRETS, { metadata: { name: 'sealed' } })).status, 201);
+  await t.rejects(open().api.server.start(), /\(secrets: 1\), such as \S+sealed/);
+  const isStatus = (path: string, status: number) =>
+    api.until(async () => (await api.get(path)).status === status);
+  await kv.commit([{ key: utf8('/registry/secrets/default/z'), value: utf8('k8s:enc:other') }]);
+  await isStatus('/readyz', 500);
+  for (const key of [...keys, '/registry/secrets/default/z']) {
+    await kv.optimisticDelete(utf8(key), (await kv.get(utf8(key))).keyValue!.modRevision);
+  }
+  await isStatus('/readyz/stored-objects', 200);
+});
+
+t.test('a stored field that is dropped on read is logged once', async (t) => {
+  const warnings: unknown[] = [];
+  const logger = { ...nullLogger, warn: (_: string, fields: unknown) => warnings.push(fields) };
+  const api = await startTestApi(t, { logger, withoutCache: true });
+  const pod = (name: string, container: object) => {
+    const spec = { hostNetwork: false, containers: [{ name: 'c', args: [], ...container }] };
+    const metadata = { name, namespace: 'default' };
+    const value = utf8(JSON.stringify({ kind: 'Pod', apiVersion: 'v1', metadata, spec }));
+    return { key: utf8(`/registry/pods/default/${name}`), value };
+  };
+  await api.kv.commit([
+    pod('respelled', { resources: { limits: { cpu: '0.5', memory: '0Mi' } } }),
+    pod('invalid', { tty: 'yes', resources: { limits: { memory: '1GB' } } }),
+  ]);
+  for (let i = 0; i < 2; i++) t.equal((await api.get('/api/v1/pods')).json.items.length, 2);
+  const fields = 'spec.containers[0].tty, spec.containers[0].resources.limits.memory';
+  t.same(warnings, [{ key: '/registry/pods/default/invalid', fields }]);
+});

@@ -6,7 +6,7 @@ import type { ApiServerOptions } from './api-server-options';
 import type { HealthCheck } from './http';
 import type { Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
-import { isDecodeFailure } from './storage';
+import { isTolerated, undecodableWarning } from './undecodable';
 
 /** What is asked. */
 export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
@@ -34,6 +34,13 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
       name: 'informer-sync',
       paths: ['readyz'],
       check: () => Promise.resolve(cacheProblem(parts)),
+    },
+    // Every server has the same objects: failing their probes would take the whole API down.
+    {
+      name: 'stored-objects',
+      paths: ['healthz', 'readyz'],
+      isWarning: true,
+      check: () => Promise.resolve(undecodableWarning(parts.storages)),
     },
     {
       name: 'poststarthook/bootstrap',
@@ -65,13 +72,12 @@ export async function storeProblem({
   return problem;
 }
 
-/** K21, K81: every cache is filled and every key of it could be decoded. */
+/** K21, K81: every cache is filled and holds no undecodable value that is not tolerated. */
 function cacheProblem({ storages, undecodable }: HealthParts): string | undefined {
   for (const storage of storages.all()) {
     if (!storage.isReady()) return `the cache of ${storage.resource.resource} is not ready`;
     const problem = storage.problem();
-    if (problem === undefined) continue;
-    if (undecodable !== 'allow' || !isDecodeFailure(problem)) return problem;
+    if (problem !== undefined && !isTolerated(problem, undecodable)) return problem;
   }
   return undefined;
 }

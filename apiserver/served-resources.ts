@@ -8,7 +8,7 @@ import type { Random } from '../base/ports/random';
 import type { Kv } from '../store/index';
 import type { AdmissionChain } from './admission';
 import { MergeTypes, type MergeType } from './apply';
-import { Cacher, type CacherLimits } from './cacher';
+import { Cacher, type CacherLimits, type DecodeFailure } from './cacher';
 import { conversionCache, ConvertingStorage, type ConversionCache } from './conversion';
 import { DEFAULT_PRINTER, type ServedResource } from './http';
 import type { RoutedResource } from './http';
@@ -31,6 +31,7 @@ import type { BuiltinTypes } from './schema';
 import {
   KvStorage,
   ObjectLeases,
+  ReadWarnings,
   type Encryption,
   type SelectableField,
   type Storage,
@@ -57,7 +58,10 @@ type StoredDefinition = Pick<
 
 /** All storages of one API server. */
 export class Storages {
-  readonly #options: StoragesOptions & { readonly leases: ObjectLeases };
+  readonly #options: StoragesOptions & {
+    readonly leases: ObjectLeases;
+    readonly warnings: ReadWarnings;
+  };
   readonly #bySegment = new Map<string, Storage>();
   readonly #byName = new Map<string, Storage>();
   readonly #cachers: Cacher[] = [];
@@ -68,7 +72,8 @@ export class Storages {
 
   constructor(definitions: readonly ResourceDefinition[], options: StoragesOptions) {
     const leases = new ObjectLeases({ kv: options.kv, clock: options.clock });
-    this.#options = { ...options, leases };
+    this.#options = { ...options, leases, warnings: new ReadWarnings(options.logger) };
+    options.metrics.undecodable.onExpose((gauge) => gauge.set([], this.undecodable().length));
     this.nodePorts = new KvStorage({
       ...options,
       leases,
@@ -110,6 +115,11 @@ export class Storages {
     return caches.filter((cache) => cache.isReady());
   }
 
+  /** The values in those caches that cannot be decoded (K81). */
+  undecodable(): readonly DecodeFailure[] {
+    return this.readyCaches().flatMap((cache) => cache.undecodable());
+  }
+
   /** Resolves when every cache is filled; rejects if they are stopped before. */
   async whenReady(): Promise<void> {
     await Promise.all(this.all().map((storage) => storage.whenReady()));
@@ -147,7 +157,7 @@ export class Storages {
   uncached(definition: StoredDefinition, selectable: readonly SelectableField[]): KvStorage {
     const { resource, kind, isNamespaced, keySegment } = definition;
     const group = definition.storageGroup ?? definition.group;
-    const { kv, clock, keyPrefix, metrics, leases, encryption } = this.#options;
+    const { kv, clock, keyPrefix, metrics, leases, warnings, encryption } = this.#options;
     const transformer = encryption?.transformerOf({ group, resource });
     return new KvStorage({
       kv,
@@ -160,6 +170,7 @@ export class Storages {
       selectable,
       leases,
       metrics,
+      warnings,
       format: definition.builtin?.format,
       ...(transformer === undefined ? {} : { transformer }),
     });

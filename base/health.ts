@@ -20,6 +20,8 @@ export interface HealthQuestion {
 export interface HealthFinding {
   readonly name: string;
   readonly problem: string | undefined;
+  /** The problem is listed, but fails only a request for this one check. */
+  readonly isWarning?: boolean;
 }
 
 /** An answer in plain text. */
@@ -41,15 +43,20 @@ export function healthAnswer(
   question: HealthQuestion,
   findings: readonly HealthFinding[],
 ): HealthAnswer | undefined {
-  const failed = findings.find(({ problem }) => problem !== undefined);
+  const failed = findings.find(
+    ({ problem, isWarning = false }) =>
+      problem !== undefined && (!isWarning || question.name !== undefined),
+  );
   if (question.name !== undefined) {
     if (findings.length === 0) return undefined;
     if (failed === undefined) return { status: 200, text: 'ok' };
     return { status: 500, text: `internal server error: ${failed.problem}\n` };
   }
   if (failed === undefined && !question.isVerbose) return { status: 200, text: 'ok' };
-  const lines = findings.map(({ name, problem }) => {
+  const lines = findings.map(({ name, problem, isWarning = false }) => {
     // The reason may name keys or addresses, and anybody may ask.
+    if (problem !== undefined && isWarning)
+      return `[!]${name} warning: see /${question.path}/${name}`;
     if (problem !== undefined) return `[-]${name} failed: reason withheld`;
     return question.excluded.has(name) ? `[+]${name} excluded: ok` : `[+]${name} ok`;
   });

@@ -9,6 +9,7 @@ import type { KeyValue, Revision, WatchEvent as KvEvent } from '../../store/inde
 import { isApiError, type ApiError } from '../machinery/status';
 import {
   decodePair,
+  isDecryptFailure,
   isInScope,
   SharedParts,
   type EncodedObject,
@@ -38,6 +39,8 @@ interface Undecodable {
 export interface DecodeFailure {
   readonly key: string;
   readonly reason: string;
+  /** Whether the encryption configuration is what cannot read it. */
+  readonly needsKey: boolean;
 }
 
 /** What became of a batch: changes for the watchers, and values that could not be decoded. */
@@ -85,16 +88,21 @@ export class WatchCache {
     return this.#history;
   }
 
-  /** What cannot be decoded, for the server's health (K81). */
+  /** What cannot be decoded, for the server's health (K81). A missing key comes first. */
   problem(): string | undefined {
-    for (const { error } of this.#undecodable.values()) return error.message;
-    return undefined;
+    let first: string | undefined;
+    for (const { error } of this.#undecodable.values()) {
+      if (isDecryptFailure(error.message)) return error.message;
+      first ??= error.message;
+    }
+    return first;
   }
 
   undecodable(): readonly DecodeFailure[] {
     return [...this.#undecodable].map(([path, { error }]) => ({
       key: this.#resource.keys.nameOf(path),
       reason: (error.cause instanceof Error ? error.cause : error).message,
+      needsKey: isDecryptFailure(error.message),
     }));
   }
 

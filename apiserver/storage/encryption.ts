@@ -9,10 +9,10 @@
  * Keys change while the server runs: a value under an old one is read as before, and the next
  * update of its object stores it under the new one.
  */
-import { concatBytes } from '../../base/encoding/bytes';
+import { concatBytes, utf8 } from '../../base/encoding/bytes';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 import type { CipherName, EncryptedForm, EncryptionRule, StoredForm } from './encryption-config';
-import { UndecodableValue } from './value-format';
+import { UndecodableValue, UndecryptableValue } from './value-format';
 import {
   isEncrypted,
   plainValues,
@@ -20,6 +20,9 @@ import {
   type ReadValue,
   type ValueTransformer,
 } from './value-transformer';
+
+/** How a value begins that another configuration could read: encrypted, protobuf or JSON. */
+const OBJECT_PREFIXES = ['k8s', '{'].map((prefix) => utf8(prefix));
 
 /** With what a text is sealed. */
 export interface SealKey {
@@ -82,7 +85,10 @@ export class Encryption {
       const value = this.#openAs(form, key, stored);
       if (value !== undefined) return { value, isStale: i > 0 };
     }
-    throw new UndecodableValue('No configured encryption provider can read the stored value');
+    if (!OBJECT_PREFIXES.some((prefix) => startsWith(stored, prefix))) {
+      throw new UndecodableValue('The stored value is neither encrypted nor an object');
+    }
+    throw new UndecryptableValue('No configured encryption provider can read the stored value');
   }
 
   #openAs(form: StoredForm, key: Uint8Array, stored: Uint8Array): Uint8Array | undefined {

@@ -14,7 +14,13 @@ export { translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { Encryption, type Sealer, type SealKey } from './encryption';
 export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';
-export { decodePair, isDecodeFailure, type KvResource, type KvStorageOptions } from './kv-resource';
+export {
+  decodePair,
+  isDecodeFailure,
+  isDecryptFailure,
+  type KvResource,
+  type KvStorageOptions,
+} from './kv-resource';
 export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
 export {
@@ -34,6 +40,7 @@ export {
 } from './object-key';
 export { ObjectLeases, type ObjectLeaseLimits } from './object-lease';
 export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
+export { ReadWarnings } from './read-warnings';
 export { SharedParts } from './shared-bytes';
 export { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';

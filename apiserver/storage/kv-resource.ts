@@ -8,8 +8,14 @@ import type { StorageMetrics } from './metrics';
 import { decodeStored, type Decoded } from './object-codec';
 import { ObjectKeys } from './object-key';
 import type { ObjectLeases } from './object-lease';
+import type { ReadWarnings } from './read-warnings';
 import type { SharedParts } from './shared-bytes';
-import { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
+import {
+  UndecodableValue,
+  UndecryptableValue,
+  untypedFormat,
+  type ValueFormat,
+} from './value-format';
 import { plainValues, type ValueTransformer } from './value-transformer';
 
 /** A resource as storage needs to know it. */
@@ -29,6 +35,7 @@ export interface KvStorageOptions {
   /** For writes with a time to live; one for all resources of an API server. */
   readonly leases: ObjectLeases;
   readonly metrics?: StorageMetrics;
+  readonly warnings?: ReadWarnings;
   /** How values lie in the store; as they are unless said otherwise. */
   readonly transformer?: ValueTransformer;
   /** Set for built-in resources. */
@@ -50,16 +57,25 @@ export function kvResource(options: KvStorageOptions): KvResource {
 }
 
 const UNDECODABLE = 'unable to decode the stored value of key';
+const UNDECRYPTABLE = ' with the current encryption configuration';
 
 /** Whether a message is that of {@link corruptValue}, which is all that a response keeps of it. */
 export function isDecodeFailure(message: string): boolean {
   return message.includes(UNDECODABLE);
 }
 
+/** Whether it is also one that another encryption configuration may fix. */
+export function isDecryptFailure(message: string): boolean {
+  return isDecodeFailure(message) && message.endsWith(UNDECRYPTABLE);
+}
+
 /** The 500 of an undecodable value, naming its key (K81). */
 export function corruptValue(resource: KvResource, path: string, cause: unknown): ApiError {
   const message = `${UNDECODABLE} ${resource.keys.nameOf(path)}`;
-  return internalError(message, cause);
+  return internalError(
+    cause instanceof UndecryptableValue ? message + UNDECRYPTABLE : message,
+    cause,
+  );
 }
 
 /** Decodes a pair of this resource; K81's 500 if that is impossible. `shared`: it will be kept. */
@@ -67,13 +83,20 @@ export function decodePair(resource: KvResource, pair: KeyValue, shared?: Shared
   const path = resource.keys.pathOf(pair.key);
   try {
     const { value, isStale } = resource.transformer.fromStore(pair.key, pair.value);
-    return decodeStored(path, value, pair.modRevision, {
+    const decoded = decodeStored(path, value, pair.modRevision, {
       isStale,
       shared,
       format: resource.format,
     });
+    if (decoded.droppedFields !== undefined && decoded.droppedFields.length > 0) {
+      resource.warnings?.droppedFields(resource.keys.nameOf(path), decoded.droppedFields);
+    }
+    return decoded;
   } catch (error) {
-    if (error instanceof UndecodableValue) throw corruptValue(resource, path, error);
-    throw error;
+    if (!(error instanceof UndecodableValue)) throw error;
+    if (!(error instanceof UndecryptableValue)) {
+      resource.warnings?.undecodable(resource.keys.nameOf(path), error.message);
+    }
+    throw corruptValue(resource, path, error);
   }
 }

@@ -28,6 +28,7 @@ export interface StorageMetrics {
   /** Time until a cache was fresh enough for a read (K7, K8). */
   readonly freshnessWaits: Histogram;
   readonly objects: Gauge;
+  readonly undecodable: Gauge;
   readonly historyCapacity: Gauge;
   readonly cacheRevision: Gauge;
 }
@@ -74,6 +75,11 @@ export function storageMetrics(registry: MetricsRegistry): StorageMetrics {
       name: 'apiserver_resource_objects',
       help: 'Objects in the watch cache.',
       labelNames: ['group', 'resource'],
+    }),
+    undecodable: registry.gauge({
+      name: 'keelson_undecodable_objects',
+      help: 'Stored objects that the watch caches cannot decrypt or decode.',
+      labelNames: [],
     }),
     historyCapacity: gauge('watch_cache_capacity', 'Events the history can hold.'),
     cacheRevision: gauge('watch_cache_resource_version', 'Revision of the watch cache.'),

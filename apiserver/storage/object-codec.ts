@@ -150,6 +150,8 @@ export interface Decoded {
   readonly encoded: EncodedObject;
   /** Without the longest `fieldsV1` if the object shares it. */
   readonly parsed: KubernetesObject;
+  /** The paths of stored values that are not served, if the value had to be converted. */
+  readonly droppedFields?: readonly string[] | undefined;
 }
 
 /** What is known about a stored value and its reader. */
@@ -187,7 +189,8 @@ export function decodeStored(
   }
   // Another server's value, or one from a release that kept zero values as clients sent them.
   const current = encodeForStore(isOwn ? parseObject(value) : format.parseForeign(value), format);
-  return read(current, !isStale && equalBytes(current, value));
+  if (equalBytes(current, value)) return read(current, !isStale);
+  return { ...read(current, false), droppedFields: format.droppedFields?.(value) };
 }
 
 /** An object that this server has just written: the bytes are known to be good. */

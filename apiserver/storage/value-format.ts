@@ -6,6 +6,9 @@ import type { Json, KubernetesObject } from '../machinery/object';
 /** A stored value that is not an object of its resource (K81). */
 export class UndecodableValue extends Error {}
 
+/** A stored value that may be intact, but that the encryption configuration cannot read (K78). */
+export class UndecryptableValue extends UndecodableValue {}
+
 /** The format of one resource's values. */
 export interface ValueFormat {
   /** The object as it is stored and served. Returns its argument if that is in this form. */
@@ -14,6 +17,8 @@ export interface ValueFormat {
   normalize(object: KubernetesObject): KubernetesObject;
   /** Reads a value that another server wrote. Throws {@link UndecodableValue}. */
   parseForeign(value: Uint8Array): KubernetesObject;
+  /** The paths of the values that reading discards. Call it only for a value that was decoded. */
+  readonly droppedFields?: (value: Uint8Array) => readonly string[];
   /** Rewrites the JSON text, for a kind whose clients depend on its exact bytes. */
   readonly escape?: (json: string) => string;
 }

@@ -4,7 +4,7 @@
  * it so.
  */
 import { utf8 } from '../../base/encoding/bytes';
-import { UndecodableValue } from './value-format';
+import { UndecryptableValue } from './value-format';
 
 /** A value as it was read. */
 export interface ReadValue {
@@ -16,7 +16,7 @@ export interface ReadValue {
 /** The way of one resource's values into the store and back. */
 export interface ValueTransformer {
   toStore(key: Uint8Array, value: Uint8Array): Uint8Array;
-  /** Throws {@link UndecodableValue}. */
+  /** Throws an `UndecodableValue`. */
   fromStore(key: Uint8Array, stored: Uint8Array): ReadValue;
 }
 
@@ -37,7 +37,7 @@ export const plainValues: ValueTransformer = {
   toStore: (_key, value) => value,
   fromStore: (_key, stored) => {
     if (isEncrypted(stored)) {
-      throw new UndecodableValue('The stored value is encrypted, but no provider is configured');
+      throw new UndecryptableValue('The stored value is encrypted, but no provider is configured');
     }
     return { value: stored, isStale: false };
   },

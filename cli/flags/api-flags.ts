@@ -41,7 +41,7 @@ export function apiFeatureOptions(): readonly Option[] {
     new Option('--enable-faults', 'allow `keelson fault`; for test clusters only'),
     new Option(
       '--allow-undecodable',
-      'start although some stored objects cannot be decrypted or decoded; reads of those fail',
+      'start although some stored objects cannot be decrypted; reads of those fail',
     ),
     new Option(
       '--service-cluster-ip-range <cidr>',

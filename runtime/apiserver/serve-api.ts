@@ -186,7 +186,7 @@ function apiServerOptions(
     frontProxy: openFrontProxy(options, frontProxy, certificates),
     emptyNamespaces: options.emptyNamespaces,
     control: { faults: options.enableFaults },
-    undecodable: options.allowUndecodable === true ? 'allow' : 'reject',
+    undecodable: options.allowUndecodable === true ? 'allow' : 'report',
     withoutCache: !options.cache,
     ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),

@@ -57,6 +57,11 @@ export function watchesRoute(
   };
 }
 
+/** `GET undecodable`: the stored objects that cannot be read (K81). */
+export function undecodableRoute({ storages }: ControlDependencies): ControlRoute {
+  return { method: 'GET', path: 'undecodable', handle: () => ({ items: storages.undecodable() }) };
+}
+
 /** `GET rbac`: a List that `kubectl apply` accepts. */
 export function rbacRoute(usage: PermissionUsage): ControlRoute {
   return {

@@ -13,6 +13,8 @@ export interface HealthCheck {
   readonly name: string;
   /** Which of the three paths ask it. */
   readonly paths: readonly HealthPath[];
+  /** See `HealthFinding.isWarning`. */
+  readonly isWarning?: boolean;
   check(): Promise<string | undefined>;
 }
 
@@ -31,9 +33,10 @@ export async function answerHealth(
   if (question === undefined) return undefined;
   const findings: HealthFinding[] = [];
   for (const check of checks) {
-    const { name, paths } = check;
+    const { name, paths, isWarning = false } = check;
     if (!paths.includes(question.path) || (question.name ?? name) !== name) continue;
-    findings.push({ name, problem: question.excluded.has(name) ? undefined : await check.check() });
+    const problem = question.excluded.has(name) ? undefined : await check.check();
+    findings.push({ name, problem, isWarning });
   }
   const answer = healthAnswer(question, findings);
   return answer && textResponse(answer.status, answer.text);

@@ -8,6 +8,7 @@ import { UndecodableValue, untypedFormat, type ValueFormat } from '../../storage
 import type { Strategy } from '../strategy';
 import { conversionOf } from './conversion';
 import { crdFromV1beta1 } from './crd-v1beta1';
+import { droppedFields } from './dropped-fields';
 import { upgradeAutoscaler } from './workloads/autoscaling/stored-v1-forms';
 
 /** A resource in its storage version. */
@@ -22,12 +23,20 @@ export function storedFormat(
   strategy: Strategy,
 ): ValueFormat {
   const isAutoscaler = stored.kind === 'HorizontalPodAutoscaler';
+  const upgrade = (object: KubernetesObject): KubernetesObject =>
+    isAutoscaler ? upgradeAutoscaler(object) : object;
   return {
-    persist: (object) => codec.persist(isAutoscaler ? upgradeAutoscaler(object) : object),
+    persist: (object) => codec.persist(upgrade(object)),
     normalize: (object) => codec.normalize(object),
     // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
     parseForeign: (value) =>
       strategy.applyDefaults(codec.normalize(toStorageVersion(stored, codec, parse(codec, value)))),
+    droppedFields: (value) => {
+      // Protobuf cannot hold a value of the wrong type.
+      if (isProtobuf(value)) return [];
+      const object = upgrade(toStorageVersion(stored, codec, parse(codec, value)));
+      return droppedFields(object, codec.persist(object));
+    },
     ...(stored.kind === 'ControllerRevision' && { escape: escapeLikeGo }),
   };
 }

@@ -2,11 +2,13 @@
 import { CommandError } from '../../../base/failure';
 import { clusterStatus, isServed } from '../../../runtime/admin/status';
 import type { BackupStatus } from '../../../runtime/backups/status';
+import { undecodableObjects } from '../../../runtime/control/undecodable';
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
+import { undecodableLines } from '../../output/undecodable';
 
 /** The flags of `keelson status`. */
 export interface StatusFlags extends StoreOptions {
@@ -67,6 +69,13 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     }
     for (const line of backupLines(rows)) print(line);
     for (const line of alarmLines(responses)) print(line);
+    if (flags.endpoints === undefined && isServed(responses)) {
+      const { dataDir } = flags;
+      const failures = await undecodableObjects({ dataDir });
+      for (const line of undecodableLines(failures, { dataDir, isEtcd: storage === 'etcd' })) {
+        print(line);
+      }
+    }
   }
   if (lost.length === rows.length) {
     throw (
@@ -114,7 +123,7 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
       );
     }
     const name = statuses.find((status) => status.memberId === memberId)?.name ?? memberId;
-    return `ALARM: NOSPACE: ${name} exceeded its quota; delete keys, then run keelson kv compact`;
+    return `ALARM: NOSPACE: ${name} exceeded its quota; delete data, or raise --quota-bytes`;
   };
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }

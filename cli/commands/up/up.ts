@@ -5,8 +5,10 @@ import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
+import { undecodableObjects } from '../../../runtime/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import { quoteForShell } from '../../output/shell';
+import { undecodableLines } from '../../output/undecodable';
 import { isDetached, reportStart, startDetached } from './detach';
 import { onStopRequest, stopHint } from './stopping';
 
@@ -62,7 +64,8 @@ async function supervise(flags: ClusterOptions): Promise<void> {
   try {
     const info = await Promise.race([cluster.start(), stopRequested]);
     if (info === undefined) return;
-    for (const line of banner(info, flags, performance.now() - startMs)) log(line);
+    const elapsedMs = performance.now() - startMs;
+    for (const line of banner(info, flags, elapsedMs, await warningsOf(info, flags))) log(line);
     outlivesParent = isDetached();
     reportStart({ kind: 'ready' });
     await stopRequested;
@@ -73,7 +76,18 @@ async function supervise(flags: ClusterOptions): Promise<void> {
   }
 }
 
-function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): Generator<string> {
+async function warningsOf({ api, dataDir }: ClusterInfo, flags: ClusterOptions): Promise<string[]> {
+  if (api === undefined) return [];
+  const failures = await undecodableObjects({ dataDir, kubeconfig: api.kubeconfig });
+  return [...undecodableLines(failures, { dataDir, isEtcd: flags.etcdServers !== undefined })];
+}
+
+function* banner(
+  info: ClusterInfo,
+  flags: ClusterOptions,
+  elapsedMs: number,
+  warnings: readonly string[],
+): Generator<string> {
   const seconds = (elapsedMs / 1000).toFixed(1);
   const stop = stopHint(flags.dataDir);
   yield `keelson ${packageVersion()}: cluster ${info.clusterId} in ${info.dataDir}`;
@@ -86,7 +100,9 @@ function* banner(info: ClusterInfo, flags: ClusterOptions, elapsedMs: number): G
     return;
   }
   const front = flags.apiservers > 1 ? ' (load balancer for all API servers)' : '';
-  yield `Ready in ${seconds} s. Kubernetes API: ${info.api.url}${front}`;
+  const caveat = warnings.length === 0 ? '' : ', with a warning';
+  yield `Ready in ${seconds} s${caveat}. Kubernetes API: ${info.api.url}${front}`;
+  yield* warnings;
   yield `${stop} to stop; data is kept. For kubectl:`;
   yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
 }
