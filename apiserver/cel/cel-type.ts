@@ -9,6 +9,8 @@ export interface Type {
   readonly name: string;
   /** Of lists and optionals the item's type, of maps those of key and value. */
   readonly of: readonly Type[];
+  /** The full name of an object type. Objects with different ones do not fit each other. */
+  readonly id?: string;
   /** The types of an object's fields. */
   readonly fields?: ReadonlyMap<string, Type>;
   /** The most characters, items or entries that a schema allows; it says nothing of other types. */
@@ -22,6 +24,21 @@ export function typeNamed(name: string, ...of: readonly Type[]): Type {
 
 /** Anything. */
 export const dyn = typeNamed('dyn');
+
+/** The type of a part with an error. It fits everything, so that one mistake is reported once. */
+export const errorType = typeNamed('!error!');
+
+/** An object type. */
+export function objectType(id: string, fields: Iterable<readonly [string, Type]>): Type {
+  return { name: 'object', of: [], id, fields: new Map(fields) };
+}
+
+/** Whether two types are exactly the same. */
+export function isSameType(a: Type, b: Type): boolean {
+  if (a === b) return true;
+  if (a.name !== b.name || a.id !== b.id || a.of.length !== b.of.length) return false;
+  return a.of.every((each, i) => isSameType(each, b.of[i] ?? dyn));
+}
 
 /** What a function takes and gives. */
 export interface Signature {
@@ -56,39 +73,50 @@ function splitTypes(text: string): readonly string[] {
   return text === '' ? [] : text.split(/, (?![^<]*>)/);
 }
 
-/** What the parameters of a signature stand for. */
-export type Bindings = Map<string, Type>;
+const FULL_NAMES: ReadonlyMap<string, string> = new Map([
+  ['null', 'null_type'],
+  ['optional', 'optional_type'],
+  ['duration', 'google.protobuf.Duration'],
+  ['timestamp', 'google.protobuf.Timestamp'],
+  ['ip', 'net.IP'],
+  ['cidr', 'net.CIDR'],
+  ['url', 'kubernetes.URL'],
+  ['quantity', 'kubernetes.Quantity'],
+  ['semver', 'kubernetes.Semver'],
+  ['format', 'kubernetes.NamedFormat'],
+  ...['Authorizer', 'PathCheck', 'GroupCheck', 'ResourceCheck', 'Decision'].map(
+    (name) => [name, `kubernetes.authorization.${name}`] as const,
+  ),
+]);
 
-/** Whether a value of a type fits; learns what parameters stand for. */
-export function accepts(wanted: Type, given: Type, bindings: Bindings): boolean {
-  if (given.name === 'dyn' || wanted.name === 'dyn') return true;
-  if (/^[A-Z]$/.test(wanted.name)) {
-    const bound = bindings.get(wanted.name);
-    if (bound === undefined || bound.name === 'null' || bound.name === 'dyn') {
-      bindings.set(wanted.name, given);
-      return true;
-    }
-    // Whatever a schema has can be null.
-    return given.name === 'null' || accepts(bound, given, bindings);
-  }
-  if (wanted.name !== given.name) return false;
-  return wanted.of.every((each, i) => accepts(each, given.of[i] ?? dyn, bindings));
+/** The name that `type(x)` has for a type, or for a kind of value. */
+export function fullTypeName(name: string): string {
+  return FULL_NAMES.get(name) ?? name;
 }
 
-/** The type with its parameters replaced; what nothing is known of is anything. */
-export function resolved(type: Type, bindings: Bindings): Type {
-  if (/^[A-Z]$/.test(type.name)) return bindings.get(type.name) ?? dyn;
-  if (type.of.length === 0) return type;
-  return { ...type, of: type.of.map((each) => resolved(each, bindings)) };
+/** The type as the checker's errors show it. */
+export function typeText(type: Type): string {
+  const isShort = (name: string): boolean => ['null', 'duration', 'timestamp'].includes(name);
+  return textWith(type, (name) => (isShort(name) ? name : fullTypeName(name)));
 }
 
-/** One type for two values; anything if they differ. */
-export function common(a: Type | undefined, b: Type): Type {
-  if (a === undefined || a.name === 'null') return b;
-  return accepts(a, b, new Map()) && accepts(b, a, new Map()) ? a : dyn;
+/** The type with full names throughout. */
+export function fullTypeText(type: Type): string {
+  return textWith(type, fullTypeName);
 }
 
-/** The type as errors show it. */
-export function typeText({ name, of }: Type): string {
-  return of.length === 0 ? name : `${name}(${of.map(typeText).join(', ')})`;
+function textWith({ name, id, of }: Type, nameOf: (name: string) => string): string {
+  const parameters = of.map((each) => textWith(each, nameOf)).join(', ');
+  return (id ?? nameOf(name)) + (of.length === 0 ? '' : `(${parameters})`);
 }
+
+const NAMED_TYPES: readonly Type[] = [
+  ...['bool', 'bytes', 'double', 'int', 'uint', 'string', 'null', 'type'].map(parseType),
+  ...['duration', 'timestamp', 'ip', 'cidr', 'list<dyn>', 'map<dyn, dyn>'].map(parseType),
+  typeNamed('optional'),
+];
+
+/** The types that expressions can name, as in `type(x) == int`. */
+export const typesByName: ReadonlyMap<string, Type> = new Map(
+  NAMED_TYPES.map((type) => [fullTypeName(type.name), type]),
+);

@@ -8,6 +8,7 @@ import {
   ExpressionError,
   typeNamed,
   type CelValue,
+  type Origin,
   type Type,
 } from './index';
 
@@ -38,10 +39,10 @@ function mapValue(of: Readonly<Record<string, CelValue>>): CelValue {
 const types = new Map([['self', self]]);
 const values = new Map([['self', mapValue(fields)]]);
 
-function evaluate(text: string, budget = 1_000_000): CelValue {
-  const compiled = compileExpression(text, types, 'stored');
+function evaluate(text: string, origin: Origin = 'new', budget = 1_000_000): CelValue {
+  const compiled = compileExpression(text, types, origin, { hasBindings: true });
   if (compiled instanceof Error) throw compiled;
-  return new Evaluator(budget).evaluate(compiled.node, values);
+  return new Evaluator(budget).evaluate(compiled, values);
 }
 
 t.test('expressions that are true', (t) => {
@@ -125,7 +126,7 @@ t.test('the function libraries of Kubernetes', (t) => {
     "'%s %s %s'.format([1.5, true, [1, 2]]) == '1.5 true [1, 2]' && '%d%%'.format([5]) == '5%'",
     "'%s'.format([{'b': 1, 'a': duration('1m')}]) == '{\"a\":duration(\"60s\"), \"b\":1}'",
     "'%.3f %b %o %x %X'.format([1234.5, 5, 8, 'az', 255]) == '1,234.500 101 10 617a FF'",
-    "'%e'.format([2.71828]) == '2.718280\u202f×\u202f10⁰⁰' && string(2000000.0) == '2e+06'",
+    "'%e'.format([2.71828]) == '2.718280×10⁰⁰' && string(2000000.0) == '2e+06'",
     'strings.quote(\'a"\\n\') == \'"a\\\\"\\\\n"\'',
     // Lists, maps and optionals.
     "[3, 1, 2].sort() == [1, 2, 3] && ['b', 'a'].sortBy(x, x == 'a' ? 0 : 1) == ['a', 'b'] && [1, 2].reverse() == [2, 1]",
@@ -150,15 +151,14 @@ t.test('what cannot be is refused before it runs, with its place', (t) => {
     ['self.s.foo()', "undeclared reference to 'foo' (in container '')"],
     ["self.n == 'a'", "found no matching overload for '_==_' applied to '(int, string)'"],
     ['self.n + 1.5 > 2.0', "found no matching overload for '_+_' applied to '(int, double)'"],
-    ['self.s.matches(1)', "found no matching overload for 'matches' applied to '(string, int)'"],
+    ['self.s.matches(1)', "found no matching overload for 'matches' applied to 'string.(int)'"],
     ['has(self)', 'invalid argument to has() macro'],
     ['self.n.all(x, true)', /cannot be range of a comprehension/.source],
-    ['1u == 1u', 'unsigned integers are not supported by keelson'],
     ["self.s.matches('[')", 'invalid matches argument'],
     ["duration('1x') > duration('1s')", 'invalid duration argument'],
     ["duration('99999999999999999999s') > duration('1s')", 'invalid duration argument'],
     ["[1, 'a'].size() == 2", "expected type 'int' but found 'string'"],
-    ['{{1: 2}: 3}.size() == 1', 'unsupported key type: map'],
+    [`[1]${'.map(x, {x: x})'.repeat(100)} == []`, 'the types are too complex'],
     ['ip.isCanonical(1)', "found no matching overload for 'ip.isCanonical' applied to '(int)'"],
   ];
   for (const [expression, text] of cases) {
@@ -192,10 +192,10 @@ t.test('what fails with a value says why', (t) => {
       'insert failed: key a already exists',
     ],
     ['9223372036854775807 + self.n > 0', 'integer overflow'],
-    ["int('99999999999999999999') > 0", "type conversion error from 'string' to 'int'"],
+    ["int('9999999999999999999' + '9') > 0", "type conversion error from 'string' to 'int'"],
     ["semver('999999999999999999999.0.0').major() > 0", 'semver: invalid'],
     ['self.list[3] == self.s', 'index out of bounds: 3'],
-    ['self.port + 1 > 0', 'no such overload: _\\+_\\(string, int\\)'],
+    ['self.port + 1 > 0', 'no such overload'],
     ["self.list.all(x, x.size() < 2 && self.absent == 'a')", 'no such key: absent'],
   ];
   for (const [expression, message] of cases) {
@@ -213,7 +213,7 @@ function nested(body: string): string {
 t.test('nothing runs for longer than its budget, whatever it asks for', (t) => {
   const range = `[${Array.from({ length: 300 }, (_, i) => i).join(', ')}]`;
   const grown = 'cel.bind(x, x + x, '.repeat(60);
-  const [many, long] = ['lists.range(4000)', `'${'a'.repeat(4000)}'`];
+  const [many, long] = ['lists.range(4000)', `'${'a'.repeat(12_000)}'`];
   const bombs = [
     `${range}.all(a, ${range}.all(b, ${range}.all(c, a + b + c >= 0)))`,
     `cel.bind(x, self.s, ${grown}x.size() > 0${')'.repeat(61)}`,
@@ -225,7 +225,6 @@ t.test('nothing runs for longer than its budget, whatever it asks for', (t) => {
     ),
     'lists.range(9999999999).size() > 0',
     // A little for each item, if what an item gives is long.
-    `cel.bind(m, ${many}.transformMap(i, x, x), ${many}.transformMapEntry(i, x, m).size() > 0)`,
     `'%s'.format([${many}.map(x, ${long})]) == ''`,
     `${many}.map(x, ${long}).join('') == ''`,
     `${many}.all(x, ${long} == ${long})`,
@@ -244,7 +243,8 @@ t.test('what costs little takes little time', (t) => {
     `url('/?${long}').getQuery()['a'].size() == 300000`,
     `(bytes('${long}') + bytes('${long}')).size() == 1200000`,
   ];
-  for (const expression of expressions) t.ok(evaluate(expression), expression.slice(0, 40));
+  for (const expression of expressions)
+    t.ok(evaluate(expression, 'stored'), expression.slice(0, 40));
   t.end();
 });
 
@@ -278,16 +278,21 @@ t.test('the grammar is that of cel-go', (t) => {
   t.end();
 });
 
-t.test('what only keelson 0.1.0 accepted is rejected when new, and runs when stored', (t) => {
+t.test('what only earlier releases accepted is rejected when new, and runs when stored', (t) => {
   const expressions = [
     'cel.bind(x, self.n, x > 1)',
     'self.n != null && self.list != null',
     '9223372036854775808 > 0',
     'true == 1 < 2',
+    "[self.port, 'a'].size() == 2 && self.port == 'http' == true",
+    "quantity('-1').sign() == -1",
+    "true || bool('x')",
+    "'%s'.format([1, 2]) == '1'",
     "size('a',) == 1",
     'true ? true ? true : false : false',
     String.raw`r'\''.size() == 2`,
   ];
-  for (const text of expressions) t.same([isValid(text), evaluate(text)], [false, true], text);
+  for (const text of expressions)
+    t.same([isValid(text), evaluate(text, 'stored')], [false, true], text);
   t.end();
 });

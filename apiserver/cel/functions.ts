@@ -6,7 +6,7 @@ import { addressFunctions } from './library/addresses';
 import { authorizerFunctions } from './library/authorizer';
 import { formatFunctions } from './library/formats';
 import { listFunctions } from './library/lists';
-import { operators } from './library/operators';
+import { operators, undeclaredOperators } from './library/operators';
 import { optionalFunctions } from './library/optionals';
 import { patternFunctions } from './library/patterns';
 import { quantityFunctions } from './library/quantities';
@@ -15,104 +15,69 @@ import { stringFunctions } from './library/strings';
 import { timeFunctions } from './library/times';
 import { urlFunctions } from './library/urls';
 import { versionFunctions } from './library/versions';
-import {
-  accepts,
-  dyn,
-  parseSignature,
-  resolved,
-  typeNamed,
-  type Bindings,
-  type Signature,
-  type Type,
-} from './cel-type';
+import { parseSignature, type Signature } from './cel-type';
 import type { Node } from './syntax';
-import {
-  EvaluationError,
-  isList,
-  kindOf,
-  textCost,
-  type CelValue,
-  type Library,
-  type Spend,
-} from './values';
+import type { Library } from './values';
 
-interface Overload extends Signature {
-  readonly run: Library[string];
+/** One form of a function. */
+export interface Overload extends Signature {
+  /** Undefined for a special form, whose operands are not simply evaluated and passed. */
+  readonly run: Library[string] | undefined;
 }
 
-const overloads = new Map<string, Overload[]>();
-for (const library of [
-  ...[operators, standardFunctions, optionalFunctions, stringFunctions, patternFunctions],
-  ...[listFunctions, timeFunctions, quantityFunctions, urlFunctions, addressFunctions],
-  ...[versionFunctions, formatFunctions],
-  authorizerFunctions,
-]) {
-  for (const [text, run] of Object.entries(library)) {
+const SPECIAL_FORMS = [
+  '_?_:_(bool, A, A): A',
+  '_==_(A, A): bool',
+  '_!=_(A, A): bool',
+  '@in(A, list<A>): bool',
+  '@in(A, map<A, B>): bool',
+  '_[_](list<A>, int): A',
+  '_[_](map<A, B>, A): B',
+  '_[_](optional<list<A>>, int): optional<A>',
+  '_[_](optional<map<A, B>>, A): optional<B>',
+  '_[?_](list<A>, int): optional<A>',
+  '_[?_](optional<list<A>>, int): optional<A>',
+  '_[?_](map<A, B>, A): optional<B>',
+  '_[?_](optional<map<A, B>>, A): optional<B>',
+  'optional<A>.or(optional<A>): optional<A>',
+  'optional<A>.orValue(A): A',
+  'cel::@mapInsert(map<A, B>, A, B): map<A, B>',
+  'cel::@mapInsert(map<A, B>, map<A, B>): map<A, B>',
+];
+
+function byName(...libraries: readonly Partial<Library>[]): ReadonlyMap<string, Overload[]> {
+  const overloads = new Map<string, Overload[]>();
+  for (const [text, run] of libraries.flatMap((library) => Object.entries(library))) {
     const signature = parseSignature(text);
     const found = overloads.get(signature.name) ?? [];
     found.push({ ...signature, run });
     overloads.set(signature.name, found);
   }
+  return overloads;
 }
 
-/** Whether there is a function of this name, with whatever arguments. */
-export function isFunction(name: string): boolean {
-  return overloads.has(name);
+const declared = byName(
+  Object.fromEntries(SPECIAL_FORMS.map((text) => [text, undefined])),
+  ...[operators, standardFunctions, optionalFunctions, stringFunctions, patternFunctions],
+  ...[listFunctions, timeFunctions, quantityFunctions, urlFunctions, addressFunctions],
+  ...[versionFunctions, formatFunctions, authorizerFunctions],
+);
+const undeclared = byName(undeclaredOperators);
+
+/** The names of all functions and operators; those of methods start with a dot. */
+export function functionNames(): readonly string[] {
+  return [...declared.keys()];
 }
 
-/** The functions of a name that take arguments of these types, with what each gives for them. */
-export function overloadsFor(name: string, types: readonly Type[]): readonly Signature[] {
-  return (overloads.get(name) ?? []).flatMap((overload) => {
-    const bindings = bindingsFor(overload, types);
-    return bindings === undefined
-      ? []
-      : [{ ...overload, result: resolved(overload.result, bindings) }];
-  });
+/** The overloads that the checker knows under a name. */
+export function declaredOverloads(name: string): readonly Overload[] {
+  return declared.get(name) ?? [];
 }
 
-/** What a function's parameters stand for; undefined if it does not take such arguments. */
-function bindingsFor({ parameters }: Signature, types: readonly Type[]): Bindings | undefined {
-  const bindings: Bindings = new Map();
-  if (parameters.length !== types.length) return undefined;
-  return parameters.every((each, i) => accepts(each, types[i] ?? dyn, bindings))
-    ? bindings
-    : undefined;
-}
-
-/** What calls of a name have chosen, by the kinds of their arguments. */
-interface Choice {
-  readonly kinds: readonly string[];
-  readonly overload: Overload | undefined;
-}
-
-const choices = new Map<string, Choice[]>();
-
-function choose(name: string, args: readonly CelValue[]): Choice {
-  const known = choices.get(name) ?? [];
-  for (const choice of known) {
-    const { kinds } = choice;
-    if (kinds.length === args.length && args.every((arg, i) => kindOf(arg) === kinds[i])) {
-      return choice;
-    }
-  }
-  const kinds = args.map(kindOf);
-  const types = kinds.map((kind) => typeNamed(kind));
-  const overload = overloads.get(name)?.find((each) => bindingsFor(each, types) !== undefined);
-  const choice = { kinds, overload };
-  choices.set(name, [...known, choice]);
-  return choice;
-}
-
-/** Calls the function that fits the arguments. */
-export function callFunction(name: string, args: readonly CelValue[], spend: Spend): CelValue {
-  const { kinds, overload } = choose(name, args);
-  if (overload === undefined) {
-    throw new EvaluationError(`no such overload: ${name}(${kinds.join(', ')})`);
-  }
-  spend(costOf(name, args));
-  const { run } = overload;
-  const implementation = typeof run === 'function' ? run : run.metered(spend);
-  return implementation(...(args as never[]));
+/** What a call by name can reach at run time, where methods and functions are the same. */
+export function allOverloads(name: string): readonly Overload[] {
+  const other = name.startsWith('.') ? name.slice(1) : `.${name}`;
+  return [...declaredOverloads(name), ...declaredOverloads(other), ...(undeclared.get(name) ?? [])];
 }
 
 /** A call of a function: its name and what it is given; a method's object comes first. */
@@ -128,24 +93,7 @@ export function callOf(node: Node): Call | undefined {
   const [name, receiver, args] = node.args;
   // `ip.isCanonical(x)` is one name, but `ip.startsWith(x)` is a method of what is called so.
   const whole = receiver.op === 'id' ? `${receiver.args}.${name}` : '';
-  return isFunction(whole)
+  return declared.has(whole)
     ? { name: whole, args }
     : { name: `.${name}`, args: [receiver, ...args] };
 }
-
-/** k8s: texts count a tenth of their length, lists their length; products where one can grow. */
-function costOf(name: string, args: readonly CelValue[]): number {
-  const isWalk = !glances.has(name);
-  let [total, product] = [0, 1];
-  for (const arg of args) {
-    const size = isWalk && isList(arg) ? arg.length : textCost(arg);
-    total += size;
-    product *= Math.max(1, size);
-  }
-  return growing.has(name) ? total + product : total;
-}
-
-/** They take the same time for all lists. */
-const glances: ReadonlySet<string> = new Set(['size', '.size', '.first', '.last', 'dyn', 'type']);
-
-const growing: ReadonlySet<string> = new Set(['.replace', '.join']);

@@ -1,24 +1,36 @@
 /** The Common Expression Language as Kubernetes has it, as pure functions (floor 1). */
-export { admissionScope, type AdmissionEnvironment } from './admission-scope';
-export { checkExpression, type CheckedExpression, type TypeScope } from './check';
-export { compileExpression, type Origin } from './compile';
+export { admissionScope, variableType, type AdmissionEnvironment } from './admission-scope';
+export { dyn, fullTypeText, objectType, typeNamed, typeText, type Type } from './cel-type';
+export type { TypeScope } from './checker/inference';
+export { withSchema } from './collections';
+export { compileExpression, type CompiledExpression, type Origin } from './compile';
 export { estimateCost } from './cost';
-export { CostExceeded, Evaluator, type Scope } from './evaluate';
-export { parseExpression } from './parser';
-export { errorText, ExpressionError, mentions, RESERVED_WORDS, type Node } from './syntax';
-export { dyn, typeNamed, typeText, type Type } from './cel-type';
+export { Evaluator } from './evaluate';
+export { functionNames } from './functions';
+export { CostExceeded } from './program/meter';
+export type { Scope } from './program/step';
+export {
+  errorText,
+  ExpressionError,
+  failureText,
+  mentions,
+  ProgramError,
+  RESERVED_WORDS,
+} from './syntax';
 export {
   EvaluationError,
+  isKind,
   isList,
   isMap,
   kindOf,
-  none,
-  withKeys,
+  optionalOf,
   type AccessDecision,
   type AccessQuery,
   type CelList,
   type CelMap,
   type CelValue,
+  type MapSchema,
 } from './values';
 export { authorizerValue } from './library/authorizer';
+export { textOf } from './library/texts';
 export { parseDuration, parseInstant } from './library/times';

@@ -3,7 +3,7 @@ import { ExpressionError, type Dialect } from './syntax';
 
 /** A token. Numbers stay text, because their range depends on the sign before them. */
 export interface Token {
-  readonly kind: 'symbol' | 'name' | 'int' | 'double' | 'quoted' | 'end';
+  readonly kind: 'symbol' | 'name' | 'int' | 'uint' | 'double' | 'quoted' | 'end';
   readonly text: string;
   readonly start: number;
   /** The value of a quoted literal. */
@@ -14,7 +14,8 @@ const IGNORED = /[ \t\r\n\f]+|\/\/[^\n]*/y;
 const OPENING_QUOTE = /(b?)(r?)('''|"""|'|")/iy;
 const PATTERNS = [
   ['double', /\d*\.\d+([eE][-+]?\d+)?|\d+[eE][-+]?\d+/y],
-  ['int', /(0x[\da-f]+|\d+)u?/iy],
+  ['uint', /(0x[\da-f]+|\d+)u/iy],
+  ['int', /0x[\da-f]+|\d+/iy],
   ['symbol', /[=!<>]=|&&|\|\||[-+*/%<>!?:.,()[\]{}]|(in|true|false|null)\b/y],
   ['name', /\w+/y],
 ] as const;

@@ -14,12 +14,14 @@ import { readToken, type Token } from './lexer';
 import {
   depthOf,
   ExpressionError,
+  qualifiedName,
   RESERVED_WORDS,
   type BinaryOperator,
   type Dialect,
   type FieldInitializer,
   type Node,
 } from './syntax';
+import type { Unsigned } from './values';
 
 interface Grammar {
   /** Binary operators, from the lowest precedence to the highest. */
@@ -153,13 +155,12 @@ class Parser {
     const isOptional = this.#accept('?');
     const name = this.#name();
     this.#expect(':');
-    return [name, this.#expression(), isOptional];
+    return [name, this.#element(isOptional)];
   }
 
-  #element(): Node {
-    if (!this.#is('?')) return this.#expression();
-    const message = 'optional elements in literals are not supported by keelson';
-    throw new ExpressionError(message, this.#token.start);
+  #element(isOptional: boolean): Node {
+    const node = this.#expression();
+    return isOptional ? { op: '?_', args: node, start: node.start } : node;
   }
 
   #selection(object: Node, start: number): Node {
@@ -168,8 +169,6 @@ class Parser {
     if (this.#is('(')) {
       return { op: 'rcall', start: this.#advance().start, args: [name, object, this.#arguments()] };
     }
-    // The names of well-known types, such as google.protobuf.Duration, contain dots.
-    if (isProtobufPackage(object)) return { op: 'id', args: `google.protobuf.${name}`, start };
     return { op: '.', args: [object, name], start };
   }
 
@@ -177,9 +176,10 @@ class Parser {
     const { kind, text, start, value = CONSTANTS.get(text) } = this.#token;
     if (value !== undefined) return { op: 'value', args: value, start: this.#advance().start };
     if (isNumber(this.#token) || this.#is('-')) return { op: 'value', args: this.#number(), start };
+    if (kind === 'uint') return { op: 'value', args: this.#unsigned(), start };
     if (kind === 'name' || this.#accept('.')) return this.#nameOrCall(start);
     if (this.#accept('[')) {
-      return { op: 'list', args: this.#items(']', () => this.#element()), start };
+      return { op: 'list', args: this.#items(']', () => this.#element(this.#accept('?'))), start };
     }
     if (this.#accept('{')) return { op: 'map', args: this.#items('}', () => this.#entry()), start };
     if (!this.#accept('(')) throw this.#unexpected('an operand');
@@ -198,9 +198,8 @@ class Parser {
   #number(): bigint | number {
     const isNegative = this.#accept('-');
     const { kind, text, start } = this.#advance();
-    if (/u$/i.test(text)) {
-      throw new ExpressionError('unsigned integers are not supported by keelson', start);
-    }
+    if (kind !== 'int' && kind !== 'double')
+      throw new ExpressionError('Syntax error: expecting a number', start);
     const magnitude = kind === 'double' ? Number(text) : BigInt(text);
     const value = isNegative ? -magnitude : magnitude;
     const isValid =
@@ -211,10 +210,18 @@ class Parser {
     throw new ExpressionError(`invalid ${kind} literal`, start);
   }
 
+  #unsigned(): Unsigned {
+    const { text, start } = this.#advance();
+    const value = BigInt(text.slice(0, -1));
+    if (value < 2n ** 64n && !text.startsWith('0X')) return { kind: 'uint', value };
+    throw new ExpressionError('invalid uint literal', start);
+  }
+
   #entry(): readonly [Node, Node] {
-    const key = this.#element();
+    const isOptional = this.#accept('?');
+    const key = this.#expression();
     this.#expect(':');
-    return [key, this.#expression()];
+    return [key, this.#element(isOptional)];
   }
 
   #arguments(): readonly Node[] {
@@ -294,18 +301,4 @@ function balanced(first: Node, rest: readonly Operation[]): Node {
 
 function isNumber({ kind }: Token): boolean {
   return kind === 'int' || kind === 'double';
-}
-
-function isProtobufPackage(node: Node): boolean {
-  if (node.op !== '.') return false;
-  const [parent, name] = node.args;
-  return parent.op === 'id' && parent.args === 'google' && name === 'protobuf';
-}
-
-/** The text of `a.b.c`; undefined for any other expression. */
-function qualifiedName(node: Node): string | undefined {
-  let suffix = '';
-  let rest = node;
-  for (; rest.op === '.'; rest = rest.args[0]) suffix = `.${rest.args[1]}${suffix}`;
-  return rest.op === 'id' ? rest.args + suffix : undefined;
 }

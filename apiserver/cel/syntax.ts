@@ -1,4 +1,5 @@
 /** The syntax tree of a CEL expression, its macros, and errors that point into its text. */
+import type { Unsigned } from './values';
 
 /**
  * `legacy` is the looser language that keelson 0.1.0 accepted, for what it stored: `cel.bind`, null
@@ -17,9 +18,12 @@ interface NodeOf<Op, Args> {
   readonly start: number;
 }
 
-/** A part of an expression. `rcall` is a call with a receiver. */
+/**
+ * A part of an expression. `rcall` is a call with a receiver. `?_` marks an optional item of a
+ * list, or the value of an optional entry of a map or constructor.
+ */
 export type Node =
-  | NodeOf<'value', null | boolean | bigint | number | string | Uint8Array>
+  | NodeOf<'value', null | boolean | bigint | number | string | Uint8Array | Unsigned>
   | NodeOf<'id', string>
   | NodeOf<'.' | '.?', readonly [object: Node, field: string]>
   | NodeOf<'[]' | '[?]', readonly [container: Node, key: Node]>
@@ -29,11 +33,14 @@ export type Node =
   | NodeOf<'?:', readonly [condition: Node, whenTrue: Node, whenFalse: Node]>
   | NodeOf<'call', readonly [name: string, args: readonly Node[]]>
   | NodeOf<'rcall', readonly [name: string, receiver: Node, args: readonly Node[]]>
-  | NodeOf<'!_' | '-_', Node>
+  | NodeOf<'!_' | '-_' | '?_', Node>
   | NodeOf<BinaryOperator, readonly [left: Node, right: Node]>;
 
-/** `name: value` in a constructor, or `?name: value` with an optional value. */
-export type FieldInitializer = readonly [name: string, value: Node, isOptional: boolean];
+/** `name: value` in a constructor. */
+export type FieldInitializer = readonly [name: string, value: Node];
+
+/** The nodes of one operator. */
+export type NodeWith<Op extends Node['op']> = Node & { readonly op: Op };
 
 /** Words that cannot name a variable or a function. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set([
@@ -65,11 +72,36 @@ export class ExpressionError extends Error {
   override readonly name = 'ExpressionError';
   /** Index into the expression's text. */
   readonly at: number;
+  /** Further problems of the same expression. */
+  readonly others: readonly Problem[];
 
-  constructor(message: string, at: number) {
+  constructor(message: string, at: number, others: readonly Problem[] = []) {
     super(message);
     this.at = at;
+    this.others = others;
   }
+}
+
+/** A mistake at an index of an expression's text. */
+export interface Problem {
+  readonly message: string;
+  readonly at: number;
+}
+
+/** A well-typed expression that cannot run, such as `int('x')`. */
+export class ProgramError extends ExpressionError {}
+
+/** The direct parts of a node. */
+export function partsOf({ args }: Node): readonly Node[] {
+  return [args as unknown].flat(3).filter(isNode);
+}
+
+/** The text of `a.b.c`; undefined for any other expression. */
+export function qualifiedName(node: Node): string | undefined {
+  let suffix = '';
+  let rest = node;
+  for (; rest.op === '.'; rest = rest.args[0]) suffix = `.${rest.args[1]}${suffix}`;
+  return rest.op === 'id' ? rest.args + suffix : undefined;
 }
 
 /** Returns the depth of a tree; that of a leaf is 0. Uses no recursion, so any depth is safe. */
@@ -89,13 +121,32 @@ function isNode(part: unknown): part is Node {
   return typeof part === 'object' && part !== null && 'op' in part && 'args' in part;
 }
 
-/** k8s: the text of a fault, with the line that it is in and a mark under its place. */
-export function errorText(expression: string, { message, at }: ExpressionError): string {
+/** Why an expression is rejected, as Kubernetes words it. */
+export function failureText(expression: string, error: ExpressionError): string {
+  return error instanceof ProgramError
+    ? `program instantiation failed: ${error.message}`
+    : `compilation failed: ${errorText(expression, error)}`;
+}
+
+/** Each problem repeats its line, which can be the whole expression. */
+const ERROR_TEXT_LENGTH_MAX = 100_000;
+
+/** k8s: each problem, with the line that it is in and a mark under its place. */
+export function errorText(expression: string, error: ExpressionError): string {
+  const problems = [error, ...error.others].sort((a, b) => a.at - b.at);
+  const count = Math.min(100, Math.ceil(ERROR_TEXT_LENGTH_MAX / (expression.length + 1)));
+  const texts = problems.slice(0, count).map((each) => problemText(expression, each));
+  if (problems.length > count) texts.push(`${problems.length - count} more errors were truncated`);
+  return texts.join('\n');
+}
+
+function problemText(expression: string, { message, at }: Problem): string {
   const before = expression.slice(0, at).split('\n');
-  const column = before.at(-1)?.length ?? 0;
+  const indent = (before.at(-1) ?? '').replace(/./gsu, (each) => (each < '\x80' ? '.' : '．'));
+  const mark = expression.charAt(at) < '\x80' ? '^' : '＾';
   const line = expression.split('\n')[before.length - 1] ?? '';
-  const place = `<input>:${String(before.length)}:${String(column + 1)}`;
-  return `ERROR: ${place}: ${message}\n | ${line}\n | ${'.'.repeat(column)}^`;
+  const place = `<input>:${String(before.length)}:${String(indent.length + 1)}`;
+  return `ERROR: ${place}: ${message}\n | ${line.replaceAll('\t', ' ')}\n | ${indent}${mark}`;
 }
 
 /** A macro: an expression that is evaluated once for each item of a range, or for one value. */

@@ -8,6 +8,7 @@ export type CelValue =
   | number
   | string
   | Uint8Array
+  | Unsigned
   | CelList
   | CelMap
   | Instant
@@ -23,6 +24,12 @@ export type CelValue =
   | AccessDecision
   | Optional;
 
+/** An unsigned integer of 64 bits. */
+export interface Unsigned {
+  readonly kind: 'uint';
+  readonly value: bigint;
+}
+
 /** A list. */
 export type CelList = readonly CelValue[];
 
@@ -33,12 +40,28 @@ export interface CelMap {
   readonly typeName?: string;
   readonly keys: readonly CelValue[];
   get(key: CelValue): CelValue | undefined;
+  /** Set if a schema describes it. */
+  readonly schema?: MapSchema;
+}
+
+/** How a schema changes the behaviour of a list or map. */
+export interface SchemaView {
+  /** The same value as plain JSON: without formats, escaped names and list types. */
+  plain(): CelValue;
+}
+
+/** What a schema says about a map or an object. */
+export interface MapSchema extends SchemaView {
+  /** False for a field that is only preserved. Expressions cannot select it, but it is compared. */
+  declares(key: CelValue): boolean;
 }
 
 /** A point in time, in nanoseconds since 1970. */
 export interface Instant {
   readonly kind: 'timestamp';
   readonly nanos: bigint;
+  /** The offset from UTC that it was written with, which only its text shows. */
+  readonly offsetMinutes: number;
 }
 
 /** A length of time. */
@@ -51,6 +74,12 @@ export interface Duration {
 export interface QuantityValue {
   readonly kind: 'quantity';
   readonly nanos: bigint;
+  /** Kubernetes holds digits and this power of ten, and some results depend on the split. */
+  readonly scale: number;
+  /** Whether it holds the digits in an int64. */
+  readonly isCompact: boolean;
+  /** Whether `add` or `sub` returned it. */
+  readonly isComputed: boolean;
 }
 
 /** What was read from a text that has one form; two are equal if that text is. */
@@ -136,9 +165,22 @@ export const none: Optional = { kind: 'optional', value: undefined };
 /** Why an expression has no value. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError';
+
+  /** Has no stack trace, which is slow to capture: a loop may ignore one error for each item. */
+  constructor(message: string) {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    super(message);
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
-/** Counts what is done; throws when it is too much. */
+/** The error of an operator for operands that it does not take. */
+export function noSuchOverload(): EvaluationError {
+  return new EvaluationError('no such overload');
+}
+
+/** Counts the work that is done; throws when it is too much. */
 export type Spend = (cost: number) => void;
 
 /** Whether a value is a list. */
@@ -164,39 +206,19 @@ export function kindOf(value: CelValue): string {
   }
 }
 
-/** Lists of a schema that are sets or maps, with what tells their items apart. */
-const keyed = new WeakMap<CelList, KeyOf>();
-
-/** What an item of a set or map is known by. */
-type KeyOf = (item: CelValue) => string;
-
-/** Makes a list a set, or a map by these fields of its items: their order says nothing. */
-export function withKeys(list: CelList, fields?: readonly string[]): CelList {
-  keyed.set(list, (item) => {
-    if (fields === undefined || !isMap(item)) return scalarText(item);
-    return fields.map((field) => scalarText(item.get(field) ?? null)).join('\0');
-  });
-  return list;
+/** Whether a value is of a kind that has no counterpart in JavaScript. */
+export function isKind<Kind extends Tagged['kind']>(
+  value: CelValue,
+  kind: Kind,
+): value is Extract<Tagged, { readonly kind: Kind }> {
+  return kindOf(value) === kind;
 }
 
-function scalarText(value: CelValue): string {
-  if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
-  if ('nanos' in value) return `${value.kind} ${String(value.nanos)}`;
-  if (value instanceof Uint8Array) return `bytes ${value.join(' ')}`;
-  throw new EvaluationError('listSet operations are only supported on lists of scalar values');
-}
+type Tagged = Extract<CelValue, { readonly kind: string }>;
 
-/**
- * One list after the other. To a set or map only what is new is added, and an item of the second
- * takes the place of the one with its key.
- */
-export function joinLists(first: CelList, second: CelList): CelList {
-  const keyOf = keyed.get(first);
-  if (keyOf === undefined) return [...first, ...second];
-  const items = new Map([...first, ...second].map((item) => [keyOf(item), item]));
-  const joined = [...items.values()];
-  keyed.set(joined, keyOf);
-  return joined;
+/** The optional that holds a value, or none. */
+export function optionalOf(value: CelValue | undefined): Optional {
+  return value === undefined ? none : { kind: 'optional', value };
 }
 
 /** Whether a value is a map, or an object of a schema. */
@@ -207,79 +229,6 @@ export function isMap(value: CelValue): value is CelMap {
 /** cel-go: going through a text costs a tenth of its length. */
 export function textCost(value: CelValue): number {
   return typeof value === 'string' || value instanceof Uint8Array ? value.length / 10 : 0;
-}
-
-/** Whether two values say the same. */
-export function equals(a: CelValue, b: CelValue, spend: Spend): boolean {
-  const isSame = a === b;
-  // cel-go: lists that are the same cost a tenth of their length.
-  spend((isSame ? 0.1 : 1) + textCost(a));
-  if (isSame) return true;
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) {
-    // An integer and a double can be the same number.
-    return isNumber(a) && isNumber(b) && a == b;
-  }
-  if (isList(a) || isList(b)) return isList(a) && isList(b) && equalLists(a, b, spend);
-  if (a instanceof Uint8Array || b instanceof Uint8Array) {
-    if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return false;
-    return a.length === b.length && a.every((byte, at) => byte === b[at]);
-  }
-  if (a.kind === 'map' && b.kind === 'map') {
-    const { keys } = a;
-    if (keys.length !== b.keys.length) return false;
-    return keys.every((key) => same(a.get(key), b.get(key), spend));
-  }
-  if (a.kind === 'optional' && b.kind === 'optional') return same(a.value, b.value, spend);
-  if (a.kind === 'type' && b.kind === 'type') return a.name === b.name;
-  if ('nanos' in a && 'nanos' in b) return a.kind === b.kind && a.nanos === b.nanos;
-  return 'text' in a && 'text' in b && a.kind === b.kind && a.text === b.text;
-}
-
-function isNumber(value: CelValue): value is bigint | number {
-  return typeof value === 'bigint' || typeof value === 'number';
-}
-
-function same(a: CelValue | undefined, b: CelValue | undefined, spend: Spend): boolean {
-  return a === undefined || b === undefined ? a === b : equals(a, b, spend);
-}
-
-function equalLists(a: CelList, b: CelList, spend: Spend): boolean {
-  if (a.length !== b.length) return false;
-  const keyOf = keyed.get(a);
-  if (keyOf === undefined) return a.every((item, at) => same(item, b[at], spend));
-  spend(a.length + b.length);
-  const items = new Map(b.map((item) => [keyOf(item), item]));
-  return a.every((item) => same(item, items.get(keyOf(item)), spend));
-}
-
-/** An entry of a map. */
-export type CelEntry = readonly [key: CelValue, value: CelValue];
-
-/** A map that an expression made; of two values for one key the last one counts. */
-export function mapOf(entries: readonly CelEntry[]): CelMap {
-  const found = new Map(entries.map((entry) => [keyText(entry[0]), entry]));
-  const keys = [...found.values()].map(([key]) => key);
-  return { kind: 'map', keys, get: (key) => found.get(keyText(key))?.[1] };
-}
-
-/** The same for entries that come one by one: there a key must not come twice. */
-export function mapOfUnique(entries: readonly CelEntry[]): CelMap {
-  const seen = new Set<string>();
-  for (const [key] of entries) {
-    const text = keyText(key);
-    if (seen.has(text)) {
-      const shown = typeof key === 'string' ? key : text;
-      throw new EvaluationError(`insert failed: key ${shown} already exists`);
-    }
-    seen.add(text);
-  }
-  return mapOf(entries);
-}
-
-function keyText(key: CelValue): string {
-  if (typeof key === 'string') return `s${key}`;
-  if (isNumber(key) || typeof key === 'boolean') return String(key);
-  throw new EvaluationError(`unsupported key type: ${kindOf(key)}`);
 }
 
 /** A function that its signature protects from arguments of other types. */
@@ -299,4 +248,12 @@ export type Library = Readonly<Record<string, Implementation | Metered>>;
 /** The characters of a text, which are what sizes and positions count, not UTF-16 units. */
 export function charactersOf(text: string): readonly string[] {
   return Array.from(text);
+}
+
+/** The number of characters in a text. */
+export function characterCount(text: string): number {
+  if (!/[\ud800-\udbff]/.test(text)) return text.length;
+  let count = 0;
+  for (let i = 0; i < text.length; count++) i += (text.codePointAt(i) ?? 0) > 0xffff ? 2 : 1;
+  return count;
 }

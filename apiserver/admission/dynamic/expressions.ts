@@ -8,7 +8,7 @@ import {
   Evaluator,
   type CelMap,
   type CelValue,
-  type Node,
+  type CompiledExpression,
 } from '../../cel';
 import { valueForRules } from '../../crd/schema';
 import { textAt } from '../../machinery/fields';
@@ -61,12 +61,12 @@ export class Expressions {
   }
 
   #run(text: string): CelValue | Error {
-    const node = this.#budget < 0 ? new CostExceeded(OUT_OF_BUDGET) : compile(text);
-    if (node instanceof Error) return node;
+    const expression = this.#budget < 0 ? new CostExceeded(OUT_OF_BUDGET) : compile(text);
+    if (expression instanceof Error) return expression;
     const evaluator = new Evaluator(EXPRESSION_COST_MAX);
     let result: CelValue | Error;
     try {
-      result = evaluator.evaluate(node, this.#scope);
+      result = evaluator.evaluate(expression, this.#scope);
     } catch (error) {
       if (!(error instanceof EvaluationError || error instanceof CostExceeded)) throw error;
       result = error;
@@ -104,13 +104,12 @@ export class Expressions {
 /** Which names an expression may use was checked when it was written. */
 const TYPES = admissionScope({ hasParams: true, hasPatchTypes: true }).set('variables', dyn);
 const COMPILED_MAX = 10_000;
-const compiled = new Map<string, Node | Error>();
+const compiled = new Map<string, CompiledExpression | Error>();
 
-function compile(text: string): Node | Error {
+function compile(text: string): CompiledExpression | Error {
   const known = compiled.get(text);
   if (known !== undefined) return known;
-  const checked = compileExpression(text, TYPES, 'stored');
-  const result = checked instanceof Error ? checked : checked.node;
+  const result = compileExpression(text, TYPES, 'stored');
   if (compiled.size >= COMPILED_MAX) compiled.clear();
   compiled.set(text, result);
   return result;

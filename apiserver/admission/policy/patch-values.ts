@@ -1,5 +1,5 @@
 /** Converts the value of a mutation's expression to JSON. */
-import { isList, isMap, kindOf, type CelMap, type CelValue } from '../../cel';
+import { isKind, isList, isMap, kindOf, textOf, type CelMap, type CelValue } from '../../cel';
 import { JsonNumber, type Json, type JsonObject } from '../../machinery/object';
 import { quoted } from '../../machinery/status';
 
@@ -18,8 +18,16 @@ export class JsonConverter {
   /** Below a constructor, each other one must be named after its field path: `typePath`. */
   convert(value: CelValue, typePath?: string): Json {
     this.#charge(typeof value === 'string' ? value.length + 2 : 2);
+    if (isKind(value, 'uint')) return this.convert(value.value, typePath);
+    // cel-go converts the value of a JSONPatch as protobuf's JSON mapping does.
+    const isPatchValue = typePath === undefined;
     if (typeof value === 'bigint') {
-      return Number.isSafeInteger(Number(value)) ? Number(value) : new JsonNumber(String(value));
+      if (Number.isSafeInteger(Number(value))) return Number(value);
+      return isPatchValue ? String(value) : new JsonNumber(String(value));
+    }
+    if (isPatchValue && ['timestamp', 'duration'].includes(kindOf(value))) return textOf(value);
+    if (isKind(value, 'optional') && value.value !== undefined) {
+      return this.convert(value.value, typePath);
     }
     if (typeof value === 'number' && !Number.isFinite(value)) throw notJson(String(value));
     if (typeof value !== 'object' || value === null) return value;

@@ -170,7 +170,7 @@ const costs: Readonly<Record<string, Cost>> = {
   '_<=_': ordered,
   '_>_': ordered,
   '_>=_': ordered,
-  _in_: contained,
+  '@in': contained,
   '.matches': matched(false),
   '.find': matched(true),
   '.findAll': matched(true),
@@ -187,7 +187,10 @@ const costs: Readonly<Record<string, Cost>> = {
   '.replace': replaced,
   '.split': split,
   '.join': joined,
-  'strings.quote': parsed,
+  'strings.quote': ({ first }) => {
+    const { min, max } = sizeOf(first);
+    return { cost: scan(max), size: { min: min + 2, max: max * 2 + 2 } };
+  },
   bytes: ({ first, parameters: [type] }) => {
     const { min, max } = sizeOf(first);
     return type?.name === 'string' ? { cost: scan(max), size: { min, max: max * 4 } } : { cost: 1 };

@@ -4,11 +4,11 @@
  * cel-go goes wrong: what is taken from a value that an expression made counts as large as `self`.
  */
 import { dyn, typeNamed, type Type } from '../cel-type';
-import type { CheckedExpression } from '../check';
-import { callOf, overloadsFor } from '../functions';
-import { macroOf, type Macro, type Node } from '../syntax';
+import type { CheckedExpression } from '../checker/check';
+import { callOf } from '../functions';
+import { macroOf, RESERVED_WORDS, type Macro, type Node } from '../syntax';
 import { callCost, LIST_COST, MAP_COST } from './call-costs';
-import { charactersOf } from '../values';
+import { characterCount } from '../values';
 import { declaredSize, itemPlace, keyPlace, nowhere, sizeOf, typeSize, type Part } from './part';
 import { eitherOf, exactly, single, times, unknownSize, type Size } from './size';
 
@@ -35,11 +35,11 @@ const loops: Readonly<Record<string, { readonly once: number; readonly each: num
 };
 
 class Estimator {
-  readonly #types: ReadonlyMap<Node, Type>;
+  readonly #expression: CheckedExpression;
   readonly #self: Type;
 
-  constructor({ types }: CheckedExpression, self: Type) {
-    this.#types = types;
+  constructor(expression: CheckedExpression, self: Type) {
+    this.#expression = expression;
     this.#self = self;
   }
 
@@ -52,9 +52,12 @@ class Estimator {
       case 'id':
         return this.#name(node, variables.get(node.args) ?? { place: this.#self });
       case '.': {
+        if (this.#expression.typeNames.has(node)) return this.#name(node, { place: this.#self });
         const object = this.part(node.args[0], variables);
         const isField = object.type.name === 'map' || object.type.name === 'object';
-        const place = this.#below(object, ({ fields }) => fields?.get(node.args[1]));
+        // k8s finds the bounds of `__namespace__`, but not those of `namespace`.
+        const name = RESERVED_WORDS.has(node.args[1]) ? '' : node.args[1];
+        const place = this.#below(object, ({ fields }) => fields?.get(name));
         return this.#placed(node, object.cost + (isField ? 1 : 0), place);
       }
       case '.?':
@@ -75,6 +78,10 @@ class Estimator {
       case '&&':
       case '||':
         return this.#made(node, total(parts(node.args)));
+      case '?_':
+        return this.part(node.args, variables);
+      case 'in':
+        return this.#call(node, '@in', parts(node.args));
       case '-_':
       case '!_':
         return this.#call(node, node.op, parts([node.args]));
@@ -88,7 +95,7 @@ class Estimator {
 
   /** A part that the schema describes, or a variable for one. */
   #placed(node: Node, cost: number, place: Type | undefined): Part {
-    const type = this.#types.get(node) ?? dyn;
+    const type = this.#expression.types.get(node) ?? dyn;
     return { node, type, cost, size: declaredSize(place) ?? typeSize(type), place };
   }
 
@@ -149,10 +156,10 @@ class Estimator {
   /** A call costs what the dearest function does that the types allow. */
   #call(node: Node, name: string, parts: readonly Part[]): Part {
     const types = parts.map(({ type }) => type);
-    const overloads = overloadsFor(name, types).map(({ parameters }) => parameters);
-    // Equality and membership are no functions of the library: they take all types.
-    const calls = (overloads.length === 0 ? [types] : overloads).map((parameters) =>
-      callCost(name, parameters, parts),
+    const isEquality = name === '_==_' || name === '_!=_';
+    const overloads = isEquality ? [] : (this.#expression.overloads.get(node) ?? []);
+    const calls = (overloads.length === 0 ? [{ parameters: types }] : overloads).map(
+      ({ parameters }) => callCost(name, parameters, parts),
     );
     const sizes = calls.flatMap(({ size }) => size ?? []);
     const size = sizes.length === 0 ? undefined : sizes.reduce(eitherOf);
@@ -236,6 +243,6 @@ function eitherItem(a: Part, b: Part): Size | undefined {
 }
 
 function literalSize(value: unknown): Size | undefined {
-  if (typeof value === 'string') return exactly(charactersOf(value).length);
+  if (typeof value === 'string') return exactly(characterCount(value));
   return value instanceof Uint8Array ? exactly(value.length) : single;
 }

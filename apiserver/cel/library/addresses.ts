@@ -138,12 +138,12 @@ export const addressFunctions: Library = {
   'cidr(string): cidr': networkFrom,
   'isCIDR(string): bool': (text: string) => typeof parseNetwork(text) !== 'string',
   'string(cidr): string': ({ text }: Network) => text,
-  'cidr.containsIP(ip): bool': hasAddress,
   'cidr.containsIP(string): bool': (network: Network, text: string) =>
     hasAddress(network, addressFrom(text)),
-  'cidr.containsCIDR(cidr): bool': hasNetwork,
+  'cidr.containsIP(ip): bool': hasAddress,
   'cidr.containsCIDR(string): bool': (network: Network, text: string) =>
     hasNetwork(network, networkFrom(text)),
+  'cidr.containsCIDR(cidr): bool': hasNetwork,
   'cidr.ip(): ip': ({ address }: Network) => address,
   'cidr.masked(): cidr': masked,
   'cidr.prefixLength(): int': ({ length }: Network) => BigInt(length),

@@ -6,11 +6,7 @@ import {
   type AccessDecision,
   type AccessQuery,
   type Library,
-  type Metered,
 } from '../values';
-
-/** Lets an expression make two checks. */
-const CHECK_COST = 350_000;
 
 /** The value of `authorizer` for a request about `resource`. */
 export function authorizerValue(resource: AccessQuery, decide: AccessCheck['decide']): AccessCheck {
@@ -37,14 +33,7 @@ function serviceAccount({ decide }: AccessCheck, namespace: string, name: string
   return { kind: 'Authorizer', query: { serviceAccount: { namespace, name } }, decide };
 }
 
-const check: Metered = {
-  metered:
-    (spend) =>
-    ({ query, decide }: AccessCheck, verb: string) => {
-      spend(CHECK_COST);
-      return decide(query, verb);
-    },
-};
+const check = ({ query, decide }: AccessCheck, verb: string): AccessDecision => decide(query, verb);
 
 /** The functions. */
 export const authorizerFunctions: Library = {

@@ -9,6 +9,7 @@ import {
 } from '../../machinery/name-validation';
 import { formatOf } from '../../machinery/text-formats';
 import { none, type CelValue, type Implementation, type Library, type TextFormat } from '../values';
+import { parseUrl } from './url-syntax';
 
 /** What is wrong with a text; nothing if it has the format. */
 type Problems = (text: string) => readonly string[];
@@ -31,10 +32,10 @@ const formats: Readonly<Record<string, Problems>> = {
   dns1123SubdomainPrefix: prefix(dnsSubdomainProblems),
   dns1035LabelPrefix: prefix(dns1035LabelProblems),
   labelValue: labelValueProblems,
-  uri: (text) =>
-    formatOf('uri')?.(text) === true
-      ? []
-      : [`parse ${JSON.stringify(text)}: invalid URI for request`],
+  uri: (text) => {
+    const url = parseUrl(text, 'request');
+    return typeof url === 'string' ? [url] : [];
+  },
   uuid: format('uuid', 'does not match the UUID format'),
   byte: format('byte', 'invalid base64'),
   date: format('date', 'invalid date'),

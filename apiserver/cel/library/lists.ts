@@ -1,43 +1,64 @@
 /** Lists, also as sets (k8s: apiserver/pkg/cel/library/lists.go; cel-go: ext/{lists,sets}.go). */
-import { compare } from '../order';
+import { contains, equals } from '../equality';
+import { compare, isOrdered } from '../order';
 import {
-  equals,
   EvaluationError,
   isList,
+  kindOf,
+  noSuchOverload,
+  textCost,
   type CelList,
   type CelValue,
   type Duration,
   type Library,
   type Metered,
   type Spend,
+  type Unsigned,
 } from '../values';
-import { int64 } from './operators';
+import { durationOf, int64, uint64 } from './ranges';
 
-/** Whether an item is in a list; every comparison counts, since items can be large. */
 function has(list: CelList, item: CelValue, spend: Spend): boolean {
-  return list.some((each) => equals(each, item, spend));
+  return contains(list, item, spend) === true;
 }
 
 function hasAll(list: CelList, items: CelList, spend: Spend): boolean {
-  return items.every((item) => has(list, item, spend));
+  return items.every((item) => {
+    const isThere = contains(list, item, spend);
+    if (isThere === undefined) throw noSuchOverload();
+    return isThere;
+  });
 }
 
-function extreme(sign: 1 | -1, name: string): (list: CelList) => CelValue {
-  return (list) => {
+/** k8s: each item needs an order, but a pair that cannot be compared counts as equal. */
+function orderOf(a: CelValue, b: CelValue, spend: Spend): number {
+  if (!isOrdered(b)) throw noSuchOverload();
+  spend(textCost(b));
+  return compare(a, b) ?? 0;
+}
+
+function extreme(sign: 1 | -1, name: string): Metered {
+  const find = (list: CelList, spend: Spend): CelValue => {
     const [first] = list;
     if (first === undefined) throw new EvaluationError(`${name} called on empty list`);
-    return list.reduce((best, each) => (compare(each, best) * sign > 0 ? each : best), first);
+    return list.reduce(
+      (best, each) => (orderOf(best, each, spend) * sign < 0 ? each : best),
+      first,
+    );
   };
+  return { metered: (spend) => (list: CelList) => find(list, spend) };
 }
 
-function sum(list: readonly (bigint | number | Duration)[]): CelValue {
-  const [first = 0n] = list;
-  if (typeof first === 'object') {
-    const parts = list as readonly Duration[];
-    return { kind: 'duration', nanos: parts.reduce((total, { nanos }) => total + nanos, 0n) };
-  }
-  if (typeof first === 'number') return (list as readonly number[]).reduce((a, b) => a + b, 0);
-  return int64((list as readonly bigint[]).reduce((a, b) => a + b, 0n));
+const isSorted: Metered = {
+  metered: (spend) => (list: CelList) =>
+    list.every((each, at) => orderOf(list[at - 1] ?? each, each, spend) <= 0),
+};
+
+function sum<Item extends CelValue>(zero: Item, add: (a: Item, b: Item) => Item) {
+  return (list: readonly Item[]): Item =>
+    list.reduce((total, item) => {
+      if (kindOf(item) !== kindOf(zero)) throw noSuchOverload();
+      return add(total, item);
+    }, zero);
 }
 
 function slice(list: CelList, start: bigint, end: bigint): CelList {
@@ -64,11 +85,16 @@ function flatten(list: CelList, depth: bigint, spend: Spend): CelList {
 
 /** Sorts a list by keys, of which each item has one. */
 export function sortBy(list: CelList, keys: CelList, spend: Spend): CelList {
-  // k8s: as if each was compared with each.
-  spend(2 * list.length ** 2);
+  const [first] = keys;
+  if (first === undefined) return list;
+  if (!isOrdered(first)) throw new EvaluationError('list elements must be comparable');
+  if (keys.some((key) => kindOf(key) !== kindOf(first))) {
+    throw new EvaluationError('list elements must have the same type');
+  }
+  spend(list.length * Math.log2(list.length));
   return list
     .map((item, at) => ({ item, key: keys[at] ?? null }))
-    .sort((a, b) => compare(a.key, b.key))
+    .sort((a, b) => orderOf(a.key, b.key, spend))
     .map(({ item }) => item);
 }
 
@@ -84,12 +110,10 @@ function range(count: bigint, spend: Spend): CelList {
   return Array.from({ length }, (_, i) => BigInt(i));
 }
 
-const comparable = ['int', 'double', 'bool', 'duration', 'timestamp', 'string', 'bytes'];
+const comparable = ['int', 'uint', 'double', 'bool', 'duration', 'timestamp', 'string', 'bytes'];
 
 /** Functions of lists whose items have an order. */
 function orderedLists(): Library {
-  const isSorted = (list: CelList): boolean =>
-    list.every((each, at) => at === 0 || compare(list[at - 1] ?? each, each) <= 0);
   const sort: Metered = { metered: (spend) => (list: CelList) => sortBy(list, list, spend) };
   const functions = comparable.map((type): Library => {
     const list = `list<${type}>`;
@@ -106,16 +130,19 @@ function orderedLists(): Library {
 /** The functions. */
 export const listFunctions: Library = {
   ...orderedLists(),
-  'list<int>.sum(): int': sum,
-  'list<double>.sum(): double': sum,
-  'list<duration>.sum(): duration': sum,
+  'list<int>.sum(): int': sum<bigint>(0n, (a, b) => int64(a + b)),
+  'list<uint>.sum(): uint': sum<Unsigned>(uint64(0n), (a, b) => uint64(a.value + b.value)),
+  'list<double>.sum(): double': sum<number>(0, (a, b) => a + b),
+  'list<duration>.sum(): duration': sum<Duration>(durationOf(0n), (a, b) =>
+    durationOf(a.nanos + b.nanos),
+  ),
   'list<A>.indexOf(A): int': {
     metered: (spend) => (list: CelList, item: CelValue) =>
-      BigInt(list.findIndex((each) => equals(each, item, spend))),
+      BigInt(list.findIndex((each) => equals(each, item, spend) === true)),
   },
   'list<A>.lastIndexOf(A): int': {
     metered: (spend) => (list: CelList, item: CelValue) =>
-      BigInt(list.findLastIndex((each) => equals(each, item, spend))),
+      BigInt(list.findLastIndex((each) => equals(each, item, spend) === true)),
   },
   'list<A>.slice(int, int): list<A>': slice,
   'list<A>.reverse(): list<A>': (list: CelList) => [...list].reverse(),

@@ -1,102 +1,88 @@
-/** Arithmetic and comparison. Integers have 64 bits, and nothing wraps around. */
+/** Arithmetic and comparison. The order of an operator's overloads decides what `[][0] + x` is. */
 import { concatBytes } from '../../../base/encoding/bytes';
+import { joinLists } from '../collections';
+import { compare } from '../order';
 import {
-  type Implementation,
   EvaluationError,
-  joinLists,
-  type CelMap,
+  type CelValue,
   type Duration,
+  type Implementation,
   type Instant,
   type Library,
+  type Unsigned,
 } from '../values';
-
-const least = -(2n ** 63n);
-const most = 2n ** 63n - 1n;
-
-/** An integer of 64 bits; fails for any other. */
-export function int64(value: bigint): bigint {
-  if (value < least || value > most) throw new EvaluationError('integer overflow');
-  return value;
-}
+import { durationOf, int64, timestampAt, uint64 } from './ranges';
 
 function divisor(value: bigint, what: string): bigint {
   if (value === 0n) throw new EvaluationError(`${what} by zero`);
   return value;
 }
 
-type Number2 = readonly [string, string];
-const numbers: readonly Number2[] = [
-  ['int', 'int'],
-  ['double', 'double'],
-  ['int', 'double'],
-  ['double', 'int'],
-];
-const ordered: readonly Number2[] = [...numbers, ['string', 'string'], ['bool', 'bool']];
-const timed: readonly Number2[] = [
-  ['timestamp', 'timestamp'],
-  ['duration', 'duration'],
-];
-
-type Compare = (a: bigint | number | string, b: bigint | number | string) => boolean;
-const comparisons: Readonly<Record<string, Compare>> = {
-  '_<_': (a, b) => a < b,
-  '_<=_': (a, b) => a <= b,
-  '_>_': (a, b) => a > b,
-  '_>=_': (a, b) => a >= b,
-};
-
-function comparisonLibrary(): Library {
-  const entries = Object.entries(comparisons).flatMap(([name, compare]) => [
-    ...ordered.map(([a, b]) => [`${name}(${a}, ${b}): bool`, compare] as const),
-    [
-      `${name}(bytes, bytes): bool`,
-      (a: Uint8Array, b: Uint8Array) => compare(Buffer.compare(a, b), 0),
-    ] as const,
-    ...timed.map(([a, b]) => {
-      const run = (x: Instant, y: Instant): boolean => compare(x.nanos, y.nanos);
-      return [`${name}(${a}, ${b}): bool`, run] as const;
-    }),
-  ]);
-  return Object.fromEntries<Implementation>(entries);
+/** Fails where the quotient overflows. */
+function remainder(a: bigint, b: bigint): bigint {
+  if (b === -1n) int64(-a);
+  return a % divisor(b, 'modulus');
 }
 
-/** The start of the year 1 and of the year 10000. */
-const TIMESTAMP_MIN = -62_135_596_800n * 1_000_000_000n;
-const TIMESTAMP_END = 253_402_300_800n * 1_000_000_000n;
+const COMPARABLE = [
+  'bool, bool',
+  ...['int, int', 'int, double', 'int, uint', 'uint, uint', 'uint, double', 'uint, int'],
+  ...['double, double', 'double, int', 'double, uint', 'string, string', 'bytes, bytes'],
+  ...['timestamp, timestamp', 'duration, duration'],
+];
 
-/** A timestamp within CEL's range; fails for any other. */
-export function timestampAt(nanos: bigint): Instant {
-  if (nanos < TIMESTAMP_MIN || nanos >= TIMESTAMP_END)
-    throw new EvaluationError('timestamp overflow');
-  return { kind: 'timestamp', nanos };
+function comparison(name: string, holds: (order: number) => boolean): Library {
+  const run = (a: CelValue, b: CelValue): boolean => {
+    const order = compare(a, b);
+    if (order === undefined) throw new EvaluationError('NaN values cannot be ordered');
+    return holds(order);
+  };
+  return Object.fromEntries(COMPARABLE.map((pair) => [`${name}(${pair}): bool`, run]));
 }
 
-const later = ({ nanos }: Instant, by: bigint): Instant => timestampAt(nanos + by);
-const lasting = (nanos: bigint): Duration => ({ kind: 'duration', nanos: int64(nanos) });
+function unsigned(operate: (a: bigint, b: bigint) => bigint): Implementation {
+  return (a: Unsigned, b: Unsigned) => uint64(operate(a.value, b.value));
+}
+
+function later({ nanos, offsetMinutes }: Instant, by: bigint): Instant {
+  return timestampAt(nanos + by, offsetMinutes);
+}
 
 /** The operators, under the names that errors show. */
 export const operators: Library = {
-  ...comparisonLibrary(),
-  '_+_(int, int): int': (a: bigint, b: bigint) => int64(a + b),
-  '_+_(double, double): double': (a: number, b: number) => a + b,
-  '_+_(string, string): string': (a: string, b: string) => a + b,
+  ...comparison('_<_', (order) => order < 0),
+  ...comparison('_<=_', (order) => order <= 0),
+  ...comparison('_>_', (order) => order > 0),
+  ...comparison('_>=_', (order) => order >= 0),
   '_+_(bytes, bytes): bytes': concatBytes,
-  '_+_(list<A>, list<A>): list<A>': joinLists,
-  '_+_(timestamp, duration): timestamp': (a: Instant, b: Duration) => later(a, b.nanos),
+  '_+_(double, double): double': (a: number, b: number) => a + b,
+  '_+_(duration, duration): duration': (a: Duration, b: Duration) => durationOf(a.nanos + b.nanos),
   '_+_(duration, timestamp): timestamp': (a: Duration, b: Instant) => later(b, a.nanos),
-  '_+_(duration, duration): duration': (a: Duration, b: Duration) => lasting(a.nanos + b.nanos),
-  '_-_(int, int): int': (a: bigint, b: bigint) => int64(a - b),
+  '_+_(timestamp, duration): timestamp': (a: Instant, b: Duration) => later(a, b.nanos),
+  '_+_(int, int): int': (a: bigint, b: bigint) => int64(a + b),
+  '_+_(list<A>, list<A>): list<A>': joinLists,
+  '_+_(string, string): string': (a: string, b: string) => a + b,
+  '_+_(uint, uint): uint': unsigned((a, b) => a + b),
   '_-_(double, double): double': (a: number, b: number) => a - b,
-  '_-_(timestamp, timestamp): duration': (a: Instant, b: Instant) => lasting(a.nanos - b.nanos),
-  '_-_(timestamp, duration): timestamp': (a: Instant, b: Duration) => later(a, -b.nanos),
-  '_-_(duration, duration): duration': (a: Duration, b: Duration) => lasting(a.nanos - b.nanos),
-  '_*_(int, int): int': (a: bigint, b: bigint) => int64(a * b),
+  '_-_(duration, duration): duration': (a: Duration, b: Duration) => durationOf(a.nanos - b.nanos),
+  '_-_(int, int): int': (a: bigint, b: bigint) => int64(a - b),
+  '_-_(timestamp, duration): timestamp': (a: Instant, b: Duration) => later(a, int64(-b.nanos)),
+  '_-_(timestamp, timestamp): duration': (a: Instant, b: Instant) => durationOf(a.nanos - b.nanos),
+  '_-_(uint, uint): uint': unsigned((a, b) => a - b),
   '_*_(double, double): double': (a: number, b: number) => a * b,
-  '_/_(int, int): int': (a: bigint, b: bigint) => int64(a / divisor(b, 'division')),
+  '_*_(int, int): int': (a: bigint, b: bigint) => int64(a * b),
+  '_*_(uint, uint): uint': unsigned((a, b) => a * b),
   '_/_(double, double): double': (a: number, b: number) => a / b,
-  '_%_(int, int): int': (a: bigint, b: bigint) => a % divisor(b, 'modulus'),
-  '-_(int): int': (a: bigint) => int64(-a),
+  '_/_(int, int): int': (a: bigint, b: bigint) => int64(a / divisor(b, 'division')),
+  '_/_(uint, uint): uint': unsigned((a, b) => a / divisor(b, 'division')),
+  '_%_(int, int): int': remainder,
+  '_%_(uint, uint): uint': unsigned(remainder),
   '-_(double): double': (a: number) => -a,
+  '-_(int): int': (a: bigint) => int64(-a),
   '!_(bool): bool': (a: boolean) => !a,
-  '@in(A, map<A, B>): bool': (key: string, map: CelMap) => map.get(key) !== undefined,
+};
+
+/** What cel-go's checker does not know, but runs if the operand is `dyn`. */
+export const undeclaredOperators: Library = {
+  '-_(duration): duration': ({ nanos }: Duration) => durationOf(-nanos),
 };

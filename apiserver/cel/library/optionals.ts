@@ -1,35 +1,44 @@
 /** Values that may be missing (cel-go: cel/library.go). */
+import { schemaOf } from '../collections';
 import {
   EvaluationError,
+  isKind,
   isList,
   isMap,
   none,
+  optionalOf,
   type CelList,
   type CelValue,
   type Library,
   type Optional,
 } from '../values';
+import { TIMESTAMP_MIN } from './ranges';
+import { errorTextOf } from './texts';
 
 function present({ value }: Optional): CelValue {
   if (value === undefined) throw new EvaluationError('optional.none() dereference');
   return value;
 }
 
-const optionalOf = (value: CelValue | undefined): Optional =>
-  value === undefined ? none : { kind: 'optional', value };
-
 /** Whether a value is what its type begins with: nothing, zero, or empty. */
 function isZero(value: CelValue): boolean {
+  // k8s: the lists and maps of a custom resource do not say whether they are empty.
+  if (schemaOf(value) !== undefined) return false;
   if (isList(value) || typeof value === 'string' || value instanceof Uint8Array) {
     return value.length === 0;
   }
   if (isMap(value)) return value.keys.length === 0;
-  if (typeof value === 'object' && value !== null) return 'nanos' in value && value.nanos === 0n;
-  return !value;
+  if (isKind(value, 'uint')) return value.value === 0n;
+  if (isKind(value, 'duration')) return value.nanos === 0n;
+  if (isKind(value, 'timestamp')) return value.nanos === TIMESTAMP_MIN;
+  return value === null || value === false || value === 0n || value === 0;
 }
 
-function withValue(optionals: readonly Optional[]): CelList {
-  return optionals.flatMap(({ value }) => (value === undefined ? [] : [value]));
+function withValue(optionals: CelList): CelList {
+  return optionals.flatMap((item) => {
+    if (isKind(item, 'optional')) return item.value === undefined ? [] : [item.value];
+    throw new EvaluationError(`value ${errorTextOf(item)} is not optional`);
+  });
 }
 
 /** The functions. */
@@ -42,9 +51,6 @@ export const optionalFunctions: Library = {
   'list<optional<A>>.unwrapOpt(): list<A>': withValue,
   'optional<A>.hasValue(): bool': ({ value }: Optional) => value !== undefined,
   'optional<A>.value(): A': present,
-  'optional<A>.orValue(A): A': ({ value }: Optional, other: CelValue) => value ?? other,
-  'optional<A>.or(optional<A>): optional<A>': (one: Optional, other: Optional) =>
-    one.value === undefined ? other : one,
   'list<A>.first(): optional<A>': (list: CelList) => optionalOf(list[0]),
   'list<A>.last(): optional<A>': (list: CelList) => optionalOf(list.at(-1)),
 };

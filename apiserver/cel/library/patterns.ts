@@ -5,10 +5,16 @@ import { EvaluationError, type Library, type Spend } from '../values';
 
 type Compiled = CompiledPattern & { readonly kind: 'compiled' };
 
-function patternOf(text: string, spend: SpendSteps): Compiled {
+function patternOf(text: string, spend: SpendSteps, prefix = ''): Compiled {
   const compiled = compilePattern(text, spend);
   if (compiled.kind === 'compiled') return compiled;
-  throw new EvaluationError(`Illegal regex: ${compiled.message}`);
+  throw new EvaluationError(prefix + compiled.message);
+}
+
+/** Why a text is not a pattern; undefined if it is one. */
+export function patternProblem(text: string): string | undefined {
+  const compiled = compilePattern(text, () => undefined);
+  return compiled.kind === 'compiled' ? undefined : compiled.message;
 }
 
 /** cel-go: going through a text costs a tenth of its length. */
@@ -26,7 +32,11 @@ function matches(spend: Spend): (text: string, pattern: string) => boolean {
 function findAll(spend: Spend): (text: string, pattern: string, limit?: bigint) => Texts {
   const steps = stepsOf(spend);
   return (text, pattern, limit = -1n) =>
-    patternOf(pattern, steps).find(text, limit < 0n ? Infinity : Number(limit), steps);
+    patternOf(pattern, steps, 'Illegal regex: ').find(
+      text,
+      limit < 0n ? Infinity : Number(limit),
+      steps,
+    );
 }
 
 type Texts = readonly string[];

@@ -1,28 +1,35 @@
 /** Texts; positions count characters, not UTF-16 units (cel-go: ext/strings.go, version 2). */
 import {
+  characterCount,
   charactersOf,
   EvaluationError,
   textCost,
   type CelList,
   type Library,
   type Metered,
+  type Spend,
 } from '../values';
 import { formatText } from './text-format';
-import { quoted } from './texts';
+import { errorTextOf, quoted } from './texts';
 
 function indexOf(text: string, wanted: string, from = 0n): bigint {
+  if (wanted === '') return from;
   checkStart(from);
-  const before = charactersOf(text).slice(0, Number(from)).join('').length;
-  return positionOf(text, text.indexOf(wanted, before));
+  return positionOf(text, text.indexOf(wanted, offsetOf(text, from)));
 }
 
 function lastIndexOf(text: string, wanted: string, from?: bigint): bigint {
   if (from === undefined) return positionOf(text, text.lastIndexOf(wanted));
+  if (wanted === '') return from;
   checkStart(from);
-  const characters = charactersOf(text);
-  if (from >= BigInt(characters.length)) return wanted === '' ? BigInt(characters.length) : -1n;
-  const before = characters.slice(0, Number(from)).join('').length;
-  return positionOf(text, text.lastIndexOf(wanted, before));
+  if (from >= BigInt(characterCount(text))) return -1n;
+  return positionOf(text, text.lastIndexOf(wanted, offsetOf(text, from)));
+}
+
+/** The place in UTF-16 of the character at a position. */
+function offsetOf(text: string, position: bigint): number {
+  if (position === 0n || characterCount(text) === text.length) return Number(position);
+  return charactersOf(text).slice(0, Number(position)).join('').length;
 }
 
 function checkStart(from: bigint): void {
@@ -31,19 +38,24 @@ function checkStart(from: bigint): void {
 
 /** The character at a place of UTF-16. */
 function positionOf(text: string, at: number): bigint {
-  return at === -1 ? -1n : BigInt(charactersOf(text.slice(0, at)).length);
+  return at === -1 ? -1n : BigInt(characterCount(text.slice(0, at)));
 }
 
 function substring(text: string, start: bigint, end?: bigint): string {
-  const characters = charactersOf(text);
-  checkIndex(start, characters.length);
-  if (end !== undefined) checkIndex(end, characters.length);
   if (end !== undefined && end < start) {
-    throw new EvaluationError(
-      `invalid substring range. start: ${String(start)}, end: ${String(end)}`,
-    );
+    throw new EvaluationError(`invalid substring range. start: ${start}, end: ${end}`);
   }
-  return characters.slice(Number(start), end === undefined ? undefined : Number(end)).join('');
+  const length = characterCount(text);
+  checkIndex(start, length);
+  if (end === undefined) return text.slice(offsetOf(text, start));
+  checkIndex(end, length);
+  return text.slice(offsetOf(text, start), offsetOf(text, end));
+}
+
+function charAt(text: string, at: bigint): string {
+  checkIndex(at, characterCount(text));
+  const code = text.codePointAt(offsetOf(text, at));
+  return code === undefined ? '' : String.fromCodePoint(code);
 }
 
 function checkIndex(index: bigint, length: number): void {
@@ -51,21 +63,22 @@ function checkIndex(index: bigint, length: number): void {
   throw new EvaluationError(`index out of range: ${String(index)}`);
 }
 
-function replace(text: string, old: string, by: string, limit = -1n): string {
-  if (limit < 0n) return text.replaceAll(old, () => by);
-  const parts = text.split(old);
-  const changed = Math.min(Number(limit), parts.length - 1);
-  return (
-    parts.slice(0, changed + 1).join(by) +
-    parts
-      .slice(changed + 1)
-      .map((each) => old + each)
-      .join('')
-  );
-}
+const replace: Metered = {
+  metered:
+    (spend) =>
+    (text: string, old: string, by: string, limit = -1n) => {
+      // An empty string occurs before each character and at the end.
+      const parts = old === '' ? ['', ...charactersOf(text), ''] : text.split(old);
+      return joined(limited(parts, old, limit < 0n ? limit : limit + 1n), by, spend);
+    },
+};
 
 function split(text: string, separator: string, limit = -1n): CelList {
-  const parts = text.split(separator);
+  return limited(separator === '' ? charactersOf(text) : text.split(separator), separator, limit);
+}
+
+/** At most `limit` parts, of which the last keeps the remaining separators. */
+function limited(parts: readonly string[], separator: string, limit: bigint): readonly string[] {
   if (limit < 0n || BigInt(parts.length) <= limit) return parts;
   if (limit === 0n) return [];
   const count = Number(limit) - 1;
@@ -73,14 +86,32 @@ function split(text: string, separator: string, limit = -1n): CelList {
 }
 
 /** The same long text can be in a list many times. */
+function joined(list: CelList, separator: string, spend: Spend): string {
+  const texts = list.map((item) => {
+    if (typeof item !== 'string') {
+      throw new EvaluationError(`join: invalid input: ${errorTextOf(item)}`);
+    }
+    spend(textCost(item) + textCost(separator));
+    return item;
+  });
+  return texts.join(separator);
+}
+
 const join: Metered = {
   metered:
     (spend) =>
-    (list: readonly string[], by = '') => {
-      spend(list.reduce((sum, each) => sum + textCost(each), 0));
-      return list.join(by);
-    },
+    (list: CelList, separator = '') =>
+      joined(list, separator, spend),
 };
+
+/** Go's white space includes U+0085 and excludes U+FEFF, unlike JavaScript's. */
+function trim(text: string): string {
+  const isSpace = (at: number): boolean => /\p{White_Space}/u.test(text.charAt(at));
+  let [start, end] = [0, text.length];
+  while (start < end && isSpace(start)) start++;
+  while (start < end && isSpace(end - 1)) end--;
+  return text.slice(start, end);
+}
 
 /** Only ASCII changes its case. */
 const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());
@@ -93,18 +124,14 @@ export const stringFunctions: Library = {
   'string.contains(string): bool': (text: string, part: string) => text.includes(part),
   'string.startsWith(string): bool': (text: string, part: string) => text.startsWith(part),
   'string.endsWith(string): bool': (text: string, part: string) => text.endsWith(part),
-  'string.charAt(int): string': (text: string, at: bigint) => {
-    const characters = charactersOf(text);
-    checkIndex(at, characters.length);
-    return characters[Number(at)] ?? '';
-  },
+  'string.charAt(int): string': charAt,
   'string.indexOf(string): int': indexOf,
   'string.indexOf(string, int): int': indexOf,
   'string.lastIndexOf(string): int': lastIndexOf,
   'string.lastIndexOf(string, int): int': lastIndexOf,
   'string.lowerAscii(): string': lower,
   'string.upperAscii(): string': upper,
-  'string.trim(): string': (text: string) => text.trim(),
+  'string.trim(): string': trim,
   'string.substring(int): string': substring,
   'string.substring(int, int): string': substring,
   'string.replace(string, string): string': replace,

@@ -1,6 +1,8 @@
 /** `'%s has %d'.format([a, b])` (cel-go: ext/formatting.go). */
+import { fullTypeName } from '../cel-type';
 import {
   EvaluationError,
+  isKind,
   isList,
   isMap,
   kindOf,
@@ -9,114 +11,159 @@ import {
   type CelValue,
   type Spend,
 } from '../values';
-import { doubleText, quoted, textOf } from './texts';
+import { compare } from '../order';
+import { doubleText, fixedText, goQuoted, textOf } from './texts';
+
+interface Verb {
+  readonly kinds: readonly string[];
+  readonly rule: string;
+}
+
+const INTEGERS = ['int', 'uint'];
+const SCALARS = [...INTEGERS, 'double', 'bool', 'string', 'bytes', 'timestamp', 'duration'];
+const PRINTABLE = [...SCALARS, 'list', 'map', 'type', 'null'];
+const HEX: Verb = {
+  kinds: [...INTEGERS, 'string', 'bytes'],
+  rule: 'only integers, byte buffers, and strings can be formatted as hex',
+};
+
+const only = (clause: string, what: string): string =>
+  `${clause} clause can only be used on ${what}`;
+
+const VERBS: Readonly<Record<string, Verb>> = {
+  s: {
+    kinds: PRINTABLE,
+    rule: only(
+      'string',
+      'strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps',
+    ),
+  },
+  d: { kinds: INTEGERS, rule: only('decimal', 'integers') },
+  f: { kinds: ['double', 'string'], rule: only('fixed-point', 'doubles') },
+  e: { kinds: ['double', 'string'], rule: only('scientific', 'doubles') },
+  b: { kinds: [...INTEGERS, 'bool'], rule: 'only integers and bools can be formatted as binary' },
+  o: { kinds: INTEGERS, rule: only('octal', 'integers') },
+  x: HEX,
+  X: HEX,
+};
+
+/** A clause such as `%.2f`. */
+export interface Clause extends Verb {
+  readonly letter: string;
+  readonly precision: number;
+}
+
+/** Replaces each clause by what `show` makes of its argument. Throws an {@link EvaluationError}. */
+export function replaceClauses<Argument>(
+  text: string,
+  args: readonly Argument[],
+  show: (clause: Clause, argument: Argument) => string,
+): string {
+  let next = 0;
+  return text.replace(
+    /%(?:%|(\.\d*)?(.?))/gsu,
+    (all, point: string | undefined, letter: string) => {
+      if (all === '%%') return '%';
+      const argument = args[next++];
+      if (argument === undefined) throw new EvaluationError(`index ${next - 1} out of range`);
+      if (all === '%') throw new EvaluationError('unexpected end of string');
+      const verb = VERBS[letter];
+      if (verb !== undefined && point !== '.') {
+        return show({ ...verb, letter, precision: Number(point?.slice(1) ?? 6) }, argument);
+      }
+      const problem =
+        point === '.' || letter === ''
+          ? 'error while parsing precision'
+          : `unrecognized formatting clause "${letter}"`;
+      throw new EvaluationError(`could not parse formatting clause: ${problem}`);
+    },
+  );
+}
+
+/** The error for an argument of a kind that its clause does not take. */
+export function clauseError({ rule }: Clause, kind: string): EvaluationError {
+  return new EvaluationError(`error during formatting: ${rule}, was given ${fullTypeName(kind)}`);
+}
 
 /** The text with its clauses replaced by the arguments; the length of what it becomes counts. */
 export function formatText(text: string, args: CelList, spend: Spend): string {
-  let next = 0;
-  return text.replace(/%(?:%|(?:\.(\d+))?(.?))/gsu, (all, digits: string | undefined, letter) => {
-    if (all === '%%') return '%';
-    const value = args[next++];
-    if (value === undefined) throw new EvaluationError(`index ${String(next - 1)} out of range`);
-    const precision = Number(digits ?? 6);
-    const shown = clauseText(String(letter), value, { precision, spend });
-    spend(shown.length / 10);
+  return replaceClauses(text, args, (clause, value) => {
+    if (!clause.kinds.includes(kindOf(value))) throw clauseError(clause, kindOf(value));
+    const shown = clauseText(clause, isKind(value, 'uint') ? value.value : value, spend);
+    spend(5 + shown.length / 10);
     return shown;
   });
 }
 
-interface Options {
-  readonly precision: number;
-  readonly spend: Spend;
+const RADIXES: Readonly<Record<string, number>> = { b: 2, o: 8, d: 10, x: 16, X: 16 };
+
+function clauseText(clause: Clause, value: CelValue, spend: Spend): string {
+  const { letter } = clause;
+  if (letter === 's') return isList(value) || isMap(value) ? nested(value, spend) : textOf(value);
+  if (letter === 'f' || letter === 'e') return decimalText(clause, value, spend);
+  if (typeof value === 'boolean') return value ? '1' : '0';
+  const text =
+    typeof value === 'bigint'
+      ? value.toString(RADIXES[letter])
+      : Buffer.from(value instanceof Uint8Array ? value : textOf(value)).toString('hex');
+  return letter === 'X' ? text.toUpperCase() : text;
 }
 
-function clauseText(letter: string, value: CelValue, { precision, spend }: Options): string {
-  const fail = (text: string): never => {
-    throw new EvaluationError(`error during formatting: ${text}, was given ${kindOf(value)}`);
-  };
-  const number = doubleOf(value);
-  switch (letter) {
-    case 's':
-      return isList(value) || isMap(value) ? nestedText(value, spend) : textOf(value);
-    case 'd':
-      if (typeof value === 'bigint') return String(value);
-      return fail('decimal clause can only be used on integers');
-    case 'f':
-      return number === undefined
-        ? fail('fixed-point clause can only be used on doubles')
-        : fixedText(number, precision);
-    case 'e':
-      return number === undefined
-        ? fail('scientific clause can only be used on doubles')
-        : scientificText(number, precision);
-    case 'b':
-      if (typeof value === 'bigint') return value.toString(2);
-      if (typeof value === 'boolean') return value ? '1' : '0';
-      return fail('only integers and bools can be formatted as binary');
-    case 'o':
-      if (typeof value === 'bigint') return value.toString(8);
-      return fail('octal clause can only be used on integers');
-    case 'x':
-    case 'X': {
-      const text = hexText(value) ?? fail('only integers, byte buffers, and strings can be hex');
-      return letter === 'X' ? text.toUpperCase() : text;
-    }
-    default: {
-      const problem = `unrecognized formatting clause ${JSON.stringify(letter)}`;
-      throw new EvaluationError(`could not parse formatting clause: ${problem}`);
-    }
+/** The work of exact decimal arithmetic on a double, which has up to 1,074 binary places. */
+const DECIMAL_WORK = 30;
+/** Go's x/text keeps the number of decimals in a byte. */
+const PRECISION_MAX = 255;
+
+/** As English writes numbers: `1,234.500000` and `2.718280×10⁰⁰`. */
+function decimalText(clause: Clause, value: CelValue, spend: Spend): string {
+  if (value === 'NaN' || Number.isNaN(value)) return padded(clause, 'NaN');
+  if (value === 'Infinity' || value === Infinity) return padded(clause, '∞');
+  if (value === '-Infinity' || value === -Infinity) return padded(clause, '-∞');
+  if (typeof value !== 'number') throw clauseError(clause, kindOf(value));
+  spend(DECIMAL_WORK);
+  if (clause.letter === 'f') {
+    // Adding zero drops the sign of a negative zero.
+    const text = fixedText(value + 0, Math.min(PRECISION_MAX, clause.precision));
+    return text.replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ','));
   }
-}
-
-/** A double; some are written as texts. */
-function doubleOf(value: CelValue): number | undefined {
-  if (typeof value === 'number') return value;
-  return value === 'NaN' || value === 'Infinity' || value === '-Infinity'
-    ? Number(value)
-    : undefined;
-}
-
-function unbounded(value: number): string | undefined {
-  if (Number.isNaN(value)) return 'NaN';
-  return Number.isFinite(value) ? undefined : value > 0 ? '∞' : '-∞';
-}
-
-/** As English writes numbers: `1,234.500000`. */
-function fixedText(value: number, precision: number): string {
-  const digits = value.toFixed(Math.min(100, precision));
-  return unbounded(value) ?? digits.replace(/\B(?<!\.\d*)(?=(\d{3})+(?!\d))/g, ',');
-}
-
-/** `2.718280 × 10⁰⁰`, with narrow spaces. */
-function scientificText(value: number, precision: number): string {
-  const [digits = '', power = ''] = value.toExponential(Math.min(100, precision)).split('e');
+  const [digits = '', power = ''] = value.toExponential(6).split('e');
   const exponent = power.replace(/^\+/, '').replace(/^(-?)(\d)$/, '$10$2');
   const raised = exponent.replace(/./g, (each) => '⁰¹²³⁴⁵⁶⁷⁸⁹'[Number(each)] ?? '⁻');
-  return unbounded(value) ?? `${digits}\u202f×\u202f10${raised}`;
+  return padded(clause, `${digits}×10${raised}`);
 }
 
-function hexText(value: CelValue): string | undefined {
-  if (typeof value === 'bigint') return value.toString(16);
-  if (typeof value === 'string') return Buffer.from(value).toString('hex');
-  return value instanceof Uint8Array ? Buffer.from(value).toString('hex') : undefined;
+/** cel-go passes the precision of `%e` on as a width. */
+function padded({ letter, precision }: Clause, text: string): string {
+  return letter === 'e' ? text.padStart(Math.min(PRECISION_MAX, precision)) : text;
 }
 
 /** A value inside of another one, as an expression would write it. */
-function nestedText(value: CelValue, spend: Spend): string {
+function nested(value: CelValue, spend: Spend): string {
   spend(1 + textCost(value));
-  if (isList(value)) return `[${value.map((item) => nestedText(item, spend)).join(', ')}]`;
-  if (isMap(value)) {
-    const entries = value.keys.map((key) => {
-      return `${nestedText(key, spend)}:${nestedText(value.get(key) ?? null, spend)}`;
-    });
-    return `{${entries.sort().join(', ')}}`;
-  }
   const kind = kindOf(value);
+  if (!PRINTABLE.includes(kind)) throw unprintable(fullTypeName(kind));
+  if (isList(value)) return `[${value.map((item) => nested(item, spend)).join(', ')}]`;
+  if (isMap(value)) {
+    const entries = value.keys
+      .map((key) => [keyText(key, spend), nested(value.get(key) ?? null, spend)] as const)
+      .sort(([a], [b]) => compare(a, b) ?? 0);
+    return `{${entries.map((entry) => entry.join(':')).join(', ')}}`;
+  }
   if (typeof value === 'number') {
-    return Number.isFinite(value) ? value.toFixed(6) : quoted(doubleText(value));
+    spend(DECIMAL_WORK);
+    return Number.isFinite(value) ? fixedText(value, 6) : goQuoted(doubleText(value));
   }
   const text = textOf(value);
-  if (kind === 'string') return quoted(text);
-  if (kind === 'bytes') return `b${quoted(text)}`;
-  return kind === 'timestamp' || kind === 'duration' ? `${kind}(${quoted(text)})` : text;
+  if (kind === 'string') return goQuoted(text);
+  if (kind === 'bytes') return `b${goQuoted(text)}`;
+  return kind === 'timestamp' || kind === 'duration' ? `${kind}(${goQuoted(text)})` : text;
+}
+
+function keyText(key: CelValue, spend: Spend): string {
+  if ([...INTEGERS, 'string', 'bool'].includes(kindOf(key))) return nested(key, spend);
+  throw unprintable(`map key of type ${fullTypeName(kindOf(key))}`);
+}
+
+function unprintable(what: string): EvaluationError {
+  return new EvaluationError(`error during formatting: no formatting function for ${what}`);
 }

@@ -1,18 +1,21 @@
 /** Points and lengths of time. */
-import { parseTimestamp } from '../../machinery/time';
+import { parseTime, parseTimestamp } from '../../machinery/time';
 import {
   EvaluationError,
   type Duration,
-  type Implementation,
   type Instant,
   type Library,
+  type Metered,
+  type Spend,
 } from '../values';
+import { isInt64 } from './ranges';
 import { timeText } from './texts';
 
 const nanosOf: Readonly<Record<string, bigint>> = {
   ns: 1n,
   us: 1_000n,
   µs: 1_000n,
+  μs: 1_000n,
   ms: 1_000_000n,
   s: 1_000_000_000n,
   m: 60_000_000_000n,
@@ -21,41 +24,57 @@ const nanosOf: Readonly<Record<string, bigint>> = {
 
 /** A duration as Go writes it: `1h30m`, `1.5s`; undefined if the text is none. */
 export function parseDuration(text: string): Duration | undefined {
-  if (text === '0') return { kind: 'duration', nanos: 0n };
-  if (!/^[-+]?((\d{1,19}(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  let nanos = 0n;
-  for (const [, whole = '0', digits = '', unit = 's'] of text.matchAll(/(\d*)\.?(\d*)([a-zµ]+)/g)) {
-    const part = digits.slice(0, 18); // Less than a nanosecond of an hour.
+  if (/^[-+]?0$/.test(text)) return { kind: 'duration', nanos: 0n };
+  const term = /0*(\d{0,19})(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/y;
+  term.lastIndex = /^[-+]/.test(text) ? 1 : 0;
+  let total = 0n;
+  do {
+    const [all = '', whole = '', fraction = '', unit = ''] = term.exec(text) ?? [];
+    if (!/\d/.test(all)) return undefined;
     const size = nanosOf[unit] ?? 0n;
-    nanos += BigInt(whole) * size + (BigInt(`0${part}`) * size) / 10n ** BigInt(part.length);
-  }
-  return { kind: 'duration', nanos: text.startsWith('-') ? -nanos : nanos };
+    // Go scales the fraction in floating point.
+    const digits = fraction.slice(0, 18);
+    const part = Number(digits) * (Number(size) / Number(`1e${digits.length}`));
+    total += BigInt(whole) * size + BigInt(Math.trunc(part));
+  } while (term.lastIndex < text.length);
+  const nanos = text.startsWith('-') ? -total : total;
+  return isInt64(nanos) ? { kind: 'duration', nanos } : undefined;
 }
 
-/** A point in time of RFC 3339; undefined if the text is none. */
+/** A point in time of RFC 3339, as Go reads it; undefined if the text is none. */
 export function parseInstant(text: string): Instant | undefined {
-  const time = parseTimestamp(text);
-  if (time === undefined) return undefined;
-  const micros = BigInt(time.wallMs) * 1000n + BigInt(time.micros % 1000);
-  return { kind: 'timestamp', nanos: micros * 1000n };
+  const [, date = '', hour = '', rest = '', fraction = '', zone = ''] =
+    /^(.{11})(\d\d?)(:\d\d:\d\d)(?:[.,](\d+))?(Z|[-+]\d\d:\d\d)$/.exec(text) ?? [];
+  const local = parseTimestamp(`${date}${hour.padStart(2, '0')}${rest}Z`);
+  if (local === undefined || Number(zone.slice(1, 3)) > 24 || Number(zone.slice(4)) > 60) {
+    return undefined;
+  }
+  const offsetMinutes = zone === 'Z' ? 0 : minutesOf(zone);
+  const wholeMs = BigInt(local.wallMs - offsetMinutes * 60_000);
+  const nanos = wholeMs * 1_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, '0'));
+  return { kind: 'timestamp', nanos, offsetMinutes };
 }
 
-/** The numbers of a time that is shown as `2026-01-31T12:00:00Z`, and what is told from them. */
+/** The parts of a time in UTC. */
 const parts: Readonly<Record<string, (nanos: bigint) => number>> = {
   getFullYear: (nanos) => numberOf(nanos, 0),
   getMonth: (nanos) => numberOf(nanos, 1) - 1,
   getDate: (nanos) => numberOf(nanos, 2),
   getDayOfMonth: (nanos) => numberOf(nanos, 2) - 1,
   getDayOfYear: (nanos) => {
-    const start = parseInstant(`${String(numberOf(nanos, 0)).padStart(4, '0')}-01-01T00:00:00Z`);
-    return Number((nanos - (start?.nanos ?? 0n)) / dayNanos);
+    // The calendar repeats after 400 years, and such a year always has four digits.
+    const year = 2000 + (numberOf(nanos, 0) % 400);
+    const dayOf = (date: string): number =>
+      (parseTime(`${year}${date}T00:00:00Z`) ?? 0) / 86_400_000;
+    return dayOf(/-\d\d-\d\d(?=T)/.exec(timeText(nanos))?.[0] ?? '') - dayOf('-01-01');
   },
   // 1970 began on a Thursday.
   getDayOfWeek: (nanos) => (((Number(floored(nanos, dayNanos)) + 4) % 7) + 7) % 7,
   getHours: (nanos) => numberOf(nanos, 3),
   getMinutes: (nanos) => numberOf(nanos, 4),
   getSeconds: (nanos) => numberOf(nanos, 5),
-  getMilliseconds: (nanos) => Number(floored(nanos, 1_000_000n) % 1000n),
+  getMilliseconds: (nanos) =>
+    Number(floored(nanos, 1_000_000n) - floored(nanos, secondNanos) * 1000n),
 };
 
 function numberOf(nanos: bigint, index: number): number {
@@ -68,26 +87,52 @@ function floored(nanos: bigint, unit: bigint): bigint {
 }
 
 const dayNanos = 86_400_000_000_000n;
-const minuteNanos = 60_000_000_000n;
+const secondNanos = 1_000_000_000n;
 
-/** What clocks of a zone show is so much later: `-08:00`, or `America/New_York` at that time. */
-function offsetNanos(nanos: bigint, zone: string): bigint {
-  const [, sign = '', hours, minutes = '0'] = /^([-+]?)(\d\d):(\d\d)$/.exec(zone) ?? [];
-  if (hours === undefined) return offsetNanos(nanos, namedOffset(nanos, zone));
-  const offset = (BigInt(hours) * 60n + BigInt(minutes)) * minuteNanos;
-  return sign === '-' ? -offset : offset;
+/** The minutes of an offset such as `-08:00`. Go takes any two integers. */
+function minutesOf(offset: string): number {
+  const colon = offset.indexOf(':');
+  const [hours = 0, minutes = 0] = [offset.slice(0, colon), offset.slice(colon + 1)].map((text) => {
+    if (/^[-+]?\d{1,6}$/.test(text)) return Number(text);
+    throw new EvaluationError(`strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
+  });
+  return hours * 60 + (offset.startsWith('-') ? -minutes : minutes);
 }
 
-function namedOffset(nanos: bigint, timeZone: string): string {
+/** How far the clocks of a zone are ahead of UTC at a time: `-08:00`, or `America/New_York`. */
+function offsetSeconds(nanos: bigint, zone: string, spend: Spend): number {
+  if (zone.includes(':')) return minutesOf(zone) * 60;
+  if (['', 'UTC', 'Local'].includes(zone)) return 0;
+  spend(ZONE_LOOKUP_WORK);
+  const shown = zoneFormat(zone, spend).format(Number(floored(nanos, 1_000_000n)));
+  const [, sign, hours = 0, minutes = 0, seconds = 0] =
+    /GMT([-+])(\d\d):(\d\d)(?::(\d\d))?/.exec(shown) ?? [];
+  return (sign === '-' ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
+}
+
+const ZONE_LOOKUP_WORK = 20;
+const ZONE_LOAD_WORK = 2000;
+const ZONES_CACHED_MAX = 100;
+const zoneFormats = new Map<string, Intl.DateTimeFormat>();
+
+function zoneFormat(timeZone: string, spend: Spend): Intl.DateTimeFormat {
+  const known = zoneFormats.get(timeZone);
+  if (known !== undefined) return known;
+  spend(ZONE_LOAD_WORK);
+  const unknown = new EvaluationError(`unknown time zone ${timeZone}`);
+  let format: Intl.DateTimeFormat;
   try {
-    const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    const found = format.formatToParts(Number(nanos / 1_000_000n));
-    const name = found.find(({ type }) => type === 'timeZoneName')?.value ?? '';
-    return /[-+]\d\d:\d\d/.exec(name)?.[0] ?? '+00:00';
+    format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    throw new EvaluationError(`unknown time zone ${timeZone}`);
+    throw error instanceof RangeError ? unknown : error;
   }
+  // Intl ignores case and takes offsets without a colon, which Go does not.
+  const { timeZone: name } = format.resolvedOptions();
+  const isMiscased = name !== timeZone && name.toLowerCase() === timeZone.toLowerCase();
+  if (isMiscased || !/^[A-Z]/.test(timeZone)) throw unknown;
+  if (zoneFormats.size >= ZONES_CACHED_MAX) zoneFormats.clear();
+  zoneFormats.set(timeZone, format);
+  return format;
 }
 
 function whole(unit: string): (duration: Duration) => bigint {
@@ -98,10 +143,14 @@ function whole(unit: string): (duration: Duration) => bigint {
 export const timeFunctions: Library = {
   ...Object.fromEntries(
     Object.entries(parts).flatMap(([name, part]) => {
-      const inZone = ({ nanos }: Instant, zone = '+00:00'): bigint =>
-        BigInt(part(nanos + offsetNanos(nanos, zone)));
+      const inZone: Metered = {
+        metered:
+          (spend) =>
+          ({ nanos }: Instant, zone = '') =>
+            BigInt(part(nanos + BigInt(offsetSeconds(nanos, zone, spend)) * secondNanos)),
+      };
       return [`timestamp.${name}(): int`, `timestamp.${name}(string): int`].map(
-        (signature): [string, Implementation] => [signature, inZone],
+        (signature): [string, Metered] => [signature, inZone],
       );
     }),
   ),

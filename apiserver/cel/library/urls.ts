@@ -1,32 +1,28 @@
 /** Absolute URLs and absolute paths (k8s: apiserver/pkg/cel/library/urls.go). */
-import { formatOf } from '../../machinery/text-formats';
-import { EvaluationError, mapOf, type CelMap, type Library, type Url } from '../values';
-
-const pattern =
-  /^(?:([a-zA-Z][-+.a-zA-Z0-9]*):)?(?:\/\/(?:[^/?#]*@)?([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#.*)?$/;
+import { mapOf } from '../collections';
+import { EvaluationError, type CelMap, type Library, type Url } from '../values';
+import { hasValidEscapes, parseUrl, unescaped } from './url-syntax';
 
 function isUrl(text: string): boolean {
-  return formatOf('uri')?.(text) === true;
+  return typeof parseUrl(text, 'request') !== 'string';
 }
 
+/** k8s: what is valid as the target of a request is parsed again, to split off its fragment. */
 function urlOf(text: string): Url {
-  const match = isUrl(text) ? pattern.exec(text) : null;
-  if (match === null) {
-    const problem = `parse ${JSON.stringify(text)}: invalid URI for request`;
-    throw new EvaluationError(`URL parse error during conversion from string: ${problem}`);
-  }
-  const [, scheme = '', host = '', path = '', query = ''] = match;
-  // What follows a scheme without a slash is no path: `mailto:a@b.c`.
-  const isPath = path.startsWith('/');
-  const parts = { scheme: scheme.toLowerCase(), host, path: isPath ? path : '', query };
-  return { kind: 'url', text, ...parts };
+  const target = parseUrl(text, 'request');
+  const url = typeof target === 'string' ? target : parseUrl(text, 'reference');
+  if (typeof url !== 'string') return url;
+  throw new EvaluationError(`URL parse error during conversion from string: ${url}`);
 }
 
 const port = /:(\d*)$/;
 
 function queryOf({ query }: Url): CelMap {
   const values = new Map<string, string[]>();
-  for (const [name, value] of new URLSearchParams(query)) {
+  for (const pair of query.replaceAll('+', ' ').split('&')) {
+    if (pair === '' || pair.includes(';') || !hasValidEscapes(pair)) continue;
+    const end = pair.includes('=') ? pair.indexOf('=') : pair.length;
+    const [name, value] = [unescaped(pair.slice(0, end)), unescaped(pair.slice(end + 1))];
     const others = values.get(name);
     if (others === undefined) values.set(name, [value]);
     else others.push(value);
@@ -43,7 +39,11 @@ export const urlFunctions: Library = {
   'url.getHostname(): string': ({ host }: Url) =>
     host.replace(port, '').replace(/^\[(.*)\]$/, '$1'),
   'url.getPort(): string': ({ host }: Url) => port.exec(host)?.[1] ?? '',
-  'url.getEscapedPath(): string': ({ path }: Url) =>
-    path.replace(/[^!$%&'()*+,\-./0-9:;=@A-Z_a-z~]/gu, encodeURIComponent),
-  'url.getQuery(): map<string, list<string>>': queryOf,
+  'url.getEscapedPath(): string': ({ path }: Url) => path,
+  'url.getQuery(): map<string, list<string>>': {
+    metered: (spend) => (url: Url) => {
+      spend(url.query.length / 2);
+      return queryOf(url);
+    },
+  },
 };

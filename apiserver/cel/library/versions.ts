@@ -13,6 +13,8 @@ function parseVersion(text: string, isNormalized = false): SemanticVersion | und
   const match = pattern.exec(isNormalized ? normalized(text) : text);
   if (match === null) return undefined;
   const [, major = '', minor = '', patch = '', prerelease] = match;
+  const parts = [major, minor, patch, ...(prerelease?.split('.') ?? [])];
+  if (parts.some((each) => /^\d+$/.test(each) && BigInt(each) >= 2n ** 64n)) return undefined;
   // What is built of a version makes no other one.
   const [shown = ''] = match[0].split('+');
   return {
@@ -26,7 +28,9 @@ function parseVersion(text: string, isNormalized = false): SemanticVersion | und
 function normalized(text: string): string {
   const [major = '', minor = '0', ...patch] = text.replace(/^v/, '').split('.');
   const parts = [major, minor, patch.length === 0 ? '0' : patch.join('.')];
-  return parts.map((each) => each.replace(/^0+(?=\d)/, '')).join('.');
+  return parts
+    .map((each) => (/^\D./.test(each) ? `0${each}` : each.replace(/^0+(?=\d)/, '')))
+    .join('.');
 }
 
 function versionOf(text: string, isNormalized?: boolean): SemanticVersion {
@@ -71,9 +75,9 @@ export const versionFunctions: Library = {
   'semver(string, bool): semver': versionOf,
   'isSemver(string): bool': isVersion,
   'isSemver(string, bool): bool': isVersion,
-  'semver.major(): int': ({ numbers: [major] }: SemanticVersion) => major,
-  'semver.minor(): int': ({ numbers: [, minor] }: SemanticVersion) => minor,
-  'semver.patch(): int': ({ numbers: [, , patch] }: SemanticVersion) => patch,
+  'semver.major(): int': ({ numbers: [major] }: SemanticVersion) => BigInt.asIntN(64, major),
+  'semver.minor(): int': ({ numbers: [, minor] }: SemanticVersion) => BigInt.asIntN(64, minor),
+  'semver.patch(): int': ({ numbers: [, , patch] }: SemanticVersion) => BigInt.asIntN(64, patch),
   'semver.compareTo(semver): int': compareVersions,
   'semver.isLessThan(semver): bool': (a: SemanticVersion, b: SemanticVersion) =>
     compareVersions(a, b) < 0n,

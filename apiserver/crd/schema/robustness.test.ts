@@ -2,13 +2,12 @@
 import fc from 'fast-check';
 import t from 'tap';
 import {
-  checkExpression,
+  compileExpression,
   CostExceeded,
   estimateCost,
   EvaluationError,
   Evaluator,
   ExpressionError,
-  parseExpression,
   typeNamed,
   type CelValue,
 } from '../../cel';
@@ -187,10 +186,11 @@ t.test('every expression is refused, or has a value within its budget', (t) => {
   fc.assert(
     fc.property(fc.array(fragment, { minLength: 1, maxLength: 7 }), (parts) => {
       try {
-        const checked = checkExpression(parseExpression(parts.join('')), new Map([['self', self]]));
+        const checked = compileExpression(parts.join(''), new Map([['self', self]]), 'stored');
+        if (checked instanceof Error) throw checked;
         if (!(estimateCost(checked, self) >= 0)) throw new Error('A cost must be a number');
         used++;
-        new Evaluator(10_000).evaluate(checked.node, new Map([['self', value]]));
+        new Evaluator(10_000).evaluate(checked, new Map([['self', value]]));
       } catch (error) {
         const isExpected =
           error instanceof ExpressionError ||
@@ -203,7 +203,7 @@ t.test('every expression is refused, or has a value within its budget', (t) => {
   );
   t.ok(used > 200, `${String(used)} expressions were used`);
   for (const long of ['1' + ' + 1'.repeat(50_000), '('.repeat(5_000), '!('.repeat(5_000)]) {
-    t.throws(() => parseExpression(long), { name: 'ExpressionError' }, long.slice(0, 10));
+    t.type(compileExpression(long, new Map(), 'new'), ExpressionError, long.slice(0, 10));
   }
   t.end();
 });

@@ -1,12 +1,13 @@
 /** The rules of a schema, parsed and judged once (k8s: schema/cel/compilation.go). */
 import {
   compileExpression,
-  errorText,
   estimateCost,
   ExpressionError,
+  failureText,
   mentions,
+  ProgramError,
   typeNamed,
-  type Node,
+  type CompiledExpression,
   type Origin,
   type Type,
 } from '../../../cel';
@@ -17,9 +18,9 @@ import { isEmbedded, typeOfSchema } from './schema-types';
 export interface CompiledRule {
   readonly rule: ValidationRule;
   /** Undefined if there is a problem with it. */
-  readonly expression: Node | undefined;
+  readonly expression: CompiledExpression | undefined;
   readonly problem: string | undefined;
-  readonly message: Node | undefined;
+  readonly message: CompiledExpression | undefined;
   readonly messageProblem: string | undefined;
   /** What the rule and its message cost at most, each time they run. */
   readonly cost: number;
@@ -63,26 +64,30 @@ function compileRule(rule: ValidationRule, self: Type | undefined, origin: Origi
   const own = compile(rule.rule ?? '', scope, { self, origin, wanted: 'bool' });
   const { messageExpression = '' } = rule;
   const text =
-    messageExpression === ''
+    messageExpression === '' || own.problem !== undefined
       ? undefined
       : compile(messageExpression, scope, { self, origin, wanted: 'string' });
   const messageProblem = text?.problem?.replace(/^cel expression/, 'messageExpression');
   return {
     rule,
-    expression: own.node,
+    expression: own.expression,
     problem: own.problem,
-    message: text?.node,
-    messageProblem: messageProblem?.replace(/^compilation/, 'messageExpression compilation'),
+    message: text?.expression,
+    messageProblem: messageProblem?.replace(
+      /^(program )?(?=compilation|instantiation)/,
+      'messageExpression ',
+    ),
     cost: own.cost,
     messageCost: text?.cost ?? 0,
-    usesOldSelf: mentions(own.node, 'oldSelf'),
+    usesOldSelf: own.usesOldSelf ?? false,
   };
 }
 
 interface Compilation {
-  readonly node: Node | undefined;
+  readonly expression: CompiledExpression | undefined;
   readonly problem: string | undefined;
   readonly cost: number;
+  readonly usesOldSelf?: boolean;
 }
 
 function compile(
@@ -94,16 +99,25 @@ function compile(
     wanted,
   }: { readonly self: Type; readonly origin: Origin; readonly wanted: 'bool' | 'string' },
 ): Compilation {
-  const checked = compileExpression(expression, scope, origin);
-  if (checked instanceof ExpressionError) {
-    const problem = `compilation failed: ${errorText(expression, checked)}`;
-    return { node: undefined, problem, cost: 0 };
+  const compiled = compileExpression(expression, scope, origin);
+  if (compiled instanceof ExpressionError) {
+    const usesOldSelf = compiled instanceof ProgramError && /\boldSelf\b/.test(expression);
+    return {
+      expression: undefined,
+      problem: failureText(expression, compiled),
+      cost: 0,
+      usesOldSelf,
+    };
   }
-  const { name } = checked.type;
-  // cel-go infers more types than we do, so only a field that is declared dynamic is surely wrong.
-  const isDeclared = checked.node.op === 'id' || checked.node.op === '.';
-  if (name === wanted || (name === 'dyn' && (origin === 'stored' || !isDeclared))) {
-    return { node: checked.node, problem: undefined, cost: estimateCost(checked, self) };
+  // Earlier releases stored rules whose type they could not infer.
+  if (compiled.type.name === wanted || origin === 'stored') {
+    const usesOldSelf = mentions(compiled.node, 'oldSelf');
+    return {
+      expression: compiled,
+      problem: undefined,
+      cost: estimateCost(compiled, self),
+      usesOldSelf,
+    };
   }
-  return { node: undefined, problem: `cel expression must evaluate to a ${wanted}`, cost: 0 };
+  return { expression: undefined, problem: `cel expression must evaluate to a ${wanted}`, cost: 0 };
 }

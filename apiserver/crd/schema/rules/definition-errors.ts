@@ -87,7 +87,7 @@ function ownErrors(
       const text = 'oldSelf cannot be used on the uncorrelatable portion of the schema within';
       errors.push(invalidField(`${here}.rule`, rule.rule, `${text} ${uncorrelated}`));
     }
-    if (!usesOldSelf && problem === undefined && rule.optionalOldSelf !== undefined) {
+    if (!usesOldSelf && rule.optionalOldSelf !== undefined) {
       const text = 'may not be set if oldSelf is not used in rule';
       errors.push(invalidField(`${here}.optionalOldSelf`, rule.optionalOldSelf, text));
     }

@@ -63,7 +63,10 @@ t.test('values have the types and names that the schema gives them', (t) => {
   t.equal(faults({ rule: port }, { port: 'x' }).length, 1);
   t.same(faults({ rule: "self.a__dash__b == 'x'" }, { 'a-b': 'x' }), []);
   t.same(faults({ rule: '!has(self.min)' }, { min: null }), [], 'null is absent');
-  t.same(faults({ rule: "self.namespace + self.__namespace__ == 'aa'" }, { namespace: 'a' }), []);
+  t.same(
+    faults({ rule: "self.namespace == 'a' && self.__namespace__ == 'a'" }, { namespace: 'a' }),
+    [],
+  );
   t.same(faults({ rule: "self.ttl == duration('25h')" }, { ttl: '1d 1 hour' }), []);
   const when = 'self.when.getFullYear() == 2026';
   t.same(faults({ rule: when }, { when: '2026-01-31T12:00:00Z' }), []);
@@ -238,7 +241,94 @@ t.test('a rule can look at a long list or map for each of its items', (t) => {
   t.end();
 });
 
-t.test('the rules of one write share a budget', (t) => {
+const SHORT: StructuralSchema = { type: 'string', maxLength: 9 };
+const NAMES = { name: SHORT, generateName: SHORT };
+const LABELS: StructuralSchema = { type: 'object', maxProperties: 5, additionalProperties: SHORT };
+const embedded = (properties: StructuralSchema['properties'] & object): StructuralSchema => ({
+  type: 'object',
+  'x-kubernetes-embedded-resource': true,
+  properties,
+});
+const SHAPES: StructuralSchema = {
+  properties: {
+    text: SHORT,
+    namespace: SHORT,
+    labels: LABELS,
+    ratio: { type: 'number' },
+    port: { 'x-kubernetes-int-or-string': true },
+    at: { type: 'string', format: 'date-time' },
+    waits: { type: 'array', maxItems: 5, items: { type: 'string', format: 'duration' } },
+    items: {
+      type: 'array',
+      maxItems: 5,
+      items: { type: 'object', nullable: true, properties: NAMES },
+    },
+    one: { type: 'object', properties: NAMES },
+    free: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+    full: embedded({
+      apiVersion: SHORT,
+      kind: SHORT,
+      metadata: { type: 'object', properties: { ...NAMES, labels: LABELS } },
+    }),
+    partial: embedded({ metadata: { type: 'object', properties: { labels: LABELS } } }),
+  },
+};
+
+t.test('rules see the values of a schema as Kubernetes shows them', (t) => {
+  const cases: readonly (readonly [string, JsonObject])[] = [
+    ["self.waits.sum() < duration('1h')", { waits: [] }],
+    ['optional.ofNonZeroValue(self.waits).hasValue()', { waits: [] }],
+    ["string(self.at).endsWith('.123456789-05:00')", { at: '2031-02-03T04:05:06.123456789-05:00' }],
+    ["self.items.all(i, !has(i.name) || i.name != 'bad')", { items: [null] }],
+    ["self.full.metadata.labels.a == 'b'", { full: { metadata: { labels: { a: 'b' } } } }],
+    ["!('a__dash__b' in self.labels)", { labels: { 'a-b': 'c' } }],
+    ['!has(dyn(self.free).a)', { free: { a: 1 } }],
+    ["strings.quote(self.text).contains('x')", { text: 'x' }],
+    ['type(self.ratio) == double && type(optional.of(self).ratio.value()) == int', { ratio: 2 }],
+  ];
+  for (const [rule, spec] of cases) {
+    const schema = withRules([{ rule }], SHAPES);
+    t.same([...expressionErrors(schema, 's'), ...validateRules(schema, { spec })], [], rule);
+  }
+  const fixed = withRules([{ rule: 'self.free == oldSelf.free' }], SHAPES);
+  const errors = validateRules(fixed, { spec: { free: { a: 1 } } }, { spec: { free: { a: 2 } } });
+  t.equal(errors.length, 1, 'preserved fields are compared');
+  t.end();
+});
+
+t.test('a CRD is rejected for the rules that Kubernetes rejects', (t) => {
+  const cases = [
+    ["[self.port, 'x'].size() == 2", "expected type 'dyn' but found 'string'"],
+    ['self.one == self.items[0]', "applied to '(selfType.one, selfType.items.@idx)'"],
+    ['has(self.partial.metadata.labels)', "undefined field 'labels'"],
+    ['self.?port.orValue(true)', 'cel expression must evaluate to a bool'],
+    ["self.ratio > double('x')", 'program instantiation failed: type conversion error'],
+    ["self.namespace.contains('a')", 'estimated rule cost exceeds budget'],
+  ] as const;
+  for (const [rule, message] of cases) {
+    t.match(expressionErrors(withRules([{ rule }], SHAPES), 's')[0]?.message, message, rule);
+  }
+  const [stored] = cases[0];
+  t.same(validateRules(withRules([{ rule: stored }], SHAPES), { spec: { port: 1 } }), [], 'stored');
+  t.end();
+});
+
+t.test('the rules of one write share a budget of ten million', (t) => {
+  // Each costs 1,000 * 900 + 4.
+  const rules = (count: number) =>
+    withRules(
+      Array.from({ length: count }, () => ({ rule: 'self.text.contains(self.namespace)' })),
+      SHAPES,
+    );
+  const spec = { text: 'a'.repeat(10_000), namespace: 'a'.repeat(9_000) };
+  t.same(validateRules(rules(11), { spec }), []);
+  const errors = validateRules(rules(13), { spec });
+  t.match(errors, [{ message: /validation failed due to running out of cost budget, no further/ }]);
+  t.equal(errors.length, 1);
+  t.end();
+});
+
+t.test('one rule has a budget of its own', (t) => {
   const all = 'self.tags.all(a, self.tags.all(b, self.tags.all(c, a + b + c != "")))';
   const tags = Array.from({ length: 300 }, (_, i) => String(i));
   const [error] = validateRules(withRules([{ rule: all }]), { spec: { tags } });

@@ -2,7 +2,7 @@
  * The types that rules see in a schema, with the most that their values can hold: by that the cost
  * of a rule is estimated (k8s: apiserver/pkg/cel/common/schemas.go).
  */
-import { RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
+import { objectType, RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
 import type { StructuralSchema } from '../../../schema';
 import { escapedName } from './field-names';
 
@@ -10,11 +10,17 @@ import { escapedName } from './field-names';
 export const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
 /** What a text can hold beside its quotes, and a list or map beside its brackets. */
 const CONTENT_BYTES_MAX = REQUEST_BYTES_MAX - 2;
-/** A name that is written in metadata. */
-const NAME_LENGTH_MAX = 253;
 
-/** The type of a schema's values; undefined for what rules do not see. */
-export function typeOfSchema(schema: StructuralSchema, isResource = false): Type | undefined {
+/**
+ * The type of a schema's values; undefined for what rules do not see. Object types are named after
+ * their path below `id`, so those of two places differ even if their schemas are equal.
+ */
+export function typeOfSchema(
+  given: StructuralSchema,
+  isResource = isEmbedded(given),
+  id = 'selfType',
+): Type | undefined {
+  const schema = isResource ? withResourceFields(given) : given;
   const { items, properties = {}, additionalProperties: values, maxLength } = schema;
   if (schema['x-kubernetes-int-or-string'] === true) {
     const most = maxLength === undefined ? CONTENT_BYTES_MAX : charactersMax(maxLength);
@@ -22,21 +28,21 @@ export function typeOfSchema(schema: StructuralSchema, isResource = false): Type
   }
   switch (schema.type) {
     case 'array': {
-      const item = items === undefined ? undefined : typeOfSchema(items, isEmbedded(items));
+      const item = items && typeOfSchema(items, isEmbedded(items), `${id}.@idx`);
       if (items === undefined || item === undefined) return undefined;
       const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(items) + 1));
       return { ...typeNamed('list', item), most: schema.maxItems ?? fitting };
     }
     case 'object': {
       if (typeof values === 'object') {
-        const type = typeOfSchema(values, isEmbedded(values));
+        const type = typeOfSchema(values, isEmbedded(values), `${id}.@elem`);
         if (type === undefined) return undefined;
         // A key has quotes, a colon and a comma around it.
         const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(values) + 6));
         const map = typeNamed('map', typeNamed('string'), type);
         return { ...map, most: schema.maxProperties ?? fitting };
       }
-      return { ...typeNamed('object'), fields: fieldsOf(properties, isResource) };
+      return objectType(id, fieldsOf(properties, id));
     }
     case 'string':
       return textType(schema);
@@ -53,13 +59,14 @@ export function typeOfSchema(schema: StructuralSchema, isResource = false): Type
 
 function fieldsOf(
   properties: NonNullable<StructuralSchema['properties']>,
-  isResource: boolean,
+  id: string,
 ): ReadonlyMap<string, Type> {
-  const fields = new Map(isResource ? resourceFields : []);
+  const fields = new Map<string, Type>();
   for (const [name, property] of Object.entries(properties)) {
-    const [escaped, type] = [escapedName(name), typeOfSchema(property, isEmbedded(property))];
-    const isKnown = isResource && fields.has(name);
-    if (escaped === undefined || type === undefined || isKnown) continue;
+    const escaped = escapedName(name);
+    if (escaped === undefined) continue;
+    const type = typeOfSchema(property, isEmbedded(property), `${id}.${escaped}`);
+    if (type === undefined) continue;
     fields.set(escaped, type);
     // Both `self.namespace` and `self.__namespace__` work.
     if (RESERVED_WORDS.has(name)) fields.set(name, type);
@@ -72,23 +79,28 @@ export function isEmbedded(schema: StructuralSchema): boolean {
   return schema['x-kubernetes-embedded-resource'] === true;
 }
 
+const STRING: StructuralSchema = { type: 'string' };
+const RESOURCE_FIELDS = {
+  apiVersion: STRING,
+  kind: STRING,
+  metadata: { type: 'object', properties: { name: STRING, generateName: STRING } },
+} as const;
+
+/**
+ * The schema of a resource as rules see it. Of the metadata they see the two names alone, unless
+ * the schema itself declares these, `kind` and `apiVersion`.
+ */
+export function withResourceFields(schema: StructuralSchema): StructuralSchema {
+  const { apiVersion, kind, metadata } = schema.properties ?? {};
+  const { name, generateName } = metadata?.properties ?? {};
+  const isDeclared = [apiVersion, kind, name, generateName].every(
+    (each) => each?.type === 'string',
+  );
+  if (isDeclared) return schema;
+  return { ...schema, properties: { ...schema.properties, ...RESOURCE_FIELDS } };
+}
+
 const text: Type = { ...typeNamed('string'), most: CONTENT_BYTES_MAX };
-const resourceName: Type = { ...text, most: charactersMax(NAME_LENGTH_MAX) };
-/** Of the metadata, rules see the name alone. */
-const resourceFields: ReadonlyMap<string, Type> = new Map([
-  ['apiVersion', text],
-  ['kind', text],
-  [
-    'metadata',
-    {
-      ...typeNamed('object'),
-      fields: new Map([
-        ['name', resourceName],
-        ['generateName', resourceName],
-      ]),
-    },
-  ],
-]);
 
 /** Sizes of texts are told in bytes, and a character can have four. */
 function charactersMax(length: number): number {

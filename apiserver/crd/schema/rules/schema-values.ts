@@ -2,41 +2,64 @@
  * What rules see of an object: its values with the types that the schema gives them, under names
  * that are names in CEL. k8s: apiserver/pkg/cel/common/valuesunstructured.go.
  */
-import { parseDuration, parseInstant, withKeys, type CelMap, type CelValue } from '../../../cel';
+import {
+  parseDuration,
+  parseInstant,
+  withSchema,
+  type CelMap,
+  type CelValue,
+  type MapSchema,
+} from '../../../cel';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
 import { spelledDurationNanos } from '../../../machinery/text-formats';
 import type { StructuralSchema } from '../../../schema';
 import { plainName } from './field-names';
+import { isEmbedded, withResourceFields } from './schema-types';
 
 /**
  * A value as rules see it; objects are converted field by field, each when it is looked at first: a
- * rule can ask for a long list as often as the list has items.
+ * rule can ask for a long list as often as the list has items. Without a schema it is plain JSON.
  */
 export function valueForRules(value: Json, schema: StructuralSchema | undefined): CelValue {
   if (typeof value === 'string') return textValue(value, schema?.format ?? '');
   if (value instanceof JsonNumber) {
-    return /^-?\d+$/.test(value.text) ? BigInt(value.text) : Number(value.text);
+    const isInteger = /^-?\d+$/.test(value.text) && schema?.type !== 'number';
+    return isInteger && isInt64(BigInt(value.text)) ? BigInt(value.text) : Number(value.text);
   }
   if (typeof value === 'number') {
-    return Number.isInteger(value) && schema?.type !== 'number' ? BigInt(value) : value;
+    const isInteger = Number.isInteger(value) && schema?.type !== 'number';
+    return isInteger && Math.abs(value) < 2 ** 63 ? BigInt(value) : value;
   }
   if (isJsonArray(value)) {
     const list = value.map((item) => valueForRules(item, schema?.items));
-    switch (schema?.['x-kubernetes-list-type']) {
-      case 'set':
-        return withKeys(list);
-      case 'map':
-        return withKeys(list, schema['x-kubernetes-list-map-keys']);
-      default:
-        return list;
-    }
+    if (schema === undefined) return list;
+    const listType = schema['x-kubernetes-list-type'];
+    return withSchema(list, {
+      listType: listType === 'set' || listType === 'map' ? listType : 'atomic',
+      keyFields: schema['x-kubernetes-list-map-keys'] ?? [],
+      plain: plainOf(value),
+    });
   }
-  return isJsonObject(value) ? new ObjectForRules(value, schema) : value;
+  if (!isJsonObject(value)) return value;
+  return new ObjectForRules(
+    value,
+    schema && isEmbedded(schema) ? withResourceFields(schema) : schema,
+  );
+}
+
+function isInt64(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
+}
+
+function plainOf(value: Json): () => CelValue {
+  let plain: CelValue | undefined;
+  return () => (plain ??= valueForRules(value, undefined));
 }
 
 class ObjectForRules implements CelMap {
   readonly kind = 'map';
+  readonly schema?: MapSchema;
   readonly #object: JsonObject;
   readonly #schema: StructuralSchema | undefined;
   readonly #converted = new Map<string, CelValue | undefined>();
@@ -45,6 +68,10 @@ class ObjectForRules implements CelMap {
   constructor(object: JsonObject, schema: StructuralSchema | undefined) {
     this.#object = object;
     this.#schema = schema;
+    if (schema === undefined) return;
+    const declares = (key: CelValue): boolean =>
+      typeof key === 'string' && fieldSchema(schema, key) !== undefined;
+    this.schema = { declares, plain: plainOf(object) };
   }
 
   get keys(): readonly string[] {
@@ -60,16 +87,22 @@ class ObjectForRules implements CelMap {
   }
 
   #convert(key: string): CelValue | undefined {
-    const { properties = {}, additionalProperties } = this.#schema ?? {};
-    const name = Object.hasOwn(this.#object, key) ? key : plainName(key);
+    const hasFields = this.#schema?.properties !== undefined;
+    const name = hasFields && !Object.hasOwn(this.#object, key) ? plainName(key) : key;
     const value = Object.hasOwn(this.#object, name) ? this.#object[name] : undefined;
-    const own = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
-    const schema = typeof own === 'object' ? own : undefined;
     // k8s: a field that is null is as absent as one that is not there; an entry of a map is not.
-    const isAbsent =
-      value === undefined || (value === null && this.#schema?.properties !== undefined);
-    return isAbsent ? undefined : valueForRules(value, schema);
+    if (value === undefined || (value === null && hasFields)) return undefined;
+    if (this.#schema === undefined) return valueForRules(value, undefined);
+    const schema = fieldSchema(this.#schema, name);
+    // What has no type is only preserved, and compared as it is.
+    return schema && valueForRules(value, schema.type === undefined ? undefined : schema);
   }
+}
+
+function fieldSchema(schema: StructuralSchema, name: string): StructuralSchema | undefined {
+  const { properties = {}, additionalProperties } = schema;
+  const found = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
+  return typeof found === 'object' ? found : undefined;
 }
 
 function textValue(value: string, format: string): CelValue {

@@ -6,9 +6,9 @@ import {
   CostExceeded,
   EvaluationError,
   Evaluator,
-  none,
+  optionalOf,
   type CelValue,
-  type Node,
+  type CompiledExpression,
   type Origin,
   type Scope,
 } from '../../../cel';
@@ -26,13 +26,17 @@ import { isUnchanged, oldItemsOf } from '../values';
 import { compiledRules, type CompiledRule } from './compile';
 import { normalizedPath } from './field-path';
 import { hasRules } from './has-rules';
+import { withResourceFields } from './schema-types';
 import { valueForRules } from './schema-values';
 
 type Errors = readonly FieldError[];
 
-/** k8s: celconfig.PerCallLimit. A write may cost ten of these there, in another thread. */
+/** k8s: celconfig.PerCallLimit and RuntimeCELCostBudget. */
 const ruleBudget = 1_000_000;
-const writeBudget = 2_000_000;
+const writeBudget = 10_000_000;
+const NO_FURTHER_RULES = 'no further validation rules will be run';
+const CALL_TOO_COSTLY = `${NO_FURTHER_RULES} due to call cost exceeds limit`;
+const OUT_OF_BUDGET = `failed due to running out of cost budget, ${NO_FURTHER_RULES}`;
 const messageLengthMax = 5 * 1024;
 
 /** What the rules of a custom resource's schema find; `old` is undefined for a new object. */
@@ -130,20 +134,17 @@ class RuleRun {
     { value, old }: Change,
     place: Place,
   ): void {
-    const self = valueForRules(value, schema);
-    const before = old === undefined || old === null ? undefined : valueForRules(old, schema);
+    const seen = place.isRoot ? withResourceFields(schema) : schema;
+    const self = valueForRules(value, seen);
+    const before = old === undefined || old === null ? undefined : valueForRules(old, seen);
+    const scope = new Map([['self', self]]);
+    if (before !== undefined) scope.set('oldSelf', before);
     for (const compiled of rules) {
       const { rule, usesOldSelf } = compiled;
       // An empty rule is reported as such when its CRD is validated.
       if ((rule.rule ?? '').trim() === '') continue;
       const isOptional = rule.optionalOldSelf === true;
       if (usesOldSelf && before === undefined && !isOptional) continue;
-      const optional: CelValue = before === undefined ? none : { kind: 'optional', value: before };
-      const oldSelf = isOptional ? optional : (before ?? null);
-      const scope = new Map([
-        ['self', self],
-        ['oldSelf', oldSelf],
-      ]);
       this.#check(compiled, { schema, value, scope }, place);
     }
   }
@@ -154,18 +155,22 @@ class RuleRun {
     { path, isSame }: Place,
   ): void {
     const at = path === '' ? '<nil>' : path;
-    const fail = (text: string): void => {
-      this.errors.push(invalidField(at, schema.type ?? '', text));
+    const fail = (text: string, field = at): void => {
+      this.errors.push(invalidField(field, schema.type ?? '', text));
     };
     if (expression === undefined) {
       fail(`rule compile error: ${problem ?? ''}`);
       return;
     }
     const name = (rule.message ?? rule.rule ?? '').trim();
-    const result = this.#evaluate(expression, scope);
+    // k8s: only the rule sees an optional `oldSelf`, and its message does not.
+    const result = this.#evaluate(
+      expression,
+      rule.optionalOldSelf === true ? withOptionalOld(scope) : scope,
+    );
     if (result instanceof CostExceeded) {
-      const reason = 'no further validation rules will be run due to call cost exceeds limit';
-      fail(`'${result.message}': ${reason} for rule: ${name}`);
+      const tooCostly = `'${result.message}': ${CALL_TOO_COSTLY} for rule: ${name}`;
+      fail(this.#left < 0 ? `validation ${OUT_OF_BUDGET}` : tooCostly);
       throw result;
     }
     if (result instanceof EvaluationError) {
@@ -176,14 +181,22 @@ class RuleRun {
       return;
     }
     if (result === true || (isSame && !usesOldSelf)) return;
-    const own = message === undefined ? undefined : this.#message(message, scope);
-    const text = own ?? (rule.message === undefined ? `failed rule: ${name}` : name);
     const below = normalizedPath(schema, rule.fieldPath ?? '') ?? '';
     const field = below === '' ? at : path === '' ? below : `${path}.${below}`;
+    const own = message && this.#evaluate(message, scope);
+    if (own instanceof CostExceeded) {
+      const tooCostly = `${CALL_TOO_COSTLY} for messageExpression: ${JSON.stringify(rule.messageExpression)}`;
+      fail(this.#left < 0 ? `messageExpression evaluation ${OUT_OF_BUDGET}` : tooCostly, field);
+      throw own;
+    }
+    const text = messageOf(own) ?? (rule.message === undefined ? `failed rule: ${name}` : name);
     this.errors.push(ruleError(rule, { field, value, text }));
   }
 
-  #evaluate(expression: Node, scope: Scope): CelValue | EvaluationError | CostExceeded {
+  #evaluate(
+    expression: CompiledExpression,
+    scope: Scope,
+  ): CelValue | EvaluationError | CostExceeded {
     const budget = Math.min(ruleBudget, this.#left);
     const evaluator = new Evaluator(budget);
     try {
@@ -192,18 +205,20 @@ class RuleRun {
       if (error instanceof EvaluationError || error instanceof CostExceeded) return error;
       throw error;
     } finally {
-      this.#left -= budget - Math.max(0, evaluator.left);
+      this.#left -= budget - evaluator.left;
     }
   }
+}
 
-  /** What the rule's own expression says about it, if that is a message. */
-  #message(expression: Node, scope: Scope): string | undefined {
-    const text = this.#evaluate(expression, scope);
-    if (text instanceof CostExceeded) throw text;
-    const trimmed = typeof text === 'string' ? text.trim() : '';
-    const isMessage = trimmed !== '' && !trimmed.includes('\n');
-    return isMessage && trimmed.length <= messageLengthMax ? trimmed : undefined;
-  }
+function withOptionalOld(scope: Scope): Scope {
+  return new Map(scope).set('oldSelf', optionalOf(scope.get('oldSelf')));
+}
+
+/** The result of a `messageExpression`, if it can serve as a message. */
+function messageOf(result: unknown): string | undefined {
+  const text = typeof result === 'string' ? result.trim() : '';
+  const isMessage = text !== '' && !text.includes('\n');
+  return isMessage && Buffer.byteLength(text) <= messageLengthMax ? text : undefined;
 }
 
 function ruleError(

@@ -1,39 +1,45 @@
 /** Compiles the CEL expressions of webhooks and policies when they are written. */
 import {
   admissionScope,
-  checkExpression,
-  errorText,
+  compileExpression,
+  dyn,
   ExpressionError,
-  parseExpression,
-  typeText,
+  failureText,
+  fullTypeText,
+  ProgramError,
+  variableType,
   type AdmissionEnvironment,
+  type Type,
 } from '../../../cel';
+import { invalidField, type FieldError } from '../../../machinery/field-error';
 import { textAt } from '../../../machinery/fields';
-import { required, text, type Check } from '../validation/check';
-
-/** The type of such a path is `dyn` for Kubernetes too, which then rejects it as a result. */
-const UNTYPED_PATH = /^\s*(object|oldObject|params)[\w.]*\s*$/;
+import { optional, required, type Check } from '../validation/check';
 
 /** An expression that compiles and, if any types are given, evaluates to one of them. */
 export function celExpression(
   environment: AdmissionEnvironment,
   ...results: readonly string[]
 ): Check {
-  return text((source) => {
-    try {
-      const node = parseExpression(source);
-      const name = typeText(checkExpression(node, admissionScope(environment)).type);
-      if (results.length === 0 || results.includes(name)) return [];
-      if (name === 'dyn' && !UNTYPED_PATH.test(source)) return [];
-      // Variables and the fields of `request` have types in Kubernetes, and none here.
-      if (name === 'list(dyn)' && results.some((each) => each.startsWith('list'))) return [];
-      const wanted = results.length === 1 ? results.join() : `one of [${results.join(' ')}]`;
-      return [`must evaluate to ${wanted} but got ${name}`];
-    } catch (error) {
-      if (!(error instanceof ExpressionError)) throw error;
-      return [`compilation failed: ${errorText(source, error)}`];
+  return optional((value, at): readonly FieldError[] => {
+    const source = textAt(value);
+    const compiled = compileExpression(source, admissionScope(environment), 'new');
+    if (compiled instanceof ExpressionError) {
+      const text = failureText(source, compiled);
+      return compiled instanceof ProgramError
+        ? [{ reason: 'InternalError', field: at, message: `Internal error: ${text}` }]
+        : [invalidField(at, value, text)];
     }
+    const name = fullTypeText(compiled.type);
+    if (results.length === 0 || results.includes(name)) return [];
+    const wanted = results.length === 1 ? results.join() : `one of [${results.join(' ')}]`;
+    return [invalidField(at, value, `must evaluate to ${wanted} but got ${name}`)];
   });
+}
+
+/** The type of a variable with this expression; `dyn` if it does not compile. */
+export function typeOfVariable(environment: AdmissionEnvironment, source: string): Type {
+  const compiled = compileExpression(source, admissionScope(environment), 'new');
+  return compiled instanceof ExpressionError ? dyn : variableType(compiled.type);
 }
 
 /** As `required`, but white space alone does not count. */

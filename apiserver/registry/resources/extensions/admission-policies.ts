@@ -1,5 +1,5 @@
 /** Validating and mutating admission policies (k8s: admissionregistration/validation). */
-import { dyn, RESERVED_WORDS, type AdmissionEnvironment, type Type } from '../../../cel';
+import { RESERVED_WORDS, type AdmissionEnvironment, type Type } from '../../../cel';
 import { requiredField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
@@ -25,7 +25,7 @@ import {
 import { conditions } from '../validation/conditions';
 import { qualifiedName } from '../validation/formats';
 import { listThat, uniqueBy } from '../validation/lists';
-import { celExpression, nonBlank } from './admission-expressions';
+import { celExpression, nonBlank, typeOfVariable } from './admission-expressions';
 import {
   matchConditions,
   matchDefaults,
@@ -69,19 +69,22 @@ function variables(environment: AdmissionEnvironment): Check {
     });
     return listAt(value).flatMap((item, i) => {
       const errors = variable(item, `${at}[${i}]`);
-      if (isDeclared(item)) earlier.set(textAt(item, 'name'), dyn);
+      declare(item, earlier, environment);
       return errors;
     });
   };
 }
 
-function isDeclared(variable: Json): boolean {
-  return textAt(variable, 'expression').trim() !== '';
+function declare(variable: Json, known: Map<string, Type>, base: AdmissionEnvironment): void {
+  const source = textAt(variable, 'expression');
+  if (source.trim() === '') return;
+  known.set(textAt(variable, 'name'), typeOfVariable({ ...base, variables: known }, source));
 }
 
-function declaredVariables(spec: Json): ReadonlyMap<string, Type> {
-  const declared = listAt(spec, 'variables').filter(isDeclared);
-  return new Map(declared.map((item) => [textAt(item, 'name'), dyn]));
+function declaredVariables(spec: Json, base: AdmissionEnvironment): ReadonlyMap<string, Type> {
+  const known = new Map<string, Type>();
+  for (const variable of listAt(spec, 'variables')) declare(variable, known, base);
+  return known;
 }
 
 function commonSpec(environment: AdmissionEnvironment): Check {
@@ -139,7 +142,7 @@ const eitherList = required(
 const validatingPolicy = object((policy) => {
   const spec = objectAt(policy, 'spec');
   const base = { hasParams: spec['paramKind'] !== undefined };
-  const environment = { ...base, variables: declaredVariables(spec) };
+  const environment = { ...base, variables: declaredVariables(spec, base) };
   const lists =
     isUnset(spec['validations']) && isUnset(spec['auditAnnotations'])
       ? { validations: eitherList, auditAnnotations: eitherList }
@@ -210,7 +213,7 @@ export const mutableOperations = fields({
 
 const mutatingSpec = object((spec, at) => {
   const base = { hasParams: spec['paramKind'] !== undefined };
-  const environment = { ...base, hasPatchTypes: true, variables: declaredVariables(spec) };
+  const environment = { ...base, hasPatchTypes: true, variables: declaredVariables(spec, base) };
   const own = fields({
     matchConstraints: mutableOperations,
     mutations: required(each(mutation(environment)), 'mutations must contain at least one item'),

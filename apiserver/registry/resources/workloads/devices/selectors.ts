@@ -1,11 +1,10 @@
 /** CEL expressions that select devices (k8s: dynamic-resource-allocation/cel). */
 import {
-  checkExpression,
+  compileExpression,
   dyn,
-  errorText,
   estimateCost,
   ExpressionError,
-  parseExpression,
+  failureText,
   typeNamed,
   type Type,
 } from '../../../../cel';
@@ -44,24 +43,18 @@ function deviceType(fieldNames: readonly string[]): Type {
 const compiles: Check = (value, at) => {
   const expression = textAt(value);
   const device = deviceType(expression.match(/\w+/g) ?? []);
-  try {
-    const names = new Map([['device', device]]);
-    const checked = checkExpression(parseExpression(expression), names, 'kubernetes', {
-      hasBindings: true,
-    });
-    const { name } = checked.type;
-    if (name !== 'bool' && name !== 'dyn') {
-      return [
-        invalidField(at, expression, `must evaluate to bool or the unknown type, not ${name}`),
-      ];
-    }
-    return estimateCost(checked, device) > COST_MAX
-      ? [forbiddenField(at, 'too complex, exceeds cost limit')]
-      : [];
-  } catch (error) {
-    if (!(error instanceof ExpressionError)) throw error;
-    return [invalidField(at, expression, `compilation failed: ${errorText(expression, error)}`)];
+  const names = new Map([['device', device]]);
+  const compiled = compileExpression(expression, names, 'new', { hasBindings: true });
+  if (compiled instanceof ExpressionError) {
+    return [invalidField(at, expression, failureText(expression, compiled))];
   }
+  const { name } = compiled.type;
+  if (name !== 'bool' && name !== 'dyn') {
+    return [invalidField(at, expression, `must evaluate to bool or the unknown type, not ${name}`)];
+  }
+  return estimateCost(compiled, device) > COST_MAX
+    ? [forbiddenField(at, 'too complex, exceeds cost limit')]
+    : [];
 };
 
 /** `selectors` of a class or a request. */
