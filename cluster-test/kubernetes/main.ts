@@ -4,20 +4,23 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { packageRoot } from '../../base/node/package-info';
+import { featureGatesFor } from './allowed-differences';
 import { isolated, type Case, type Suite } from './cases/case';
 import { loadSamples, type Sample } from './cases/samples';
 import { sweep } from './cases/sweep';
+import * as cel from './cel';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
 import { isUnexplained, runSuites, type Finding } from './run';
 import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
-import { referenceVersion } from './servers/reference';
+import { referenceVersion, startReference } from './servers/reference';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
   --cases N        number of cases (10000); lifecycles, verdicts and scenarios always run
-  --seed S         selects the mutations and their verbs (random)
+  --cel N          compare N generated CEL expressions in place of a sweep
+  --seed S         selects the mutations and their verbs, or the expressions (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
   --replay FILE    run the cases of a JSON Lines file in place of a sweep
@@ -27,6 +30,7 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
 const OPTIONS = {
   cases: { type: 'string', default: '10000' },
+  cel: { type: 'string' },
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
@@ -61,6 +65,25 @@ function select(samples: readonly Sample[], filter: string | undefined): readonl
   return [...new Set(selected ?? samples)];
 }
 
+/** Returns the exit code. These responses are not cached, because they depend on their batch. */
+async function compareCel(
+  version: string,
+  options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
+): Promise<number> {
+  const expressions = cel.generate(options.seed, options.count, version);
+  const reference = await startReference(featureGatesFor(version));
+  const keelson = await startKeelson();
+  try {
+    const results = await cel.compareExpressions(expressions, keelson, reference);
+    console.log(
+      [...cel.describeDifferences(results, options), ...cel.describeTotals(results)].join('\n'),
+    );
+    return results.some(({ difference }) => cel.isUnexplained(difference)) ? 1 : 0;
+  } finally {
+    await Promise.all([keelson.close(), reference.close()]);
+  }
+}
+
 async function main(): Promise<number> {
   const { values: options } = parseArgs({ options: OPTIONS });
   if (options.help) {
@@ -68,6 +91,7 @@ async function main(): Promise<number> {
     return 0;
   }
   if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
+  if (!/^[1-9]\d*$/.test(options.cel ?? '1')) throw new Error('--cel must be a positive number');
   const pattern = new RegExp(options.grep);
   const version = referenceVersion();
   if (version === undefined) {
@@ -75,6 +99,10 @@ async function main(): Promise<number> {
     return 0;
   }
   console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
+  if (options.cel !== undefined) {
+    const { seed, wording: hasWording } = options;
+    return compareCel(version, { seed, count: Number(options.cel), hasWording });
+  }
   const reference = new RecordedReference(version, options['no-cache'] ? undefined : options.cache);
   const keelson = await startKeelson();
   try {

@@ -1,0 +1,37 @@
+/** Generated CEL expressions whose outcomes may differ, each with its reason. */
+import type { Outcome } from './batch';
+import type { Site } from './generator';
+
+interface Compared {
+  readonly site: Site;
+  readonly expression: string;
+  readonly keelson: Outcome | undefined;
+  readonly reference: Outcome | undefined;
+}
+
+interface Allowance {
+  readonly reason: string;
+  readonly expression?: RegExp;
+  /** Each matches `kind: text` of the outcome. */
+  readonly keelson: RegExp;
+  readonly reference: RegExp;
+}
+
+const ALLOWED: readonly Allowance[] = [
+  {
+    reason: 'kube-apiserver panics while it compiles the expression; keelson rejects it',
+    keelson: /^rejected: .*(optional_type\(dyn\)|unhashable)/s,
+    reference: /^failure: 500/,
+  },
+];
+
+/** Why a difference is allowed; undefined if it is not. */
+export function allowanceFor({ expression, keelson, reference }: Compared): string | undefined {
+  const textOf = (outcome: Outcome | undefined): string => `${outcome?.kind}: ${outcome?.text}`;
+  return ALLOWED.find(
+    (entry) =>
+      (entry.expression?.test(expression) ?? true) &&
+      entry.keelson.test(textOf(keelson)) &&
+      entry.reference.test(textOf(reference)),
+  )?.reason;
+}
