@@ -12,7 +12,7 @@ export function serveCommand(dataDir: string, name: string): string {
 
 /** Prints each machine's addresses and command, and where the kubeconfig is. */
 export function printBundles(dataDir: string, { members }: ClusterFile): void {
-  const { pki, kubeconfig } = dataPaths(dataDir);
+  const { root, kubeconfig } = dataPaths(dataDir);
   print('Copy each bundle to its machine and run it there, or install its keelson.service:\n');
   printTable(
     ['name', 'replica', 'api', 'command'],
@@ -26,6 +26,6 @@ export function printBundles(dataDir: string, { members }: ClusterFile): void {
   print(
     `\nThe cluster serves while ${Math.floor(members.length / 2) + 1} of ${members.length} members run.`,
   );
-  print(`Back up ${pki} and keep it private: it has the CA keys. For kubectl:`);
+  print(`Back up all of ${root} and keep it private: it has the CA keys. For kubectl:`);
   print(`export KUBECONFIG=${quoteForShell(kubeconfig)}`);
 }

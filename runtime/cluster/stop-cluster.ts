@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { lockDirectory, RealClock } from '../../base/node';
 import { delay } from '../../base/ports/clock';
-import { dataPaths, requireClusterFile } from '../data-dir/data-directory';
+import {
+  dataPaths,
+  readClusterFile,
+  requireClusterFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
 
 /** Longer than the supervisor's grace periods together. */
 const TIMEOUT_MS = 30_000;
@@ -16,7 +21,10 @@ export async function stopCluster(dataDir: string): Promise<boolean> {
   // An in-memory server has no cluster file.
   if (!existsSync(paths.logs)) requireClusterFile(paths);
   const holder = await holderOf(paths.root);
-  if (holder === undefined) return false;
+  if (holder === undefined) {
+    rejectOtherMachines(paths);
+    return false;
+  }
   const pid = Number(/^process (\d+)/.exec(holder)?.[1] ?? 0);
   if (pid === 0 || !mayHaveOpen(pid, join(paths.root, 'lock'))) {
     throw new CommandError(
@@ -34,6 +42,16 @@ export async function stopCluster(dataDir: string): Promise<boolean> {
     await delay(clock, POLL_MS);
   }
   return true;
+}
+
+/** Nothing runs in an admin directory, which says nothing about the cluster. */
+function rejectOtherMachines(paths: DataPaths): void {
+  const cluster = readClusterFile(paths);
+  if (cluster?.machines === undefined || cluster.bundleOf !== undefined) return;
+  throw new CommandError(
+    `${paths.root} belongs to a cluster on several machines, which may still be running. On each ` +
+      "machine, run keelson down with its bundle's --data-dir, or systemctl stop keelson.",
+  );
 }
 
 async function holderOf(directory: string): Promise<string | undefined> {
