@@ -4,8 +4,9 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Link, LinkHandler } from '../../base/ports/network';
 import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/testing/manual-clock';
+import type { Index, Term } from '../core';
 import { memberId } from '../testing';
-import { encodeHello } from './codec';
+import { encodeBatch, encodeHello } from './codec';
 import { CLOSE_CODES, helloTo, type OwnSide } from './hello';
 import { Peer } from './peer';
 
@@ -20,7 +21,7 @@ function side(id: string, incarnation: number): OwnSide {
 function connected() {
   const clock = new ManualClock();
   const dials: LinkHandler[] = [];
-  const seen = { reports: 0 };
+  const seen = { reports: 0, batches: 0 };
   const link: Partial<Link> = { peerNames: [], send: () => true, close: () => undefined };
   const peer = new Peer({
     id: OTHER,
@@ -35,7 +36,7 @@ function connected() {
       },
     },
     receiver: {
-      receive: () => undefined,
+      receive: () => (seen.batches += 1),
       reportUnreachable: () => undefined,
       reportDisconnected: () => (seen.reports += 1),
     },
@@ -112,5 +113,23 @@ t.test('links that keep breaking are redialled every 50 ms at most', (t) => {
   t.equal(dials.length, 2);
   clock.advance(1);
   t.equal(dials.length, 3);
+  t.end();
+});
+
+t.test('a stale link delivers until its replacement takes over, and is no crash', (t) => {
+  const { dials, seen, hello, close } = connected();
+  const [stale] = dials as [LinkHandler];
+  const fields = { from: OTHER, to: OWN, term: 1 as Term, commitIndex: 0 as Index, readBatch: 0 };
+  const frame = encodeBatch([{ kind: 'heartbeat', ...fields }]);
+  stale.onStale?.();
+  stale.onFrame(frame);
+  hello();
+  stale.onFrame(frame);
+  stale.onClose({ code: CLOSE_CODES.replaced, message: 'replaced' });
+  dials[1]!.onFrame(frame);
+  t.same([dials.length, seen], [2, { reports: 0, batches: 3 }]);
+  dials[1]!.onStale?.();
+  close();
+  t.equal(seen.reports, 1, 'unless the replacement fails');
   t.end();
 });

@@ -5,7 +5,8 @@
  *   dialled:   waiting -> dialling -> hello sent -> hello received: receiving -> waiting (jitter)
  *   accepted:  (peer-transport.ts checks the hello) -> attached: sending -> detached
  *
- * A frame is delivered only while its link is the current one (T9).
+ * A frame is delivered only while its link is the current one (T9). A stale link keeps delivering
+ * until the peer has switched to its replacement and closes it, so new certificates lose no frame.
  *
  * A link that breaks is dialled again at once, to tell a crash from a connection reset (R14).
  * Only a hello proves that the peer is alive: a proxy accepts connections for a dead process too.
@@ -70,6 +71,8 @@ export class Peer {
   });
   #outbound: Link | undefined;
   #inbound: Link | undefined;
+  /** The stale link that `#inbound` replaces. */
+  #retiring: Link | undefined;
   #isReceiving = false;
   /** Which start of the peer the link that this end dialled belongs to. */
   #inboundIncarnation = 0;
@@ -117,8 +120,10 @@ export class Peer {
     const handler: LinkHandler = {
       onOpen: () => link.send(encodeHello(helloTo(id, own))),
       onFrame: (frame) => this.#onInboundFrame(link, frame),
+      onStale: () => this.#replaceInbound(link),
       onClose: (reason) => {
         cancelTimeout();
+        if (this.#retiring === link) this.#retiring = undefined;
         this.#onInboundClose(link, reason);
       },
     };
@@ -201,6 +206,7 @@ export class Peer {
     this.#redial?.();
     this.#queue.clear();
     this.#inbound?.close(code, message);
+    this.#retiring?.close(code, message);
     this.#outbound?.close(code, message);
     this.#inbound = undefined;
     this.#outbound = undefined;
@@ -257,13 +263,26 @@ export class Peer {
     });
   }
 
+  #replaceInbound(link: Link): void {
+    if (this.#inbound !== link) return;
+    const unused = this.#isReceiving ? this.#retiring : link;
+    if (this.#isReceiving) {
+      this.#retiring = link;
+      // If the replacement fails, the peer may have crashed.
+      this.#isSuspected = true;
+    }
+    this.#inbound = undefined;
+    unused?.close(CLOSE_CODES.replaced, 'the certificates were replaced');
+    this.dial();
+  }
+
   #onInboundFrame(link: Link, frame: Uint8Array): void {
-    if (this.#inbound !== link || this.#isClosed) return;
+    if ((this.#inbound !== link && this.#retiring !== link) || this.#isClosed) return;
     const { receiver, own, id, onApplication } = this.#context;
     let messages: readonly Message[];
     let application: Uint8Array | undefined;
     try {
-      if (!this.#isReceiving) {
+      if (!this.#isReceiving && this.#inbound === link) {
         this.#onHello(link, frame);
         return;
       }
