@@ -58,6 +58,8 @@ export interface ApiServer {
    */
   start(address?: ServerAddress): Promise<void>;
   isReady(): boolean;
+  /** Publishes these CAs, and the front proxy's current one, in the cluster's ConfigMaps. */
+  replaceAuthorities(authorities: NonNullable<ApiServerOptions['authorities']>): void;
   /** Resolves after `close`; rejects if a part that must run always has failed: end the process. */
   run(): Promise<void>;
   /** Refuses new requests, ends watches, waits for requests in flight, stops the caches (K41). */
@@ -105,16 +107,15 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const running = new AbortController();
   const background = new Background();
   const kept = keptObjectsOf(options, clusterIpRanges);
-  const controllers = createControllers(options, {
-    client: loopback,
-    keptObjects: kept,
-    resources,
-  });
+  const forControllers = { client: loopback, keptObjects: kept, resources };
+  const controllers = createControllers(options, forControllers);
   return {
     handle,
     metrics,
     limits,
     isReady,
+    replaceAuthorities: (authorities) =>
+      controllers.replaceKeptObjects(keptObjectsOf({ ...options, authorities }, clusterIpRanges)),
     run: () => background.run(),
     start: async (address) => {
       background.add(storages.run(running.signal));

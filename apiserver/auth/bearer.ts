@@ -29,7 +29,7 @@ export class StaticTokenAuthenticator implements Authenticator {
 }
 
 /** The bearer token of a request, if it has one. */
-export function bearerToken(request: ApiRequest): string | undefined {
+export function bearerToken(request: Pick<ApiRequest, 'headers'>): string | undefined {
   const match = /^bearer +(\S+) *$/i.exec(request.headers['authorization'] ?? '');
   return match?.[1];
 }

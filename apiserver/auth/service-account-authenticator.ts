@@ -32,6 +32,8 @@ export class ServiceAccountAuthenticator implements Authenticator {
   readonly #options: ServiceAccountAuthenticatorOptions;
   /** In the order of their last use. */
   readonly #remembered = new Map<string, TokenClaims>();
+  /** Of the keys that verified them. */
+  #generation = 0;
 
   constructor(options: ServiceAccountAuthenticatorOptions) {
     this.#options = options;
@@ -53,7 +55,12 @@ export class ServiceAccountAuthenticator implements Authenticator {
   }
 
   async #claimsOf(token: string): Promise<TokenClaims | undefined> {
-    const claims = this.#remembered.get(token) ?? (await this.#options.tokens.verify(token));
+    const { tokens } = this.#options;
+    const { generation } = tokens;
+    if (this.#generation !== generation) this.#remembered.clear();
+    this.#generation = generation;
+    const claims = this.#remembered.get(token) ?? (await tokens.verify(token));
+    if (tokens.generation !== generation) return this.#claimsOf(token);
     if (claims === undefined) return undefined;
     this.#remembered.delete(token);
     if (claims.exp + LEEWAY_SECONDS < this.#nowSeconds()) return claims;

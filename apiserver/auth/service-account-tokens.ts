@@ -4,7 +4,7 @@
  * the account still exists is asked elsewhere (`service-account-authenticator.ts`).
  */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
-import { CompactSign, compactVerify } from 'jose';
+import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
 import { encodeJson, parseTrustedJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 
@@ -55,40 +55,58 @@ interface NamedKey {
   readonly publicKey: KeyObject;
 }
 
+type KeyTexts = Pick<ServiceAccountTokensOptions, 'signingKey' | 'acceptedKeys'>;
+
+interface Keys {
+  readonly signingKey: KeyObject;
+  readonly signer: NamedKey;
+  readonly accepted: ReadonlyMap<string, NamedKey>;
+}
+
 /** Signs and verifies the tokens of one issuer. */
 export class ServiceAccountTokens {
   readonly issuer: string;
   /** The audiences of tokens for this API. */
   readonly audiences: readonly string[];
   readonly #issuers: readonly string[];
-  readonly #signingKey: KeyObject;
-  readonly #signer: NamedKey;
-  readonly #accepted: ReadonlyMap<string, NamedKey>;
+  #keys: Keys;
+  #generation = 0;
 
   /** Fails for a text that holds no key, and for a key of another kind. */
   constructor(options: ServiceAccountTokensOptions) {
-    const { issuer, acceptedIssuers = [], audiences = [], signingKey, acceptedKeys } = options;
+    const { issuer, acceptedIssuers = [], audiences = [] } = options;
     this.issuer = issuer;
     this.#issuers = [issuer, ...acceptedIssuers];
     this.audiences = audiences.length === 0 ? this.#issuers : audiences;
-    this.#signingKey = createPrivateKey(signingKey);
-    this.#signer = namedKey(createPublicKey(signingKey));
-    const others = acceptedKeys.flatMap(keyTexts).map((text) => namedKey(createPublicKey(text)));
-    this.#accepted = new Map([this.#signer, ...others].map((key) => [key.kid, key]));
+    this.#keys = parseKeys(options);
+  }
+
+  /** Changes with the keys: a result of `verify` holds for one generation. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  /** Fails like the constructor. Returns a test for tokens of the keys that this removed. */
+  replaceKeys(texts: KeyTexts): (token: string) => boolean {
+    const before = this.#keys.accepted;
+    this.#keys = parseKeys(texts);
+    this.#generation += 1;
+    const removed = [...before.keys()].filter((kid) => !this.#keys.accepted.has(kid));
+    return (token) => removed.includes(keyIdOf(token));
   }
 
   sign(claims: TokenClaims): Promise<string> {
-    const { algorithm: alg, kid } = this.#signer;
+    const { algorithm: alg, kid } = this.#keys.signer;
     return new CompactSign(encodeJson(claims))
       .setProtectedHeader({ alg, kid })
-      .sign(this.#signingKey);
+      .sign(this.#keys.signingKey);
   }
 
   /** What a token says if one of the keys signed it, expired or not; else undefined. */
   async verify(token: string): Promise<TokenClaims | undefined> {
     try {
       const { payload } = await compactVerify(token, ({ kid = '', alg }) => {
-        const key = this.#accepted.get(kid);
+        const key = this.#keys.accepted.get(kid);
         if (key?.algorithm !== alg) throw new Error(`no such key: ${kid}`);
         return key.publicKey;
       });
@@ -103,7 +121,7 @@ export class ServiceAccountTokens {
 
   /** The public keys as a JSON Web Key Set (RFC 7517), for whoever wants to verify tokens. */
   keySet(): JsonObject {
-    const keys = [...this.#accepted.values()].map(({ kid, algorithm: alg, publicKey }) => ({
+    const keys = [...this.#keys.accepted.values()].map(({ kid, algorithm: alg, publicKey }) => ({
       use: 'sig',
       kid,
       alg,
@@ -114,7 +132,24 @@ export class ServiceAccountTokens {
 
   /** The algorithms of the keys. */
   get algorithms(): readonly string[] {
-    return [...new Set([...this.#accepted.values()].map(({ algorithm }) => algorithm))];
+    return [...new Set([...this.#keys.accepted.values()].map(({ algorithm }) => algorithm))];
+  }
+}
+
+function parseKeys({ signingKey, acceptedKeys }: KeyTexts): Keys {
+  const privateKey = createPrivateKey(signingKey);
+  const signer = namedKey(createPublicKey(signingKey));
+  const others = acceptedKeys.flatMap(keyTexts).map((text) => namedKey(createPublicKey(text)));
+  const accepted = new Map([signer, ...others].map((key) => [key.kid, key]));
+  return { signingKey: privateKey, signer, accepted };
+}
+
+function keyIdOf(token: string): string {
+  try {
+    return decodeProtectedHeader(token).kid ?? '';
+  } catch {
+    // Not a JWT, such as a static token.
+    return '';
   }
 }
 
@@ -136,5 +171,9 @@ function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): Al
 /** The keys of a PEM text; one without any is handed on for the error that it makes. */
 function keyTexts(text: string): readonly string[] {
   const found = text.match(/-----BEGIN ([A-Z ]*KEY)-----[^-]+-----END \1-----/g);
+  // A half-copied file must not revoke the keys in its second half.
+  if (found !== null && /-----BEGIN (?![^]*-----END [A-Z ]+-----)/.test(text)) {
+    throw new Error('the last PEM block is incomplete');
+  }
   return found ?? [text];
 }

@@ -4,6 +4,7 @@
  * store, and run on one API server at a time; each term begins from what is there.
  */
 import { childSignal } from '../../base/async/child-signal';
+import { sameJson } from '../machinery/json';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import { ApiServices } from './api-services';
 import { ClusterRoleAggregation } from './cluster-role-aggregation';
@@ -74,9 +75,12 @@ export class Controllers {
   readonly #options: ControllersOptions;
   readonly #end = new AbortController();
   #running: Promise<void> | undefined;
+  #keptObjects: readonly KeptObject[];
+  #restart: (() => void) | undefined;
 
   constructor(options: ControllersOptions) {
     this.#options = options;
+    this.#keptObjects = options.keptObjects;
   }
 
   /**
@@ -84,13 +88,28 @@ export class Controllers {
    * service of the API leads here meanwhile.
    */
   run(address?: { readonly host: string; readonly port: number }): Promise<void> {
-    const { keptObjects, names } = this.#options;
-    if (names.length === 0) return Promise.resolve();
+    const options = this.#options;
+    if (options.names.length === 0) return Promise.resolve();
     const endpoints = address === undefined ? [] : kubernetesEndpoints(address);
-    const options = { ...this.#options, keptObjects: [...keptObjects, ...endpoints] };
     const election = options.leadership ?? new Election(options);
-    this.#running = election.run(this.#end.signal, (term) => lead(options, term));
+    this.#running = election.run(this.#end.signal, async (term) => {
+      let kept: readonly KeptObject[];
+      do {
+        kept = this.#keptObjects;
+        const run = childSignal(term);
+        this.#restart = run.end;
+        await lead({ ...options, keptObjects: [...kept, ...endpoints] }, run.signal);
+      } while (!term.aborted && kept !== this.#keptObjects);
+    });
     return this.#running;
+  }
+
+  /** Restarts running controllers within their term, so that they write the new content. */
+  replaceKeptObjects(objects: readonly KeptObject[]): void {
+    const objectOf = ({ object }: KeptObject): KeptObject['object'] => object;
+    if (sameJson(objects.map(objectOf), this.#keptObjects.map(objectOf))) return;
+    this.#keptObjects = objects;
+    this.#restart?.();
   }
 
   /** Ends them and lets another API server go on; requests must still be served. */

@@ -104,7 +104,10 @@ export class TokenSecrets implements Controller {
       ...(this.#authority === '' ? {} : { 'ca.crt': this.#authority }),
       namespace,
     };
-    const missing = Object.entries(data).filter(([field]) => given[field] === undefined);
+    const isOtherCa = given['ca.crt'] !== Buffer.from(this.#authority).toString('base64');
+    const missing = Object.entries(data).filter(
+      ([field]) => given[field] === undefined || (field === 'ca.crt' && isOtherCa),
+    );
     if (missing.length === 0 && annotations[ACCOUNT_UID] === accountUid) return;
     const body = {
       metadata: { resourceVersion, annotations: { [ACCOUNT_UID]: accountUid } },

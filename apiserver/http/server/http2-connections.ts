@@ -14,6 +14,7 @@ import type { ApiHandler } from '../../machinery/api-handler';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
 import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 import { ResponseBudget } from './response-budget';
+import type { TokenRequests } from './token-requests';
 
 /** What they share. */
 export interface Http2ConnectionsOptions {
@@ -32,10 +33,12 @@ const WINDOW_BYTES = 64 * 1024;
 export class Http2Connections {
   readonly #options: Http2ConnectionsOptions;
   readonly #connections = new Set<Http2Connection>();
+  readonly #tokenRequests: TokenRequests;
   #isClosing = false;
 
-  constructor(options: Http2ConnectionsOptions) {
+  constructor(options: Http2ConnectionsOptions, tokenRequests: TokenRequests) {
     this.#options = options;
+    this.#tokenRequests = tokenRequests;
   }
 
   /** Takes over a connection whose client has chosen HTTP/2. */
@@ -78,14 +81,20 @@ export class Http2Connections {
   ): Http2Exchange {
     const exchange = new Http2Exchange(stream, shared);
     if (stream.isClosed) return exchange;
+    const cancel = (): void => stream.reset('cancel');
+    this.#tokenRequests.add(headers, cancel);
     exchange
       .serve(headers, peer, () => connection.close())
-      .catch((error: unknown) => {
-        const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
-        const path = headers[':path'];
-        this.#options.logger.error('failed to write a response', { path, cause });
-        stream.reset('internalError');
-      });
+      .then(
+        () => this.#tokenRequests.delete(cancel),
+        (error: unknown) => {
+          this.#tokenRequests.delete(cancel);
+          const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
+          const path = headers[':path'];
+          this.#options.logger.error('failed to write a response', { path, cause });
+          stream.reset('internalError');
+        },
+      );
     return exchange;
   }
 }

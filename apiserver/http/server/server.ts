@@ -27,6 +27,7 @@ import { ConnectionResets } from './connection-reset';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
 import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
+import { TokenRequests, type RequestSelector } from './token-requests';
 import { errorResponse } from '../encoding/respond';
 
 /** A connection whose client asks for another protocol. */
@@ -72,6 +73,7 @@ export class ApiHttpServer {
   readonly #http2: Http2Connections;
   readonly #resets = new ConnectionResets();
   readonly #clientTrust: ClientTrust;
+  readonly #tokenRequests = new TokenRequests();
   readonly #busy = new Set<AbortController>();
   /** Of answers that nobody reads. */
   readonly #unread: CommonDeadline;
@@ -80,7 +82,7 @@ export class ApiHttpServer {
   constructor(options: ApiHttpServerOptions) {
     this.#options = options;
     this.#unread = new CommonDeadline(options.clock, options.limits.requestTimeoutMs);
-    this.#http2 = new Http2Connections({ ...options, unread: this.#unread });
+    this.#http2 = new Http2Connections({ ...options, unread: this.#unread }, this.#tokenRequests);
     this.#server = createServer(
       {
         ALPNProtocols: ['h2', 'http/1.1'],
@@ -125,6 +127,11 @@ export class ApiHttpServer {
     const ca = trustAnchors(clientCa, this.#options.clock.wallMs());
     this.#server.setSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
     this.#clientTrust.replaceAuthority(clientCa);
+  }
+
+  /** Ends the requests in flight, watches above all, whose token was revoked. */
+  abortTokenRequests(isRevoked: RequestSelector): void {
+    this.#tokenRequests.abort(isRevoked);
   }
 
   /** Accepts nothing new, lets answers finish, then cuts what is left after the grace (K41). */
@@ -209,10 +216,12 @@ export class ApiHttpServer {
     // A broken connection shows itself by 'close' too; without a listener it would throw.
     response.on('error', abort);
     request.on('error', abort);
+    const disconnect = (): void => void request.socket.destroy();
     try {
       const peer = peerOf(request.socket as Socket & CertifiedSocket)(clock.wallMs());
       const reset = (): void => this.#resets.reset(request.socket);
       const apiRequest = requestOf(request, peer, controller.signal, reset);
+      this.#tokenRequests.add(apiRequest.headers, disconnect);
       const answer = hasOnlyInvalidCertificate(peer, apiRequest)
         ? errorResponse({ request: apiRequest }, unauthorized())
         : await handle(apiRequest);
@@ -235,6 +244,7 @@ export class ApiHttpServer {
     } finally {
       response.off('close', abort);
       this.#busy.delete(controller);
+      this.#tokenRequests.delete(disconnect);
       if (this.#isStopping) this.#closeIdle();
     }
   }
