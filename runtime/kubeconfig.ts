@@ -63,6 +63,31 @@ export function writeKubeconfig(path: string, options: Omit<KubeconfigOptions, '
   writePrivateFile(path, before.startsWith(MARK) ? text : withChanges(text, before));
 }
 
+/** Updates the credentials in our entries of a file, if it exists, and changes nothing else. */
+export function replaceKubeconfigCredentials(
+  path: string,
+  { authority, certificate, key }: Pick<KubeconfigOptions, 'authority' | 'certificate' | 'key'>,
+): void {
+  const text = readOptionalFile(path);
+  if (text === undefined) return;
+  const document = yaml().parseDocument(text);
+  if (document.errors.length > 0) {
+    throw new CommandError(`The kubeconfig ${path} is not valid YAML: correct it, or delete it.`);
+  }
+  const set = (at: readonly (string | number)[], pem: string): void => {
+    if (document.hasIn(at)) document.setIn(at, Buffer.from(pem).toString('base64'));
+  };
+  const { clusters, users } = parsed(text);
+  for (const [index, { name }] of (clusters ?? []).entries()) {
+    if (!OWN_NAME.test(name)) continue;
+    set(['clusters', index, 'cluster', 'certificate-authority-data'], authority);
+  }
+  const user = (users ?? []).findIndex(({ name }) => name === USER);
+  set(['users', user, 'user', 'client-certificate-data'], certificate);
+  set(['users', user, 'user', 'client-key-data'], key);
+  writePrivateFile(path, document.toString({ lineWidth: 0, indentSeq: false }));
+}
+
 /** Whether a file speaks of our cluster first: another one may have been merged into it. */
 function isOurs(text: string): boolean {
   if (text.startsWith(MARK)) return true;

@@ -44,8 +44,8 @@ export class ManualHosts {
     return directory;
   }
 
-  /** Runs the commands under a heading, and returns their output. */
-  async follow(heading: string): Promise<string> {
+  /** Runs the commands under a heading, and returns their output. `onDone` follows each. */
+  async follow(heading: string, onDone?: (line: string) => void): Promise<string> {
     const starting: string[] = [];
     let output = '';
     for (const [, host = '', line = ''] of commandsUnder(heading)) {
@@ -56,6 +56,7 @@ export class ManualHosts {
       }
       for (const each of starting.splice(0)) await this.logged(each, /ready .*process=serve/);
       output += await this.run(host, line);
+      onDone?.(line);
     }
     return output;
   }

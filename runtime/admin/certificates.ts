@@ -7,13 +7,13 @@ import { CommandError } from '../../base/failure';
 import { readUpFile } from '../cluster/up-file';
 import {
   dataPaths,
-  readOptionalFile,
   requireClusterFile,
-  writePrivateFile,
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { replaceKubeconfigCredentials } from '../kubeconfig';
 import { checkAuthorities, issueCredentials } from '../machines/admin-directory';
+import type { IssuerOptions } from '../pki/issuer';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 
@@ -46,42 +46,32 @@ export async function renewCertificates(
 ): Promise<{ readonly cluster: ClusterFile; readonly renewed: readonly string[] }> {
   const paths = dataPaths(dataDir);
   const cluster = requireClusterFile(paths);
-  if (cluster.machines === undefined) {
-    return { cluster, renewed: await renewLocal(paths, cluster, nowMs) };
-  }
-  await checkAuthorities(paths, cluster, nowMs);
-  ensureSigningKey(pkiPaths(paths.pki).serviceAccounts);
-  return { cluster, renewed: await issueCredentials(paths, cluster, { nowMs, renewAll: true }) };
+  return { cluster, renewed: await updateCredentials(paths, cluster, { nowMs, renewAll: true }) };
 }
 
-/** The flags of `keelson up` are not stored, so names and servers are kept from the old files. */
-async function renewLocal(
+/** Issues the leaves that are due, and brings the bundles and the kubeconfig up to date. */
+export async function updateCredentials(
   paths: DataPaths,
   cluster: ClusterFile,
-  nowMs: number,
+  options: IssuerOptions,
 ): Promise<readonly string[]> {
-  const { apiServer, apiAuthority, admin } = pkiPaths(paths.pki);
+  const { apiServer, apiAuthority, admin, serviceAccounts } = pkiPaths(paths.pki);
+  if (cluster.machines !== undefined) {
+    await checkAuthorities(paths, cluster, options.nowMs);
+    ensureSigningKey(serviceAccounts);
+    return issueCredentials(paths, cluster, options);
+  }
+  // The flags of `keelson up` are not stored, so names and servers are kept from the old files.
   const altNames = readCertificate(apiServer.certificate).subjectAltName?.split(', ') ?? [];
   const apiNames = altNames.map(hostOfAltName);
-  const encode = (file: string): string => Buffer.from(readPem(file)).toString('base64');
-  const embedded = [apiAuthority.certificate, admin.certificate, admin.key].map((file) => ({
-    file,
-    before: encode(file),
-  }));
-  const renewed = await ensureCertificates({
-    directory: paths.pki,
-    cluster,
-    apiNames,
-    nowMs,
-    renewAll: true,
+  const issued = await ensureCertificates({ ...options, directory: paths.pki, cluster, apiNames });
+  ensureSigningKey(serviceAccounts);
+  replaceKubeconfigCredentials(readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig, {
+    authority: readPem(apiAuthority.certificate),
+    certificate: readPem(admin.certificate),
+    key: readPem(admin.key),
   });
-  const kubeconfig = readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig;
-  let text = readOptionalFile(kubeconfig);
-  if (text === undefined) return renewed;
-  for (const { file, before } of embedded)
-    text = text.replaceAll(`: ${before}\n`, `: ${encode(file)}\n`);
-  writePrivateFile(kubeconfig, text);
-  return renewed;
+  return issued;
 }
 
 /** `DNS:a` gives `a`, and `IP Address:0:0:0:0:0:0:0:1` gives `::1`. */

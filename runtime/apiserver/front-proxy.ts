@@ -5,7 +5,7 @@ import type { RequestHeaderConfig } from '../../apiserver/auth';
 import { CommandError } from '../../base/failure';
 import type { PkiPaths } from '../pki/pki';
 import { FRONT_PROXY_PROFILE } from '../pki/profiles';
-import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
+import type { CertificateLoader } from '../pki/certificate-reloader';
 
 /** Named after kube-apiserver's flags. */
 export interface FrontProxyOptions {
@@ -50,8 +50,12 @@ export function openFrontProxy(
   const clientCertificate = loadClientCertificate(options, loader);
   const authority = options.requestheaderClientCaFile;
   if (authority === undefined) return { clientCertificate };
-  const pem = loadOnce.load({ files: { authority }, usages: [] }, () => undefined);
-  return { clientCertificate, requestHeader: requestHeaderOf(options, pem.authority) };
+  const pem = loader.load({ files: { authority }, usages: [] }, (renewed) => {
+    proxy.requestHeader = requestHeaderOf(options, renewed.authority);
+  });
+  const requestHeader: RequestHeaderConfig = requestHeaderOf(options, pem.authority);
+  const proxy = { clientCertificate, requestHeader };
+  return proxy;
 }
 
 function hasFiles(options: FrontProxyOptions): boolean {

@@ -3,7 +3,7 @@ import { CommandError } from '../../base/failure';
 import { parseAddress, type TlsIdentity } from '../../base/node';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
-import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
+import type { CertificateLoader } from '../pki/certificate-reloader';
 import { pkiPaths } from '../pki/pki';
 import type { ServedApi, ServingCertificates } from './serve-api';
 
@@ -20,6 +20,8 @@ export interface ServingOptions extends StoreOptions {
 export interface LoadedServing {
   readonly initial: ServingCertificates;
   attach(listener: ServedApi['http']): void;
+  /** The CAs as last loaded. */
+  authorities(): { readonly clients: string; readonly serving?: string };
 }
 
 /** Loads and validates the files. */
@@ -49,9 +51,16 @@ export function loadServing(options: ServingOptions, loader: CertificateLoader):
     },
   );
   // The CA of a certificate that the user supplied is known only from --root-ca-file.
-  const servingCa = readRootCa(options) ?? (tlsCert === undefined ? pem.authority : undefined);
+  let rootCa: string | undefined = loadRootCa(options, loader, (next) => (rootCa = next));
+  const authorities: LoadedServing['authorities'] = () => {
+    const clients = renewed?.clientCa ?? pem.authority;
+    const serving = rootCa ?? (tlsCert === undefined ? clients : undefined);
+    return { clients, ...(serving !== undefined && { serving }) };
+  };
+  const servingCa = authorities().serving;
   return {
     initial: { ...servingOf(pem), ...(servingCa !== undefined && { servingCa }) },
+    authorities,
     attach: (started) => {
       listener = started;
       if (renewed !== undefined) listener.renew(renewed);
@@ -63,7 +72,12 @@ function servingOf({ certificate, key, authority }: TlsIdentity): ServingCertifi
   return { certificate, key, clientCa: authority };
 }
 
-function readRootCa({ rootCaFile }: ServingOptions): string | undefined {
+function loadRootCa(
+  { rootCaFile }: ServingOptions,
+  loader: CertificateLoader,
+  onReload: (pem: string) => void,
+): string | undefined {
   if (rootCaFile === undefined) return undefined;
-  return loadOnce.load({ files: { authority: rootCaFile }, usages: [] }, () => undefined).authority;
+  const source = { files: { authority: rootCaFile }, usages: [] };
+  return loader.load(source, ({ authority }) => onReload(authority)).authority;
 }

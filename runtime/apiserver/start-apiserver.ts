@@ -1,23 +1,21 @@
 /** Starts one stateless Kubernetes API server over the replicas or an etcd. */
-import { ServiceAccountTokens } from '../../apiserver/auth';
-import { CommandError } from '../../base/failure';
+import type { ControlRoute } from '../../apiserver/control';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
 import { CertificateReloader } from '../pki/certificate-reloader';
-import { pkiPaths, readPem } from '../pki/pki';
+import { LOADED_FILES_ROUTE } from '../pki/loaded-files';
+import { pkiPaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { openApiStorage } from './api-storage';
 import { checkApiFeatures, checkApiFiles } from './check-options';
 import { frontProxyDefaults } from './front-proxy';
 import { serveApi, type ServeApiOptions } from './serve-api';
+import { loadServiceAccountKeys, type ServiceAccountOptions } from './service-account-keys';
 import { loadServing, type ServingOptions } from './serving-certificates';
 
 /** Options of {@link startApiServer}. */
-export interface StartApiServerOptions extends ServeApiOptions, ServingOptions, StorageOptions {
-  readonly serviceAccountIssuer: string;
-  readonly serviceAccountSigningKeyFile?: string;
-  readonly serviceAccountKeyFile?: readonly string[];
-}
+export interface StartApiServerOptions
+  extends ServeApiOptions, ServingOptions, StorageOptions, ServiceAccountOptions {}
 
 /** Starts an API server in this process. Resolves once it is ready. */
 export function startApiServer(
@@ -35,22 +33,40 @@ async function assemble(
   // Invalid options are reported before missing credentials, and before the store is dialled.
   checkApiFeatures(options);
   checkApiFiles(options);
-  const tokens = openServiceAccountTokens(options);
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
+  const keys = loadServiceAccountKeys(options, certificates);
   const storage = openApiStorage(options, context, certificates);
   defer(() => storage.close());
   const serving = loadServing(options, certificates);
+  let isAttached = false;
+  const loadedFiles: ControlRoute = {
+    method: 'GET',
+    path: LOADED_FILES_ROUTE,
+    // Until then the listener has the files of the start.
+    handle: () =>
+      isAttached ? certificates.loadedFrom(dataPaths(options.dataDir).pki) : { files: [] },
+  };
   const backend = {
     kv: storage.kv,
-    overrides: { control: { faults: options.enableFaults, members: storage.members } },
+    overrides: {
+      control: {
+        faults: options.enableFaults,
+        members: storage.members,
+        routes: () => [loadedFiles],
+      },
+    },
     serving: serving.initial,
-    tokens,
+    tokens: keys.tokens,
     certificates,
     checkAccess: () => storage.checkAccess?.(),
   };
   const { api, http, address } = await serveApi(withFrontProxy(options), backend, context, defer);
   serving.attach(http);
+  keys.attach(http);
+  isAttached = true;
+  const publish = (): void => api.replaceAuthorities(serving.authorities());
+  certificates.afterEachCheck(publish);
   return {
     addresses: [address],
     ended: api.run(),
@@ -62,26 +78,4 @@ function withFrontProxy(options: StartApiServerOptions): StartApiServerOptions {
   // With --endpoints, the default data directory may belong to another cluster.
   if (options.endpoints !== undefined) return options;
   return { ...frontProxyDefaults(options, pkiPaths(dataPaths(options.dataDir).pki)), ...options };
-}
-
-function openServiceAccountTokens(options: StartApiServerOptions): ServiceAccountTokens {
-  const { serviceAccountKeyFile = [], serviceAccountIssuer: issuer } = options;
-  const own = pkiPaths(dataPaths(options.dataDir).pki).serviceAccounts;
-  const signing = options.serviceAccountSigningKeyFile;
-  if (options.endpoints !== undefined && signing === undefined) {
-    throw new CommandError('--endpoints requires --service-account-signing-key-file.');
-  }
-  const accepted = [...(signing === undefined ? [own.publicKeys] : []), ...serviceAccountKeyFile];
-  try {
-    return new ServiceAccountTokens({
-      issuer,
-      signingKey: readPem(signing ?? own.signingKey),
-      acceptedKeys: accepted.map(readPem),
-    });
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
-    const files = [signing ?? own.signingKey, ...accepted].join(', ');
-    const why = (error as Error).message;
-    throw new CommandError(`Invalid service account keys in ${files}: ${why}`);
-  }
 }

@@ -83,18 +83,22 @@ export function moveBundle(paths: DataPaths, { name, memberId, address }: Cluste
   }));
 }
 
+/** Throws for a bundle, where a command needs the admin directory. */
+export function rejectBundle(paths: DataPaths, { bundleOf }: ClusterFile): void {
+  if (bundleOf === undefined) return;
+  throw new CommandError(
+    `${paths.root} is the bundle of ${bundleOf} and has no CA keys. Set --data-dir to ` +
+      'the directory that keelson init or snapshot restore created.',
+  );
+}
+
 /** Throws unless certificates can be issued here, under the CAs that the cluster trusts. */
 export async function checkAuthorities(
   paths: DataPaths,
   cluster: ClusterFile,
   nowMs: number,
 ): Promise<void> {
-  if (cluster.bundleOf !== undefined) {
-    throw new CommandError(
-      `${paths.root} is the bundle of ${cluster.bundleOf} and has no CA keys. Set --data-dir to ` +
-        'the directory that keelson init or snapshot restore created.',
-    );
-  }
+  rejectBundle(paths, cluster);
   const pki = pkiPaths(paths.pki);
   const missing = AUTHORITIES.map((name) => pki[name].key).find((key) => !existsSync(key));
   if (missing !== undefined) {

@@ -3,11 +3,13 @@
  * swapped symlinks and replaced directories. New files are used only as a complete, valid set, so
  * they can be copied in any order, and a bad copy leaves the previous certificates in use.
  */
+import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { CommandError } from '../../base/failure';
 import { certificateEndMs } from '../../base/node';
 import type { Cancel } from '../../base/ports/clock';
 import type { ServiceContext } from '../service';
+import { digestOf, type LoadedFiles } from './loaded-files';
 import { readTlsFiles, validateTls, type TlsSet, type TlsSource } from './tls-files';
 
 const POLL_MS = 2_000;
@@ -34,7 +36,8 @@ export const loadOnce: CertificateLoader = {
 /** For servers. The owner must close it. */
 export class CertificateReloader implements CertificateLoader {
   readonly #context: Context;
-  readonly #watched: { check(): void }[] = [];
+  readonly #watched: Pick<WatchedFiles<TlsSet>, 'check' | 'contents'>[] = [];
+  #afterCheck: (() => void) | undefined;
   #cancel: Cancel | undefined;
 
   constructor(context: Context) {
@@ -51,6 +54,21 @@ export class CertificateReloader implements CertificateLoader {
   /** Looks at the files now. */
   check(): void {
     for (const watched of this.#watched) watched.check();
+    this.#afterCheck?.();
+  }
+
+  /** For state that depends on several sets of files. */
+  afterEachCheck(run: () => void): void {
+    this.#afterCheck = run;
+  }
+
+  /** The versions in use of the files in `directory`. */
+  loadedFrom(directory: string): LoadedFiles {
+    const files = this.#watched
+      .flatMap((watched) => watched.contents())
+      .filter(({ path }) => dirname(path) === directory)
+      .map(({ path, text }) => ({ name: basename(path), sha256: digestOf(text) }));
+    return { files };
   }
 
   close(): void {
@@ -100,6 +118,11 @@ class WatchedFiles<Files extends TlsSet> {
     this.#warnOfExpiry();
   }
 
+  contents(): readonly { readonly path: string; readonly text: string }[] {
+    const paths = Object.entries(this.#source.files) as [keyof Files, string][];
+    return paths.map(([name, path]) => ({ path, text: this.pem[name] as string }));
+  }
+
   #reload(): void {
     const { files } = this.#source;
     const pem = readTlsFiles(files);
@@ -111,7 +134,7 @@ class WatchedFiles<Files extends TlsSet> {
     this.pem = pem;
     this.#problems = problems;
     this.#context.logger.info('reloaded certificates', {
-      file: files.certificate ?? files.authority,
+      file: files.certificate ?? files.authority ?? files.key,
     });
   }
 

@@ -32,8 +32,9 @@ export class Issuer {
   async authority(path: CertificatePaths, commonName: string): Promise<CertifiedKey> {
     const { nowMs } = this.#options;
     const untilMs = nowMs + LEAF_MS;
-    const { pair, isChanged } = await loadAuthority(path, { commonName, nowMs, untilMs });
-    if (isChanged) this.#pending.push({ path, pair });
+    const { pair, others, isChanged } = await loadAuthority(path, { commonName, nowMs, untilMs });
+    const certificate = pair.certificate + others;
+    if (isChanged) this.#pending.push({ path, pair: { ...pair, certificate } });
     return pair;
   }
 

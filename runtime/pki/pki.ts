@@ -83,16 +83,28 @@ export async function ensureCertificates(options: PkiOptions): Promise<readonly 
   return issuer.write();
 }
 
+/** The common names of a new cluster's CAs. */
+export function authorityNames(
+  clusterId: string,
+): Readonly<Record<'storeAuthority' | 'apiAuthority' | 'frontProxyAuthority', string>> {
+  return {
+    storeAuthority: `keelson store ${clusterId}`,
+    apiAuthority: `keelson kubernetes ${clusterId}`,
+    frontProxyAuthority: `keelson front proxy ${clusterId}`,
+  };
+}
+
 /** Loads, renews or creates the CAs. */
 export async function loadAuthorities(
   issuer: Issuer,
   paths: PkiPaths,
   clusterId: string,
 ): Promise<Authorities> {
+  const names = authorityNames(clusterId);
   const [store, api, frontProxy] = await Promise.all([
-    issuer.authority(paths.storeAuthority, `keelson store ${clusterId}`),
-    issuer.authority(paths.apiAuthority, `keelson kubernetes ${clusterId}`),
-    issuer.authority(paths.frontProxyAuthority, `keelson front proxy ${clusterId}`),
+    issuer.authority(paths.storeAuthority, names.storeAuthority),
+    issuer.authority(paths.apiAuthority, names.apiAuthority),
+    issuer.authority(paths.frontProxyAuthority, names.frontProxyAuthority),
   ]);
   return { store, api, frontProxy };
 }
@@ -125,14 +137,15 @@ export async function ensureMemberCertificate(options: {
 }): Promise<void> {
   const { directory, clusterId, member, nowMs } = options;
   const paths = pkiPaths(directory);
-  const authority = readPair(paths.storeAuthority);
-  if (authority === undefined) {
+  if (readPair(paths.storeAuthority) === undefined) {
     throw new CommandError(
       `Cannot issue a certificate for ${member.name}: the CA certificate ` +
         `${paths.storeAuthority.certificate} or its key is missing. Restore it from a backup.`,
     );
   }
   const issuer = new Issuer({ nowMs });
+  const commonName = authorityNames(clusterId).storeAuthority;
+  const authority = await issuer.authority(paths.storeAuthority, commonName);
   await issuer.leaf(paths.member(member.name), authority, memberProfile(clusterId, member));
   await issuer.write();
 }

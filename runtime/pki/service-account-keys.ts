@@ -12,7 +12,7 @@ export interface ServiceAccountKeyPaths {
   readonly publicKeys: string;
 }
 
-/** Makes the signing key if there is none. Only at start: API servers read it once. */
+/** Makes the signing key if there is none. */
 export function ensureSigningKey(paths: ServiceAccountKeyPaths): void {
   if (readOptionalFile(paths.signingKey) !== undefined) return;
   const key = createSigningKey();

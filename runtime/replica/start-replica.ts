@@ -26,6 +26,7 @@ import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
 import { followMembership } from '../machines/membership';
 import type { NamedMember, RetentionOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
+import { withLoadedFiles } from '../pki/loaded-files';
 import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { ClusterLog } from './cluster-log';
@@ -97,7 +98,7 @@ async function assemble(
   defer(() => certificates.close());
   const etcd = new EtcdFace();
   const network = openNetwork(membership, certificates, {
-    web: etcd,
+    web: withLoadedFiles(etcd, () => certificates.loadedFrom(dataPaths(options.dataDir).pki)),
     listenAddress: options.listen,
   });
   const replica = await openReplica({

@@ -1,6 +1,7 @@
 /** `keelson certs`. */
 import { RealClock } from '../../../base/node';
 import { listCertificates, renewCertificates } from '../../../runtime/admin/certificates';
+import type { ClusterFile } from '../../../runtime/data-dir/data-directory';
 import { bundleDirectory } from '../../../runtime/machines/admin-directory';
 import { hostOf } from '../../../runtime/machines/plan';
 import { print, printJson, printTable } from '../../output/print';
@@ -22,6 +23,11 @@ export function runCertsList({ dataDir, output }: CertsFlags): void {
 export async function runCertsRenew({ dataDir }: CertsFlags): Promise<void> {
   const { cluster, renewed } = await renewCertificates(dataDir, new RealClock().wallMs());
   print(`Renewed ${renewed.length} certificates. Replace any copies of the kubeconfig.`);
+  printCopies(dataDir, cluster);
+}
+
+/** Prints which directory goes to which machine; nothing for a local cluster. */
+export function printCopies(dataDir: string, cluster: ClusterFile): void {
   if (cluster.machines === undefined) return;
   print("Copy each pki directory into its machine's data directory; no restart is needed:");
   for (const { name, address } of cluster.members) {

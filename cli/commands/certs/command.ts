@@ -1,11 +1,14 @@
 /** Flags and help of `keelson certs`. */
 import type { Command } from 'commander';
+import type { RotateOptions } from '../../../runtime/admin/rotation';
 import { dataDirOption, outputOption } from '../../flags/flags';
 import type { CertsFlags } from './certs';
 
 /** Adds `keelson certs`. */
 export function registerCerts(program: Command): void {
-  const certs = program.command('certs').description('List and renew certificates.');
+  const certs = program
+    .command('certs')
+    .description('List and renew certificates, and rotate the CAs.');
   const commands = (): typeof import('./certs') => require('./certs') as typeof import('./certs');
   certs
     .command('list')
@@ -21,4 +24,41 @@ export function registerCerts(program: Command): void {
     )
     .addOption(dataDirOption())
     .action(async (flags: CertsFlags) => commands().runCertsRenew(flags));
+  certs
+    .command('check')
+    .description(
+      'Check that every process uses its current certificates and keys.\n\n' +
+        'Waits up to 10 s for them to reload, and exits with 1 if one has not.',
+    )
+    .addOption(dataDirOption())
+    .addOption(outputOption('table'))
+    .action(async (flags: CertsFlags) => rotation().runCertsCheck(flags));
+  registerRotate(certs);
+}
+
+const rotation = (): typeof import('./rotate') => require('./rotate') as typeof import('./rotate');
+
+function registerRotate(certs: Command): void {
+  const rotate = certs
+    .command('rotate')
+    .description(
+      'Replace the CAs and the service account key, without downtime.\n\n' +
+        'Run the three steps in order; each can be repeated. On several machines, copy each ' +
+        "bundle's pki directory after every step. Afterwards all older certificates and tokens " +
+        'are rejected, including those of removed machines.',
+    );
+  const steps = [
+    ['trust', 'Step 1: create new CAs and keys, and trust them beside the old ones.'],
+    ['reissue', 'Step 2: reissue all certificates under the new CAs.'],
+    ['drop', 'Step 3: stop trusting the old CAs and keys, also on open connections.'],
+  ] as const;
+  for (const [step, description] of steps) {
+    const command = rotate
+      .command(step)
+      .description(description)
+      .addOption(dataDirOption())
+      .action(async (flags: RotateOptions) => rotation().runCertsRotate(step, flags));
+    if (step === 'trust') continue;
+    command.option('--force', 'do not check that the previous step has reached every process');
+  }
 }

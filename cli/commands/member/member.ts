@@ -12,6 +12,7 @@ import type { StoreOptions } from '../../../runtime/options';
 import type { MemberInfo, MemberList } from '../../../store';
 import { print, printJson, printTable } from '../../output/print';
 import { joinInstructions } from './join-instructions';
+import { removalNotice } from './removal-notice';
 
 /** About 5 s. */
 const RETRIES_PER_NOTICE = 25;
@@ -62,6 +63,10 @@ export async function runMemberRemove(name: string, flags: MemberFlags): Promise
   const list = await removeMember(name, flags);
   const count = votersOf(list).length;
   printResult(flags, list, `Removed ${name}: ${count} voter${count === 1 ? '' : 's'} left`);
+  for (const line of removalNotice(name, flags)) {
+    if (flags.output === 'json') process.stderr.write(`${line}\n`);
+    else print(line);
+  }
 }
 
 /** Updates a member's address. */

@@ -1,0 +1,65 @@
+/** The service account keys of an API server, from flags or its data directory, kept up to date. */
+import { bearerToken, ServiceAccountTokens } from '../../apiserver/auth';
+import { CommandError } from '../../base/failure';
+import { dataPaths } from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import type { CertificateLoader } from '../pki/certificate-reloader';
+import { pkiPaths } from '../pki/pki';
+import type { ServedApi } from './serve-api';
+
+/** The flags that name the files. */
+export interface ServiceAccountOptions extends StoreOptions {
+  readonly serviceAccountIssuer: string;
+  readonly serviceAccountSigningKeyFile?: string;
+  readonly serviceAccountKeyFile?: readonly string[];
+}
+
+/** The tokens, and a way to end a listener's requests when the key of their token is removed. */
+export interface LoadedTokens {
+  readonly tokens: ServiceAccountTokens;
+  attach(listener: ServedApi['http']): void;
+}
+
+/** The signing key, and each file of accepted keys under its position. */
+type KeyFiles = Readonly<{ key: string } & Record<`${number}`, string>>;
+
+/** Loads and validates the files. */
+export function loadServiceAccountKeys(
+  options: ServiceAccountOptions,
+  loader: CertificateLoader,
+): LoadedTokens {
+  const files = keyFilesOf(options);
+  const parsing = <T>(parse: () => T): T => {
+    try {
+      return parse();
+    } catch (error) {
+      const names = Object.values(files).join(', ');
+      const why = (error as Error).message;
+      throw new CommandError(`Invalid service account keys in ${names}: ${why}`);
+    }
+  };
+  let listener: ServedApi['http'] | undefined;
+  const pem = loader.load({ files, usages: [] }, (next) => {
+    const isRevoked = parsing(() => tokens.replaceKeys(keysOf(next)));
+    listener?.abortTokenRequests((request) => isRevoked(bearerToken(request) ?? ''));
+  });
+  const issuer = options.serviceAccountIssuer;
+  const tokens: ServiceAccountTokens = parsing(
+    () => new ServiceAccountTokens({ issuer, ...keysOf(pem) }),
+  );
+  return { tokens, attach: (started) => (listener = started) };
+}
+
+function keyFilesOf(options: ServiceAccountOptions): KeyFiles {
+  const { serviceAccountKeyFile = [], serviceAccountSigningKeyFile: signing } = options;
+  if (options.endpoints !== undefined && signing === undefined) {
+    throw new CommandError('--endpoints requires --service-account-signing-key-file.');
+  }
+  const own = pkiPaths(dataPaths(options.dataDir).pki).serviceAccounts;
+  const accepted = [...(signing === undefined ? [own.publicKeys] : []), ...serviceAccountKeyFile];
+  return { key: signing ?? own.signingKey, ...Object.fromEntries(accepted.entries()) };
+}
+
+function keysOf({ key, ...accepted }: KeyFiles): { signingKey: string; acceptedKeys: string[] } {
+  return { signingKey: key, acceptedKeys: Object.values(accepted) };
+}
