@@ -1,4 +1,5 @@
 /** Bugs of elections, log, commit and membership; those of reads have a file of their own. */
+import { EMBEDDED_MUTANTS } from './embedded-mutants';
 import { cluster, sim, test, type Mutant } from './mutant';
 
 const PAPER = test('raft/core/paper');
@@ -347,4 +348,5 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     ],
     killers: [NODE_SNAPSHOT],
   },
+  ...EMBEDDED_MUTANTS,
 ];

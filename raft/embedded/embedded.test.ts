@@ -151,6 +151,45 @@ t.test('a restart restores the snapshot and replays only the rest', async (t) =>
   }
 });
 
+t.test('replayed commands do not resolve the proposals of a restarted member', async (t) => {
+  const cluster = await Cluster.start('replay');
+  const [leader, ...followers] = cluster.roles();
+  const name = followers.find((each) => each !== 'a')!;
+  // Its first proposals commit without its knowledge.
+  await cluster.simulator.runFor(100);
+  cluster.network.cut(leader, name);
+  for (const item of ['1', '2', '3']) void cluster.at(name).propose(item);
+  await cluster.simulator.runFor(20);
+  cluster.powerCut(name);
+  const { member } = await cluster.start(name);
+  const lengths = Promise.all(['x', 'y', 'z'].map((item) => member.propose(item)));
+  cluster.network.heal();
+  t.strictSame((await cluster.run(lengths)).toSorted(), [5, 6, 7]);
+});
+
+t.test(
+  'a forwarded proposal that reaches the leader in a later term is applied once',
+  async (t) => {
+    const cluster = await Cluster.start('late');
+    const { network, simulator } = cluster;
+    const [leader, follower, third] = cluster.roles();
+    const { term } = cluster.at(leader).status();
+    // The proposal is held on its way, and the leader loses its quorum with the longest log.
+    cluster.powerCut(third);
+    network.clog(follower, leader);
+    network.clog(follower, third);
+    const proposals = [cluster.at(follower).propose('late'), cluster.at(leader).propose('second')];
+    await simulator.runUntil('it steps down', () => !cluster.at(leader).status().isLeader);
+    await cluster.start(third);
+    await simulator.runUntil('it leads again', () => cluster.at(leader).status().isLeader);
+    network.heal();
+    await cluster.run(Promise.all(proposals));
+    t.ok(cluster.at(leader).status().term > term);
+    await simulator.runFor(100);
+    t.strictSame((await cluster.items(follower)).toSorted(), ['first', 'late', 'second']);
+  },
+);
+
 t.test('a member that missed compacted entries catches up by snapshot', async (t) => {
   const cluster = await Cluster.start('compacted');
   cluster.powerCut('c');

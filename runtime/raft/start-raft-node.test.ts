@@ -61,10 +61,14 @@ t.test('over TLS, a member joins by snapshot and a foreign CA stays out', async 
   const [issue, issueForeign] = [await issuer(), await issuer()];
   const a = await start('a', { members: { a: members['a'] }, tls: await issue('a', 'raft') });
   t.equal(await a.propose(5), 5);
-  const b = await start('b', { join: true, tls: await issue('b', 'raft') });
+  const lines = new Map<string, object>();
+  const log = (message: string, fields: object) => lines.set(message, fields);
+  const logger = { info: log, warn: log, error: log };
+  const b = await start('b', { join: true, logger, tls: await issue('b', 'raft') });
   await a.addMember('b', members['b']!);
   t.equal(await b.propose(2), 7);
   t.equal(await a.count(), 7);
+  t.match(lines.get('receiving a snapshot'), { member: /^b$/, peer: /^a$/ });
 
   const tls = await issueForeign('c', 'raft');
   const c = await start('c', { join: true, tls, requestTimeoutMs: 300 });

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { BOOLEAN, checkArgument, checkFields, FUNCTION } from '../../base/arguments/check-fields';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
 import { nullLogger, type LogFields, type Logger } from '../../base/ports/logger';
-import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId } from '../../raft';
+import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../raft';
 import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../raft/embedded';
 import { memberIdOf } from '../data-dir/data-directory';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
@@ -51,11 +51,13 @@ function settingsOf(
 ): Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'> {
   const { id, apply, snapshot, restore, logger, cluster = DEFAULT_CLUSTER } = options;
   const clusterId = memberIdOf('cluster', cluster);
+  const idOf = (name: string): MemberId => toMemberId(memberIdOf(clusterId, name));
+  const names = new Map(Object.keys(options.members).map((name) => [idOf(name), name]));
   return {
     clusterId,
     name: id,
     members: new Map(Object.entries(options.members)),
-    idOf: (name) => toMemberId(memberIdOf(clusterId, name)),
+    idOf,
     isJoining: options.join === true,
     machine: { apply, snapshot, restore },
     settings: {
@@ -67,17 +69,26 @@ function settingsOf(
     isMutuallyAuthenticated: options.tls !== undefined,
     clock: new RealClock(),
     random: systemRandom().random,
-    logger: logger === undefined ? nullLogger : adaptLogger(logger, { member: id }),
+    logger: logger === undefined ? nullLogger : adaptLogger(logger, names, { member: id }),
   };
 }
 
-function adaptLogger(logger: RaftLogger, common: LogFields): Logger {
+/** Shows peers by the ids that the program chose, where `names` has them. */
+function adaptLogger(
+  logger: RaftLogger,
+  names: ReadonlyMap<unknown, string>,
+  common: LogFields,
+): Logger {
+  const complete = (fields: LogFields = {}): LogFields => {
+    const peer = names.get(fields['peer']);
+    return { ...common, ...fields, ...(peer !== undefined && { peer }) };
+  };
   return {
     debug: () => undefined,
-    info: (message, fields) => logger.info(message, { ...common, ...fields }),
-    warn: (message, fields) => logger.warn(message, { ...common, ...fields }),
-    error: (message, fields) => logger.error(message, { ...common, ...fields }),
-    with: (fields) => adaptLogger(logger, { ...common, ...fields }),
+    info: (message, fields) => logger.info(message, complete(fields)),
+    warn: (message, fields) => logger.warn(message, complete(fields)),
+    error: (message, fields) => logger.error(message, complete(fields)),
+    with: (fields) => adaptLogger(logger, names, complete(fields)),
   };
 }
 
