@@ -59,7 +59,7 @@ t.test('a wrong option is a TypeError that names it', async (t) => {
     [{ limits: { requestTimeoutMs: '5s' } }, /limits: "requestTimeoutMs" must be a number/],
     [{ cacheLimits: { history: 1 } }, /cacheLimits: unknown option "history"/],
     [{ control: { faults: 'yes' } }, /control: "faults" must be/],
-    [{ undecodable: true }, /"undecodable" must be 'reject' or 'allow'/],
+    [{ undecodable: true }, /"undecodable" must be 'reject' or 'report' or 'allow'/],
   ] as const) {
     const options = { kv: store.kv, ...extra };
     t.throws(() => createApiServer(options as never), { name: 'TypeError', message });

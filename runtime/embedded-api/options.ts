@@ -69,7 +69,7 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   serviceAddress: STRINGS,
   withoutCache: BOOLEAN,
   encryption: OBJECT,
-  undecodable: oneOf('reject', 'allow'),
+  undecodable: oneOf('reject', 'report', 'allow'),
   auditLog: OBJECT,
   flags: OBJECT,
 };
