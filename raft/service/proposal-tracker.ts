@@ -6,6 +6,7 @@
  *   offered --refused, or fenced out by a later term--> certainly not applied: offered again
  *   offered --a snapshot of its term or a later one is installed--> outcome unknown
  *   offered --deadline--> outcome unknown
+ *   offered, repeatable --its message to the leader may be lost--> outcome unknown, early
  *   waiting (certainly not in any log) --deadline--> the last rejection, outcome none
  *
  * What certainly was not and will not be applied is offered again until the deadline, so a change
@@ -20,6 +21,8 @@ import { fenceAnew } from './fenced-proposal';
 import type { Proposer } from './proposer';
 
 const SWEEP_INTERVAL_MS = 50;
+/** By then a proposal that did reach the leader is usually applied, and a dead leader replaced. */
+const LOSS_GRACE_MS = 100;
 
 /** Options of a {@link ProposalTracker}. */
 export interface ProposalTrackerOptions {
@@ -30,6 +33,14 @@ export interface ProposalTrackerOptions {
   readonly deadlineMs: number;
 }
 
+/** How to offer one proposal. */
+export interface TrackOptions {
+  /** It is offered in this term or not at all. */
+  readonly onlyInTerm?: number | undefined;
+  /** Its client can safely send it again, and would rather do so than wait for the deadline. */
+  readonly isRepeatable?: boolean;
+}
+
 interface Pending<Result> {
   readonly counter: number;
   /** The entry's data with the fence of `fence`. */
@@ -37,6 +48,9 @@ interface Pending<Result> {
   fence: number;
   readonly deadlineMs: number;
   readonly onlyInTerm: number | undefined;
+  readonly isRepeatable: boolean;
+  /** When the current attempt counts as lost. */
+  lostAtMs: number;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: KeelsonError) => void;
   /** The term it was offered in; -1 while it certainly is in no log. */
@@ -58,6 +72,7 @@ export class ProposalTracker<Result> {
   /** In the order of their deadlines. */
   readonly #pending = new Map<number, Pending<Result>>();
   readonly #waiting = new Set<Pending<Result>>();
+  readonly #maybeLost = new Set<Pending<Result>>();
   #lastCounter = 0;
   #failed = 0;
   #appliedTerm = 0;
@@ -82,13 +97,10 @@ export class ProposalTracker<Result> {
     return this.#failed;
   }
 
-  /**
-   * Replicates the entry data that `encode` returns, and resolves with the result of applying it.
-   * With `onlyInTerm` it is offered in that term or not at all.
-   */
+  /** Replicates the data that `encode` returns, and resolves with the result of applying it. */
   track(
     encode: (fence: number, counter: number) => Uint8Array,
-    onlyInTerm?: number,
+    { onlyInTerm, isRepeatable = false }: TrackOptions = {},
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#stopped !== undefined) {
@@ -104,6 +116,8 @@ export class ProposalTracker<Result> {
         fence,
         deadlineMs: clock.monotonicMs() + deadlineMs,
         onlyInTerm,
+        isRepeatable,
+        lostAtMs: Infinity,
         resolve,
         reject,
         term: NOT_OFFERED,
@@ -153,6 +167,18 @@ export class ProposalTracker<Result> {
     this.termApplied(term);
   }
 
+  /** Messages to member `id` were dropped. If it leads, forwarded proposals may be among them. */
+  messagesLost(id: string): void {
+    const { proposer, clock } = this.#options;
+    if (proposer.leadership().leaderId !== id) return;
+    const lostAtMs = clock.monotonicMs() + LOSS_GRACE_MS;
+    for (const pending of this.#pending.values()) {
+      if (!pending.isRepeatable || pending.term === NOT_OFFERED) continue;
+      pending.lostAtMs = Math.min(pending.lostAtMs, lostAtMs);
+      this.#maybeLost.add(pending);
+    }
+  }
+
   /** Ends everything: no entry is applied here any more. */
   stop(): void {
     this.#stopped ??= this.#options.createError(
@@ -173,6 +199,7 @@ export class ProposalTracker<Result> {
   #offer(pending: Pending<Result>): void {
     const { proposer } = this.#options;
     this.#waiting.delete(pending);
+    pending.lostAtMs = Infinity;
     const leadership = proposer.leadership();
     if (pending.onlyInTerm !== undefined && pending.onlyInTerm !== leadership.term) {
       const message = `Proposal rejected: term ${pending.onlyInTerm} has ended`;
@@ -243,6 +270,10 @@ export class ProposalTracker<Result> {
   }
 
   #expire(nowMs: number): void {
+    for (const pending of this.#maybeLost) {
+      if (pending.lostAtMs > nowMs || pending.term === NOT_OFFERED) continue;
+      this.#giveUp(pending, this.#unknown('the connection to the leader was interrupted'));
+    }
     for (const pending of this.#pending.values()) {
       if (pending.deadlineMs > nowMs) break;
       this.#giveUp(
@@ -272,5 +303,6 @@ export class ProposalTracker<Result> {
   #remove(pending: Pending<Result>): void {
     this.#pending.delete(pending.counter);
     this.#waiting.delete(pending);
+    this.#maybeLost.delete(pending);
   }
 }

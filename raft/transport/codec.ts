@@ -24,6 +24,7 @@ export interface Hello {
   readonly logId: string;
   readonly incarnation: number;
   readonly storeSchema: number;
+  readonly storeSchemaMax?: number;
   /** Where the speaker listens, for one that does not know it yet; empty if nowhere. */
   readonly address: string;
 }

@@ -56,6 +56,8 @@ export interface KnownPeer {
   readonly name: string;
   logId: string | undefined;
   incarnation: number;
+  /** From its last accepted hello. */
+  storeSchemaMax?: number;
   /** Told the log id when it is first seen, and each later start with it (R66). */
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
@@ -64,6 +66,7 @@ export interface KnownPeer {
 export interface OwnSide {
   readonly identity: WalIdentity;
   readonly storeSchema: number;
+  readonly storeSchemaMax?: number | undefined;
   readonly isMutuallyAuthenticated: boolean;
   /** Where others find this member; empty if it does not say. */
   readonly address: string;
@@ -80,6 +83,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     logId: own.identity.logId,
     incarnation: own.identity.incarnation,
     storeSchema: own.storeSchema,
+    ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.address,
   };
 }
@@ -140,6 +144,7 @@ export function checkHello(
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
+  peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
 }

@@ -41,6 +41,8 @@ export interface PeerTransportOptions {
   readonly isMutuallyAuthenticated: boolean;
   /** Version of the store's records: members that differ do not talk. */
   readonly storeSchema: number;
+  /** The newest version that this member could move to. Peers only note it. */
+  readonly storeSchemaMax?: number;
   /** The longest wait before dialling again; at most the minimum election timeout (T8). */
   readonly reconnectMaxMs: number;
   /** Default {@link DEFAULT_SNAPSHOT_STREAM}, value by value. */
@@ -57,6 +59,8 @@ export interface PeerTransportOptions {
   readonly onDismissed?: (message: string) => void;
   /** What the applications of peers say (T10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
+  /** Messages to a peer were dropped, or its link closed with some in transit. */
+  readonly onUnreachable?: (id: MemberId) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -91,9 +95,9 @@ export class PeerTransport implements Transport {
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#members = options.peers;
-    const { identity, storeSchema, isMutuallyAuthenticated } = options;
+    const { identity, storeSchema, storeSchemaMax, isMutuallyAuthenticated } = options;
     const address = options.address ?? options.listenAddress ?? '';
-    this.#own = { identity, storeSchema, isMutuallyAuthenticated, address };
+    this.#own = { identity, storeSchema, storeSchemaMax, isMutuallyAuthenticated, address };
   }
 
   /** The address really bound, after `start`. */
@@ -190,6 +194,11 @@ export class PeerTransport implements Transport {
     return [...this.#peers.values()].map((peer) => peer.status());
   }
 
+  /** The newest store version that a peer supports; undefined until its first handshake. */
+  storeSchemaMaxOf(id: MemberId): number | undefined {
+    return this.#peers.get(id)?.known.storeSchemaMax;
+  }
+
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -231,7 +240,7 @@ export class PeerTransport implements Transport {
 
   #newPeer(member: PeerOptions, receiver: TransportReceiver): Peer {
     const { network, reconnectMaxMs, helloTimeoutMs, clock, random, logger } = this.#options;
-    const { onDismissed, onApplication } = this.#options;
+    const { onDismissed, onApplication, onUnreachable } = this.#options;
     return new Peer({
       ...member,
       own: this.#own,
@@ -244,6 +253,7 @@ export class PeerTransport implements Transport {
       logger,
       ...(onDismissed && { onDismissed }),
       ...(onApplication && { onApplication }),
+      ...(onUnreachable && { onUnreachable }),
     });
   }
 

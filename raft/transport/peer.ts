@@ -49,6 +49,7 @@ export interface PeerContext {
   readonly onDismissed?: (message: string) => void;
   /** What the application of the peer says (T10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
+  readonly onUnreachable?: (id: MemberId) => void;
 }
 
 const RECONNECT_MIN_MS = 50;
@@ -256,10 +257,12 @@ export class Peer {
   #reportUnreachable(): void {
     if (this.#isReportDue || this.#isClosed) return;
     this.#isReportDue = true;
-    const { receiver, id } = this.#context;
+    const { receiver, id, onUnreachable } = this.#context;
     void Promise.resolve().then(() => {
       this.#isReportDue = false;
-      if (!this.#isClosed) receiver.reportUnreachable(id);
+      if (this.#isClosed) return;
+      receiver.reportUnreachable(id);
+      onUnreachable?.(id);
     });
   }
 
