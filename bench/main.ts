@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
+import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
@@ -16,6 +17,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
                              [--spinners N] [--kills N] [--interval N]
        npm run bench -- api [--only PART,...] [--seconds N]
        npm run bench -- kubernetes [--only PART,...] [--seconds N]
+       npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing
 
@@ -27,6 +29,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
+  failover  what API clients of the same two see when the store's leader fails;
+          parts: ${Object.keys(FAILOVER_PARTS).join(', ')}
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
@@ -43,7 +47,16 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   --kills N     leader kills per cluster in that part (default 6)
   --interval N  seconds between them (default 20)`;
 
-const BENCHMARKS = ['store', 'etcd', 'raft', 'api', 'kubernetes', 'operators', 'testing'];
+const BENCHMARKS = [
+  'store',
+  'etcd',
+  'raft',
+  'api',
+  'kubernetes',
+  'failover',
+  'operators',
+  'testing',
+];
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
 
 const FLAGS = {
@@ -85,6 +98,9 @@ async function main(): Promise<number> {
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds);
+  } else if (name === 'failover') {
+    const parts = partsOf(FAILOVER_PARTS, only);
+    return parts === undefined ? 2 : benchFailover(parts, number('tries'));
   } else if (name === 'operators') {
     const parts = partsOf(OPERATOR_PARTS, only);
     return parts === undefined ? 2 : benchOperators(parts);

@@ -14,17 +14,20 @@ import {
 import { etcdFlags, memberUrls } from '../harness/etcd-cluster';
 import { MemberProcess } from '../raft/fault-cluster';
 
-/** Starts the four processes and waits until the API is ready for `users`. */
-export async function startKubeApiserver(users: readonly string[]): Promise<ApiCluster> {
+/** Waits until the API is ready for `users`. Without `etcdServers` it starts three members too. */
+export async function startKubeApiserver(
+  users: readonly string[],
+  etcdServers?: readonly string[],
+): Promise<ApiCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-kube-'));
   const [port = 0, ...etcdPorts] = await freePorts(7);
-  const urls = memberUrls(etcdPorts);
+  const urls = etcdServers === undefined ? memberUrls(etcdPorts) : [];
   const keyFile = join(directory, 'service-account.key');
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   writeFileSync(keyFile, privateKey.export({ type: 'sec1', format: 'pem' }));
   const members = urls.map((_, i) => new MemberProcess('etcd', etcdFlags(directory, urls, i)));
   const server = new MemberProcess('kube-apiserver', [
-    `--etcd-servers=${urls.map(({ client }) => client).join(',')}`,
+    `--etcd-servers=${(etcdServers ?? urls.map(({ client }) => client)).join(',')}`,
     '--bind-address=127.0.0.1',
     '--advertise-address=127.0.0.1',
     '--endpoint-reconciler-type=none',
