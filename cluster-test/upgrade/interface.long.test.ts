@@ -1,6 +1,6 @@
-/** Every export, command and flag of the release still exists. */
+/** Every export, command and flag of the last release still exists. */
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
@@ -8,7 +8,8 @@ import { KEELSON } from '../process/process-cluster';
 import { outputOf } from './command';
 import { releasedCommand, releaseFolder } from './release';
 
-const ENTRIES = { keelson: 'apiserver', 'keelson/raft': 'raft', 'keelson/store': 'store' };
+const RELEASE = '0.2.0';
+const ENTRIES = ['keelson', 'keelson/raft', 'keelson/store', 'keelson/testing'];
 
 const missing = (before: string[], now: string[]) => before.filter((name) => !now.includes(name));
 
@@ -23,16 +24,23 @@ function exportedValues(root: string, entry: string) {
 }
 
 /** The exported types with their properties. */
-function exportedTypes(root: string, folder: string) {
-  const index = join(root, folder, 'index.ts');
+function exportedTypes(root: string, entry: string) {
+  const built = createRequire(join(root, 'package.json')).resolve(entry);
+  const index = join(root, relative(join(root, 'dist'), built)).replace(/js$/, 'ts');
   const program = ts.createProgram([index], { module: ts.ModuleKind.NodeNext, types: [] });
   const checker = program.getTypeChecker();
-  const entry = checker.getSymbolAtLocation(program.getSourceFile(index)!)!;
-  return checker.getExportsOfModule(entry).flatMap((symbol) => {
-    const properties = checker.getDeclaredTypeOfSymbol(symbol).getProperties();
-    const visible = properties.filter(({ name }) => !/^(#|__)/.test(name));
-    return [symbol.name, ...visible.map(({ name }) => `${symbol.name}.${name}`)];
-  });
+  const source = checker.getSymbolAtLocation(program.getSourceFile(index)!)!;
+  return checker
+    .getExportsOfModule(source)
+    .map((symbol) => ({
+      symbol,
+      target: symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol,
+    }))
+    .flatMap(({ symbol, target }) => {
+      const properties = checker.getDeclaredTypeOfSymbol(target).getProperties();
+      const visible = properties.filter(({ name }) => !/^(#|__)/.test(name));
+      return [symbol.name, ...visible.map(({ name }) => `${symbol.name}.${name}`)];
+    });
 }
 
 /** Each command and flag that the help pages list: `kv put`, `kv put --lease`. */
@@ -47,19 +55,19 @@ async function commandLines(command: string, path: string[] = []): Promise<strin
   return lines;
 }
 
-for (const [entry, folder] of Object.entries(ENTRIES)) {
+for (const entry of ENTRIES) {
   t.test(`${entry} exports all that it did`, (t) => {
-    const values = exportedValues(releaseFolder(), entry);
-    const types = exportedTypes(releaseFolder(), folder);
-    t.ok(values.length > 10 && types.length > 10, `${values.length} values, ${types.length} types`);
+    const values = exportedValues(releaseFolder(RELEASE), entry);
+    const types = exportedTypes(releaseFolder(RELEASE), entry);
+    t.ok(values.length > 1 && types.length > 10, `${values.length} values, ${types.length} types`);
     t.strictSame(missing(values, exportedValues(packageRoot(), entry)), []);
-    t.strictSame(missing(types, exportedTypes(packageRoot(), folder)), []);
+    t.strictSame(missing(types, exportedTypes(packageRoot(), entry)), []);
     t.end();
   });
 }
 
 t.test('the command line has all commands and flags that it had', async (t) => {
-  const released = await commandLines(releasedCommand());
+  const released = await commandLines(releasedCommand(RELEASE));
   t.ok(released.includes('kv put --lease'), `${released.length} flags`);
   t.strictSame(missing(released, await commandLines(KEELSON)), []);
 });

@@ -1,22 +1,30 @@
-/** The released version that the current code must stay compatible with. */
+/** The released versions that the current code must stay compatible with. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
 import { cachedFolder, npm } from '../fixtures/cache';
 
-const RELEASED_COMMIT = '9639e47';
+/** The commit of each release. */
+export const RELEASES = { '0.1.0': '9639e47', '0.2.0': 'fa82535f' } as const;
 
-/** A built checkout of the release. It comes from git, so the clone must not be shallow. */
-export function releaseFolder(): string {
-  return cachedFolder(`release-${RELEASED_COMMIT}`, (folder) => {
+/** A released version. */
+export type Release = keyof typeof RELEASES;
+
+/** All of them, the oldest first. */
+export const ALL_RELEASES = Object.keys(RELEASES) as readonly Release[];
+
+/** A built checkout of a release. It comes from git, so the clone must not be shallow. */
+export function releaseFolder(release: Release): string {
+  const commit = RELEASES[release];
+  return cachedFolder(`release-${commit}`, (folder) => {
     const archive = join(folder, 'source.tar');
-    execFileSync('git', ['archive', '--output', archive, RELEASED_COMMIT], { cwd: packageRoot() });
+    execFileSync('git', ['archive', '--output', archive, commit], { cwd: packageRoot() });
     execFileSync('tar', ['-xf', archive], { cwd: folder });
     npm(folder, 'ci');
   });
 }
 
-/** The release's `keelson` command. */
-export function releasedCommand(): string {
-  return join(releaseFolder(), 'dist', 'bin', 'keelson.js');
+/** A release's `keelson` command. */
+export function releasedCommand(release: Release): string {
+  return join(releaseFolder(release), 'dist', 'bin', 'keelson.js');
 }

@@ -1,20 +1,25 @@
 /**
- * Goal: a three-member cluster of the release is upgraded one member at a time, under writes.
+ * Goal: a three-member cluster of each release is upgraded one member at a time, under writes.
  * Method: after each replacement every member leads in turn, so that both versions replicate to
  * both. Current clients record a history, and the release's API server stays up as an old client.
  */
-import t from 'tap';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
 import { outputOf, startService, type Service } from './command';
-import { releasedCommand } from './release';
+import { ALL_RELEASES, releasedCommand } from './release';
 
-const RELEASE = releasedCommand();
+for (const release of ALL_RELEASES) {
+  t.test(`members of ${release} are upgraded one at a time under writes`, (t) =>
+    upgradeUnderWrites(t, releasedCommand(release)),
+  );
+}
 
-t.test('members are upgraded one at a time under writes', async (t) => {
-  const cluster = await ProcessCluster.start(['--no-restart'], { command: RELEASE });
+async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
+  const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
   const { dataDir } = cluster;
   const inDataDir = `--data-dir=${dataDir}`;
@@ -34,7 +39,7 @@ t.test('members are upgraded one at a time under writes', async (t) => {
     eventually(`${name} leads`, async () => {
       // A transfer to a member that is still catching up is rejected.
       const transfer = ['transfer-leadership', `--to=${name}`, inDataDir];
-      await Promise.allSettled([outputOf(RELEASE, ...transfer)]);
+      await Promise.allSettled([outputOf(old, ...transfer)]);
       return (await cluster.status()).some((row) => row.name === name && row.role === 'leader');
     });
 
@@ -61,13 +66,19 @@ t.test('members are upgraded one at a time under writes', async (t) => {
     [null, null, null],
     'no member diverged and had its state rebuilt',
   );
+  const backup = join(t.testdir(), 'backup');
+  await outputOf(old, 'snapshot', 'save', backup, inDataDir);
   await cluster.stop();
   t.strictSame(await stopUpgraded(), [0, 0, 0]);
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
-});
+  await t.rejects(outputOf(old, 'verify', dataDir), 'sessions are on, so the layout is new');
+  const restored = `--data-dir=${join(t.testdirName, 'restored')}`;
+  await t.resolves(outputOf(old, 'snapshot', 'restore', backup, restored), 'the way back');
+}
 
 t.test('old followers keep an idle new leader, and replace a stopped one (R15)', async (t) => {
-  const cluster = await ProcessCluster.start(['--no-restart'], { command: RELEASE });
+  const old = releasedCommand('0.1.0');
+  const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
   const inDataDir = `--data-dir=${cluster.dataDir}`;
   const { name, pid } = cluster.replicas()[0]!;
@@ -78,7 +89,7 @@ t.test('old followers keep an idle new leader, and replace a stopped one (R15)',
   t.teardown(() => upgraded.stop());
   const status = async () => (await cluster.status()).find((row) => row.name === name)!;
   await eventually(`${name} leads`, async () => {
-    await Promise.allSettled([outputOf(RELEASE, 'transfer-leadership', `--to=${name}`, inDataDir)]);
+    await Promise.allSettled([outputOf(old, 'transfer-leadership', `--to=${name}`, inDataDir)]);
     return (await status()).role === 'leader';
   });
   const { term, revision } = await status();

@@ -1,5 +1,5 @@
 /**
- * Goal: a data directory and a snapshot that the release wrote open, whole, with the current code.
+ * Goal: a data directory and a snapshot that a release wrote open, whole, with the current code.
  * Method: the release stores objects, history and a lease, saves a snapshot, and is killed under
  * writes so that its log has to be replayed. The current code must return the same keys and objects.
  */
@@ -12,9 +12,8 @@ import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, KEELSON, ProcessCluster } from '../process/process-cluster';
 import { outputOf } from './command';
-import { releasedCommand } from './release';
+import { ALL_RELEASES, releasedCommand } from './release';
 
-const RELEASE = releasedCommand();
 const OBJECTS = ['-f', join(__dirname, 'objects.yaml')];
 const WIDGET = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}';
 const FIELDS = '{.kind} {.metadata.uid} {.metadata.generation} {.data} {.binaryData} {.spec.ports}';
@@ -39,30 +38,36 @@ async function checkObjects(t: Test, cluster: ProcessCluster, expected: string) 
   t.equal(await kubectl.ok(['get', ...OBJECTS, '--ignore-not-found']), '', 'they can be deleted');
 }
 
-t.test('what the release stored opens with the current code', async (t) => {
+for (const release of ALL_RELEASES) {
+  t.test(`what ${release} stored opens with the current code`, (t) =>
+    openStoredData(t, releasedCommand(release)),
+  );
+}
+
+async function openStoredData(t: Test, released: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'keelson-upgrade-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const dataDir = join(folder, 'data');
   const snapshot = join(folder, 'snapshot');
   const inDataDir = `--data-dir=${dataDir}`;
 
-  const old = await ProcessCluster.start(['--no-restart'], { dataDir, command: RELEASE });
+  const old = await ProcessCluster.start(['--no-restart'], { dataDir, command: released });
   t.teardown(() => old.destroy());
   await old.kubectl().ok(['apply', ...OBJECTS]);
   await old.kubectl().ok(['wait', 'crd/widgets.example.com', '--for=condition=Established']);
   await old.kubectl().ok(['create', '-f', '-'], WIDGET);
   const [lease] = /[0-9a-f]{16}/.exec(
-    await outputOf(RELEASE, 'lease', 'grant', '3600', inDataDir),
+    await outputOf(released, 'lease', 'grant', '3600', inDataDir),
   )!;
-  await outputOf(RELEASE, 'kv', 'put', '/leased', 'value', `--lease=${lease}`, inDataDir);
+  await outputOf(released, 'kv', 'put', '/leased', 'value', `--lease=${lease}`, inDataDir);
   const objects = await readObjects(old);
 
   const load = new KvLoad({ dataDir, writers: 4, readers: 1, random: new SeededRandom('stored') });
   t.teardown(() => load.close());
   await eventually('writes are acknowledged', () => load.acknowledged > 500);
-  const saved = await outputOf(RELEASE, 'snapshot', 'save', snapshot, '-ojson', inDataDir);
+  const saved = await outputOf(released, 'snapshot', 'save', snapshot, '-ojson', inDataDir);
   const atSnapshot = `--revision=${(JSON.parse(saved) as { revision: number }).revision}`;
-  const keys = await readKeys(RELEASE, dataDir, atSnapshot);
+  const keys = await readKeys(released, dataDir, atSnapshot);
   t.ok(keys.length > 100, `${keys.length} keys`);
   for (const { pid } of old.upFile().processes) process.kill(pid, 'SIGKILL');
   await old.stop();
@@ -91,4 +96,4 @@ t.test('what the release stored opens with the current code', async (t) => {
     await cluster.up();
     await checkObjects(t, cluster, objects);
   });
-});
+}
