@@ -24,6 +24,8 @@ export const STORE_ERRORS = {
   STORE_STOPPED: { retriable: true, outcome: 'none' },
   STORE_UNREACHABLE: { retriable: true, outcome: 'none' },
   STORE_CONNECTION_LOST: { retriable: true, outcome: 'unknown' },
+  /** A repeated write: the cluster no longer knows the result of its first attempt. */
+  STORE_SESSION_EXPIRED: { retriable: true, outcome: 'unknown' },
   RAFT_NO_LEADER: { retriable: true, outcome: 'none' },
   RAFT_NOT_LEADER: { retriable: true, outcome: 'none' },
   RAFT_PROPOSAL_DROPPED: { retriable: true, outcome: 'none' },

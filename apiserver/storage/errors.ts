@@ -53,6 +53,7 @@ const MAPPINGS: Readonly<Record<StoreErrorCode, Mapping>> = {
   STORE_STOPPED: unavailable,
   STORE_UNREACHABLE: unavailable,
   STORE_CONNECTION_LOST: unknownOutcome,
+  STORE_SESSION_EXPIRED: unknownOutcome,
   RAFT_NO_LEADER: unavailable,
   RAFT_NOT_LEADER: unavailable,
   RAFT_PROPOSAL_DROPPED: unavailable,

@@ -1,7 +1,7 @@
 /**
  * The protobuf formats on disk and on the wire: their bytes, and the checks on their input.
  *
- * Each line of `golden-bytes.jsonl` is `[format, hex, value]`, recorded with commit 9639e47. Add
+ * Each line of `golden-bytes.jsonl` is `[format, hex, value]`, as a release wrote it. Add
  * lines for new fields. A line that has to change means that old logs or members no longer work.
  */
 import { readFileSync } from 'node:fs';
@@ -38,10 +38,10 @@ interface Format {
   decode?(bytes: Uint8Array): unknown;
 }
 
-function framed<Body>(write: (frame: MessageBuffer, id: number, body: Body) => void) {
+function framed<Body>(write: (frame: MessageBuffer, id: number, body: Body, rest: object) => void) {
   return (messages: readonly { id: number; body: Body }[]) => {
     const frame = new MessageBuffer();
-    for (const { id, body } of messages) write(frame, id, body);
+    for (const { id, body, ...rest } of messages) write(frame, id, body, rest);
     return frame.take();
   };
 }

@@ -4,16 +4,16 @@ import { cluster, test, type Mutant } from './mutant';
 /** Between the store and its clients. */
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
-    name: 'a write that may have happened is sent again',
+    name: 'a write without an id is sent again after it may have happened',
     rule: 'S26',
     patches: [
       {
         file: 'store/wire/client/client-requests.ts',
-        old: `      if (pending.isWrite && pending.isSent) {`,
-        new: `      if (pending.isWrite && pending.isSent && reason === '') {`,
+        old: `      if (pending.isSent && !pending.isRepeatable) {`,
+        new: `      if (pending.isSent && !pending.isRepeatable && reason === '') {`,
       },
     ],
-    killers: [test('store/wire/wire'), cluster('kill-leader,kill-follower')],
+    killers: [test('store/wire/wire')],
   },
   {
     name: 'a watch goes on one revision too late on the next replica',

@@ -8,6 +8,7 @@ import type { Mutant } from './mutant';
 import { PACING_MUTANTS } from './pacing-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
+import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
 
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INTEGRITY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...SESSION_MUTANTS,
 ];
 
 /** Those that a minute of `keelson cluster-test` has to see by itself. */

@@ -1,6 +1,7 @@
 /** Simulated edges: clock, network and disk on virtual time, replayed by a seed. */
 export { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from './log-machine';
 export { ListMachine, ListStorage, RaftCluster, type MemberLife } from './raft-cluster';
+export { FaultyProcess } from './engine/faulty-process';
 export { SimClock } from './engine/sim-clock';
 export { SimDisk, type SimDiskConditions } from './devices/sim-disk';
 export type { SimNetworkConditions } from './devices/network-conditions';

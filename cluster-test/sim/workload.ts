@@ -1,7 +1,8 @@
 /**
  * What the clients of a simulated run do: writes with values never used twice, conditional and not,
- * reads of all kinds, leases that are renewed and then forgotten, compactions. Every answer goes
- * into a history; failures must be of the closed table and keep their word about the outcome.
+ * a counter of their own, reads of all kinds, leases that are renewed and then forgotten,
+ * compactions. Every answer goes into a history; failures must be of the closed table and keep
+ * their word about the outcome.
  */
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -35,6 +36,8 @@ export class WorkloadClient {
   readonly #known = new Map<string, number>();
   #seenRevision = 1;
   #values = 0;
+  /** The least and the greatest value that its counter can have. */
+  readonly #count = { least: 0, greatest: 0 };
   isStopped = false;
 
   constructor(cluster: ObservedCluster, calls: Calls, name: string) {
@@ -81,7 +84,8 @@ export class WorkloadClient {
 
   #call(): Promise<void> {
     const chance = this.#random.below(100);
-    if (chance < 25) return this.#put();
+    if (chance < 17) return this.#put();
+    if (chance < 25) return this.#increment();
     if (chance < 50) return this.#optimisticPut(NO_ID);
     if (chance < 58) return this.#optimisticDelete();
     if (chance < 70) return this.#get();
@@ -130,6 +134,35 @@ export class WorkloadClient {
       const success = [{ ...put, leaseId: NO_ID, withPrevious: false }];
       const { revision } = await this.#kv.txn({ compare: [], success, failure: [] });
       this.#known.set(key, revision);
+      return { kind: 'done', revision };
+    });
+  }
+
+  /** The version of a key that only this client writes counts how often its puts were applied. */
+  #increment(): Promise<void> {
+    const [key, value] = [`counter of ${this.#name}`, this.#value()];
+    const count = this.#count;
+    return this.#write({ kind: 'put', key, value, expected: undefined }, async () => {
+      const put = { kind: 'put', key: utf8(key), value: utf8(value) } as const;
+      const success = [{ ...put, leaseId: NO_ID, withPrevious: true }];
+      count.greatest += 1;
+      const { revision, results } = await this.#kv
+        .txn({ compare: [], success, failure: [] })
+        .catch((error: unknown) => {
+          if (isStoreError(error) && error.outcome === 'none') count.greatest -= 1;
+          throw error;
+        });
+      const previous = results[0]?.kind === 'put' ? results[0].previous : undefined;
+      this.#cluster.truth.checkState('a previous value', revision - 1, key, seenState(previous));
+      const version = (previous?.version ?? 0) + 1;
+      if (version <= count.least || version > count.greatest) {
+        this.#cluster.complaints.add('a request is applied at most once', {
+          key,
+          version,
+          ...count,
+        });
+      }
+      count.least = version;
       return { kind: 'done', revision };
     });
   }

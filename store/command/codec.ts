@@ -4,9 +4,8 @@
  */
 import { hexIdFromBytes, hexIdToBytes } from '../../base/encoding/hex-id';
 import type { Given } from '../../base/protobuf';
-import type { Caller } from '../auth';
 import { authChangeFromProto, authChangeToProto } from './auth-codec';
-import type { Command, CommandBody, RequestId } from './command';
+import type { Command, CommandBody, CommandOrigin, RequestId } from './command';
 import * as proto from './generated/store';
 import { rangeFromProto, txnFromProto, txnToProto } from './txn-codec';
 
@@ -14,8 +13,8 @@ type ProtoBody = proto.Command['body'];
 
 /** The bytes of a command, which the caller owns. */
 export function encodeCommand(command: Command): Uint8Array {
-  const { requestId, caller } = command;
-  return proto.Command.encode({ requestId, body: bodyToProto(command), caller });
+  const { requestId, caller, writeId } = command;
+  return proto.Command.encode({ requestId, body: bodyToProto(command), caller, writeId });
 }
 
 /** The bytes of a command in pooled memory, after `headroom` bytes that the caller must fill. */
@@ -23,16 +22,22 @@ export function encodeCommandPooled(
   headroom: number,
   requestId: RequestId,
   body: CommandBody,
-  caller?: Caller,
+  { caller, writeId }: CommandOrigin = {},
 ): Uint8Array {
-  return proto.Command.encodePooled({ requestId, body: bodyToProto(body), caller }, headroom);
+  const command = { requestId, body: bodyToProto(body), caller, writeId };
+  return proto.Command.encodePooled(command, headroom);
 }
 
 /** Decodes from `start` on; throws a `RangeError` for anything this version does not know. */
 export function decodeCommand(bytes: Uint8Array, start = 0): Command {
   const options = { start, rejectsUnknownFields: () => true };
-  const { requestId, body, caller } = proto.Command.decode(bytes, options);
-  return { requestId, ...bodyFromProto(body), ...(caller && { caller }) };
+  const { requestId, body, caller, writeId } = proto.Command.decode(bytes, options);
+  return {
+    requestId,
+    ...bodyFromProto(body),
+    ...(caller && { caller }),
+    ...(writeId && { writeId }),
+  };
 }
 
 function bodyToProto(body: CommandBody): Given<ProtoBody> {

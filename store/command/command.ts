@@ -7,6 +7,8 @@ import type { Alarm } from '../alarm';
 import type { AuthChange, Caller } from '../auth';
 import type { KeyRange, KeyValue, Revision, Txn, TxnResult } from '../kv';
 import type { StoreError } from '../errors';
+import type { WriteOutcome } from '../mvcc';
+import type { Session, WriteId } from '../write-id';
 
 /** Which member asked, in which of its lives, and which of its requests: never used twice. */
 export interface RequestId {
@@ -69,14 +71,20 @@ export type CommandBody =
   /** Raises an alarm, or clears it (S27, S52). */
   | { readonly kind: 'alarm'; readonly isRaised: boolean; readonly alarm: Alarm }
   /** Users and roles. */
-  | { readonly kind: 'auth'; readonly change: AuthChange };
+  | { readonly kind: 'auth'; readonly change: AuthChange }
+  /** Adds a client to the session table (S54). */
+  | { readonly kind: 'openSession'; readonly token: number; readonly sessionsMax: number };
 
-/** One replicated command. */
-export type Command = CommandBody & {
-  readonly requestId: RequestId;
+/** The client behind a command. */
+export interface CommandOrigin {
   /** Whose rights count (S51); absent for members and the store's own clients. */
   readonly caller?: Caller;
-};
+  /** Present if the client may repeat the write (S54). */
+  readonly writeId?: WriteId | undefined;
+}
+
+/** One replicated command. */
+export type Command = CommandBody & CommandOrigin & { readonly requestId: RequestId };
 
 /** What applying a command gave. A refused command changed nothing, on any member. */
 export type CommandResult =
@@ -112,4 +120,7 @@ export type CommandResult =
   | { readonly kind: 'member'; readonly revision: Revision }
   | { readonly kind: 'alarm'; readonly revision: Revision }
   | { readonly kind: 'auth'; readonly revision: Revision }
+  | { readonly kind: 'openSession'; readonly revision: Revision; readonly session: Session }
+  /** An earlier entry has applied the same write, and this one changed nothing. */
+  | { readonly kind: 'repeat'; readonly outcome: WriteOutcome }
   | { readonly kind: 'failed'; readonly revision: Revision; readonly error: StoreError };

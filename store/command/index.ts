@@ -2,6 +2,7 @@
 export type {
   Command,
   CommandBody,
+  CommandOrigin,
   CommandResult,
   LeaseCheckpoint,
   OfferedMember,
@@ -11,3 +12,4 @@ export { disagreement, refusedByAlarms } from './alarm-refusal';
 export { decodeCommand, encodeCommand, encodeCommandPooled } from './codec';
 export { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from './optimistic';
 export { leasesOfRights, mayTxn, refusedByRights } from './rights-refusal';
+export { outcomeOf, sessionExpired } from './write-outcome';

@@ -96,6 +96,7 @@ const REFUSALS_OF_STORE: Readonly<Record<Exclude<StoreErrorCode, AuthCode>, Refu
   STORE_MEMBER_REMOVED: 'stopped',
   STORE_OVERLOADED: 'tooManyRequests',
   STORE_TIMEOUT: 'timedOut',
+  STORE_SESSION_EXPIRED: 'timedOut',
   STORE_STOPPED: 'stopped',
   STORE_UNREACHABLE: 'connectionLost',
   STORE_CONNECTION_LOST: 'connectionLost',

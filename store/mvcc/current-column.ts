@@ -114,8 +114,8 @@ export function decodeCurrent(
 
 const lanes: Hash128 = new Int32Array(4);
 
-/** A record that the state hash covers: one of the current column, or of users and roles. */
-type HashedRecord = Pick<CurrentRecord, 'engineKey' | 'engineValue'>;
+/** A record that the state hash covers: a live key, a user, a role or a session. */
+export type HashedRecord = Pick<CurrentRecord, 'engineKey' | 'engineValue'>;
 
 /** Adds a record to a state hash (spec: store 6, point 3). */
 export function addToStateHash(sum: Hash128, record: HashedRecord): void {

@@ -69,6 +69,7 @@ export {
   EMPTY_CONFIGURATION,
   emptyApplied,
   FIRST_REVISION,
+  isKnownSchema,
   META_KEYS,
   putApplied,
   putClusterId,
@@ -77,6 +78,7 @@ export {
   putInstalled,
   putMetaCounter,
   SCHEMA_VERSION,
+  SESSION_SCHEMA_VERSION,
   type AppliedRecord,
   type Configuration,
   type FlushedRecord,
@@ -85,6 +87,8 @@ export {
 export { isInRange, isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
 export { continueFold, decodeRevisionLog, startFold, type RevisionLogRecord } from './revision-log';
 export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';
+export type { WriteOutcome } from './session-record';
+export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
 export {

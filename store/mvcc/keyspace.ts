@@ -12,6 +12,7 @@
  *   60 meta   61 name   62 name              authentication, its users and its roles
  *   70 u64(memberId)   71 u64(memberId)       members, and those that were removed
  *   78 u8(kind) u64(memberId)                 alarms
+ *   80 u64(sessionId)                         client sessions
  */
 import { assert } from '../../base/assert';
 import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
@@ -34,6 +35,7 @@ export const NAMESPACE = {
   member: 0x70,
   removedMember: 0x71,
   alarm: 0x78,
+  session: 0x80,
 } as const;
 
 /** What an engine range is made of; as `EngineRange`, which lives a floor above. */

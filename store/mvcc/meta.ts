@@ -23,8 +23,16 @@ import type { Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { metaKey, NAMESPACE } from './keyspace';
 
-/** The only version of the layout so far. */
+/** The layout of a state without client sessions, and of every backup. */
 export const SCHEMA_VERSION = 1;
+
+/** The layout from the first session on. Older releases refuse to open it (S57). */
+export const SESSION_SCHEMA_VERSION = 2;
+
+/** Whether this version reads the layout. */
+export function isKnownSchema(schema: number): boolean {
+  return schema === SCHEMA_VERSION || schema === SESSION_SCHEMA_VERSION;
+}
 
 /** Keys of the meta records. */
 export const META_KEYS = {

@@ -5,7 +5,10 @@
 import { namespaceBounds, NAMESPACE, type Bounds } from './keyspace';
 import { META_KEYS } from './meta';
 
-/** `all`, or nothing but what `SNAPSHOT_META` names, or `none`. */
+/**
+ * `all`, or nothing but what `SNAPSHOT_META` names, or `none`. `ifAny` is `all`, but an empty
+ * namespace is not even counted: releases that do not know it reject a stream that names it.
+ */
 export const SNAPSHOT_CONTENT = {
   meta: 'named',
   // It tells what one member's engine was given since its last flush: another one begins anew.
@@ -21,7 +24,8 @@ export const SNAPSHOT_CONTENT = {
   member: 'all',
   removedMember: 'all',
   alarm: 'all',
-} as const satisfies Record<keyof typeof NAMESPACE, 'all' | 'named' | 'none'>;
+  session: 'ifAny',
+} as const satisfies Record<keyof typeof NAMESPACE, 'all' | 'ifAny' | 'named' | 'none'>;
 
 /**
  * What a new cluster takes over that begins with a snapshot: what is stored now, the leases of it,
@@ -42,6 +46,8 @@ export const RESTORED_CONTENT = {
   member: false,
   removedMember: false,
   alarm: false,
+  // A backup has none: a write repeated across a restore must not be applied.
+  session: false,
 } as const satisfies Record<keyof typeof NAMESPACE, boolean>;
 
 /** Meta records that go along. */
@@ -62,15 +68,19 @@ export const SNAPSHOT_META = {
 export interface SnapshotPart {
   readonly namespace: number;
   readonly bounds: Bounds;
+  /** Left out of the stream's counts while it is empty. */
+  readonly isOptional: boolean;
 }
 
 /** The parts after the meta records, in key order. */
 export function snapshotParts(): SnapshotPart[] {
   return Object.entries(SNAPSHOT_CONTENT)
-    .filter(([, content]) => content === 'all')
-    .map(([name]) => NAMESPACE[name as keyof typeof NAMESPACE])
-    .sort((a, b) => a - b)
-    .map((namespace) => ({ namespace, bounds: namespaceBounds(namespace) }));
+    .filter(([, content]) => content === 'all' || content === 'ifAny')
+    .map(([name, content]) => {
+      const namespace = NAMESPACE[name as keyof typeof NAMESPACE];
+      return { namespace, bounds: namespaceBounds(namespace), isOptional: content === 'ifAny' };
+    })
+    .sort((a, b) => a.namespace - b.namespace);
 }
 
 /** Whether a record of `namespace` goes into a new cluster. */

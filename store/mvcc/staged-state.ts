@@ -6,7 +6,7 @@
  */
 import { assert } from '../../base/assert';
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
-import type { Hash128 } from '../../base/encoding/hash128';
+import { addHash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KeyRange, KeyValue, Revision } from '../kv';
@@ -24,8 +24,16 @@ import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import type { MemberTable } from './member-table';
-import { putApplied, type AppliedRecord, type Configuration } from './meta';
+import {
+  META_KEYS,
+  putApplied,
+  putMetaCounter,
+  SESSION_SCHEMA_VERSION,
+  type AppliedRecord,
+  type Configuration,
+} from './meta';
 import { countBelow, isInRange, type ReadSet } from './read-set';
+import type { SessionTable } from './session-table';
 
 /** What was there before the batch. */
 export interface StateSource {
@@ -35,6 +43,7 @@ export interface StateSource {
   members(): MemberTable;
   alarms(): Alarms;
   auth(): AuthTable;
+  sessions(): SessionTable;
 }
 
 /** One key that the batch changed. */
@@ -62,6 +71,8 @@ export class StagedState {
   readonly encoders: Encoders;
   readonly sink: RecordSink;
   readonly readSet: ReadSet;
+  readonly sessions: SessionTable;
+  readonly #hadSessions: boolean;
   readonly #source: StateSource;
   readonly #base: AppliedRecord;
   readonly #keys = new Map<string, StagedKey>();
@@ -96,6 +107,8 @@ export class StagedState {
     this.alarms = options.source.alarms();
     this.auth = options.source.auth();
     this.#hashedAuth = this.auth;
+    this.sessions = options.source.sessions();
+    this.#hadSessions = this.sessions.size > 0;
   }
 
   /** The key as it is now. */
@@ -188,6 +201,7 @@ export class StagedState {
   stateHash(): Hash128 {
     this.#keys.forEach((staged) => this.#hash(staged));
     this.#hashAuth();
+    this.#hashSessions();
     return this.#stateHash;
   }
 
@@ -210,6 +224,7 @@ export class StagedState {
     assert(term >= this.#base.term, 'the term of applied entries never falls', { term });
     this.#keys.forEach((staged) => this.#finishKey(staged));
     this.#finishAuth();
+    this.#finishSessions();
     const stateHash = this.#stateHash;
     const { writer } = this.encoders;
     for (const [leaseId, lease] of this.#leases) {
@@ -280,6 +295,19 @@ export class StagedState {
       if (each.new !== undefined) this.sink.put(each.new.engineKey, each.new.engineValue);
       else if (each.old !== undefined) this.sink.delete(each.old.engineKey);
     }
+  }
+
+  #hashSessions(): void {
+    subtractHash128(this.#stateHash, this.sessions.hash);
+    this.sessions.encodeChanges(this.encoders.writer);
+    addHash128(this.#stateHash, this.sessions.hash);
+  }
+
+  #finishSessions(): void {
+    this.#hashSessions();
+    this.sessions.writeChanges(this.sink);
+    if (this.#hadSessions || this.sessions.size === 0) return;
+    putMetaCounter(this.encoders.writer, this.sink, META_KEYS.schema, SESSION_SCHEMA_VERSION);
   }
 
   #finishMembers(): void {

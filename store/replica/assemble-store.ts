@@ -8,6 +8,7 @@ import type { StoreError } from '../errors';
 import { WatchFeed } from '../feed';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
+import { SESSIONS_MAX } from '../mvcc';
 import type { Applier } from './applier';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { CountKeeper } from './maintenance/count-keeper';
@@ -44,6 +45,9 @@ export interface AssemblyOptions {
   readonly watchProgressMs?: number;
   /** How often the log is told what long leases have left (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
+  /** Whether every member is known to support client sessions (S57); true by default. */
+  readonly allSupportSessions?: () => boolean;
+  readonly sessionsMax?: number | undefined;
   readonly commitApplyGap: () => number;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
@@ -73,6 +77,8 @@ export interface AssembledStore {
   readonly store: ReplicatedStore;
   /** Replicates a command of this member's own. */
   submit(body: CommandBody): Promise<CommandResult>;
+  /** Messages to this member were dropped. */
+  messagesLost(memberId: string): void;
   /** Read when somebody asks, for figures. */
   load(): StoreLoad;
   /** All of `term` so far is applied: for a proposer without elections. */
@@ -110,7 +116,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
     clock,
-    exportState: () => state.export(),
+    exportState: (content) => state.export(content),
     onDamage: (error) => options.onDamage?.(error),
   });
   const store = new ReplicatedStore({
@@ -128,6 +134,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),
     membership,
+    allSupportSessions: options.allSupportSessions ?? (() => true),
+    sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
   });
   const counts = new CountKeeper({ clock, counter: () => state.counter, fail });
   attach(options, { proposals, reads, feed, leases, counts });
@@ -136,12 +144,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   return {
     store,
     submit: (body) => proposals.submit(body),
-    load: () => ({
-      proposalsPending: proposals.size,
-      proposalsFailed: proposals.failed,
-      watchers: feed.size,
-      slowWatchers: feed.slow,
-    }),
+    messagesLost: (id) => proposals.messagesLost(id),
+    load: () => loadOf(proposals, feed),
     begin: (term) => {
       proposals.termApplied(term);
       leases.termApplied(term);
@@ -155,6 +159,15 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       feed.stop();
       readings.stop();
     },
+  };
+}
+
+function loadOf(proposals: PendingProposals, feed: WatchFeed): StoreLoad {
+  return {
+    proposalsPending: proposals.size,
+    proposalsFailed: proposals.failed,
+    watchers: feed.size,
+    slowWatchers: feed.slow,
   };
 }
 

@@ -12,8 +12,8 @@ import {
   type Wal,
 } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
-import { SCHEMA_VERSION } from '../mvcc';
-import { KvServer } from '../wire';
+import { SCHEMA_VERSION, SESSION_SCHEMA_VERSION } from '../mvcc';
+import { KvServer, type Elections } from '../wire';
 import { Applier } from './applier';
 import {
   assembleStore,
@@ -66,7 +66,7 @@ export interface Opened {
 
 /** Joins the parts. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
-  const { config, clock, random, network, logger = nullLogger } = options;
+  const { config, clock, random, logger = nullLogger } = options;
   const { state, wal } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
@@ -78,7 +78,15 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   let leave: () => void = () => undefined;
   const removed = new Promise<void>((resolve) => (leave = resolve));
   const onApplication = (from: MemberId, data: Uint8Array): void => upkeep.receive(from, data);
-  const transport = makeTransport({ options, opened, settings, leave, onApplication });
+  const onUnreachable = (id: MemberId): void => assembled.messagesLost(id);
+  const transport = makeTransport({
+    options,
+    opened,
+    settings,
+    leave,
+    onApplication,
+    onUnreachable,
+  });
   const node = makeNode({
     options,
     opened,
@@ -89,15 +97,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
   });
   const proposer = new RaftProposer(node);
-  const link = new LeaderLink({
-    network,
-    clock,
-    random: random.fork('leaderLink'),
-    proposer,
-    deadlineMs: requestDeadlineMs(electionTimeoutMs),
-    addressOf: (memberId) => state.members().members.get(memberId)?.address,
-    atLeader: () => assembled.store,
-  });
+  const link = makeLeaderLink({ options, opened, proposer, electionTimeoutMs }, () => assembled);
   const assembled = assembleStore({
     state,
     applier,
@@ -110,6 +110,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     electionTimeoutMs,
     ...historyKeptBy(config),
     ...timesOf(config),
+    sessionsMax: config.sessionsMax,
+    allSupportSessions: () => allSupportSessions(state, transport, config.memberId),
     commitApplyGap: gapReader(node, clock),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
@@ -127,12 +129,58 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
   const upkeep = makeUpkeep({ options, state, proposer, transport, assembled, fail });
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
-  const { clusterId, memberId } = config;
-  const server = new KvServer({ store: assembled.store, clusterId, memberId, health, logger });
-  const { quotaBytes = QUOTA_BYTES } = config;
+  const server = makeServer({ options, assembled, health, proposer, electionTimeoutMs });
+  const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
   return { clock, electionTimeoutMs, node, transport, state, applier, assembled, ...ends };
+}
+
+/** Learners count too: they apply the same log. A member that has not joined yet knows of none. */
+function allSupportSessions(state: ReplicaState, transport: PeerTransport, ownId: string): boolean {
+  const ids = [...state.members().members.keys()] as MemberId[];
+  const supports = (id: MemberId): boolean =>
+    id === ownId || (transport.storeSchemaMaxOf(id) ?? 0) >= SESSION_SCHEMA_VERSION;
+  return ids.length > 0 && ids.every(supports);
+}
+
+function makeLeaderLink(
+  parts: {
+    readonly options: ReplicaOptions;
+    readonly opened: Opened;
+    readonly proposer: RaftProposer;
+    readonly electionTimeoutMs: number;
+  },
+  assembled: () => AssembledStore,
+): LeaderLink {
+  const { network, clock, random } = parts.options;
+  return new LeaderLink({
+    network,
+    clock,
+    random: random.fork('leaderLink'),
+    proposer: parts.proposer,
+    deadlineMs: requestDeadlineMs(parts.electionTimeoutMs),
+    addressOf: (memberId) => parts.opened.state.members().members.get(memberId)?.address,
+    atLeader: () => assembled().store,
+  });
+}
+
+function makeServer(parts: {
+  readonly options: ReplicaOptions;
+  readonly assembled: AssembledStore;
+  readonly health: ProposerHealth;
+  readonly proposer: RaftProposer;
+  readonly electionTimeoutMs: number;
+}): KvServer {
+  const { options, assembled, health, proposer, electionTimeoutMs } = parts;
+  const { config, logger = nullLogger } = options;
+  const elections: Elections = {
+    timeoutMs: electionTimeoutMs,
+    view: () => proposer.leadership(),
+    onChange: (tell) => proposer.onLeadershipChange(tell),
+  };
+  const { clusterId, memberId } = config;
+  return new KvServer({ store: assembled.store, clusterId, memberId, health, elections, logger });
 }
 
 function makeMemberPeers(
@@ -236,10 +284,11 @@ function makeTransport(parts: {
   readonly settings: RaftSettings;
   readonly leave: () => void;
   readonly onApplication: NonNullable<PeerTransportOptions['onApplication']>;
+  readonly onUnreachable: (id: MemberId) => void;
 }): PeerTransport {
   const { config, network, clock, random, logger = nullLogger } = parts.options;
   const { state, wal } = parts.opened;
-  const { settings, leave, onApplication } = parts;
+  const { settings, leave, onApplication, onUnreachable } = parts;
   return new PeerTransport({
     network,
     // The address is shared with clients, so the listener is ours.
@@ -250,8 +299,10 @@ function makeTransport(parts: {
     isRemovedMember: (id) => state.members().removed.has(id),
     onDismissed: leave,
     onApplication,
+    onUnreachable,
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: SCHEMA_VERSION,
+    storeSchemaMax: SESSION_SCHEMA_VERSION,
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),

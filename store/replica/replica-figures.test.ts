@@ -33,7 +33,12 @@ t.test('figures follow leaders, watches, compaction and writes that fail', async
   const answers = figures().answers.map(
     ({ kind, outcome, count }) => `${kind} ${outcome} ${count}`,
   );
-  t.same(answers, ['optimisticPut ok 2', 'compact ok 1', 'compact STORE_COMPACTED 1']);
+  t.same(answers, [
+    'openSession ok 1',
+    'optimisticPut ok 2',
+    'compact ok 1',
+    'compact STORE_COMPACTED 1',
+  ]);
 
   for (const member of others) sim.kill(member);
   const lost = put('c').then(
@@ -43,6 +48,8 @@ t.test('figures follow leaders, watches, compaction and writes that fail', async
   await simulator.runFor(50);
   t.equal(figures().proposalsPending, 1);
   t.equal(await simulator.runUntilSettled(lost, 60_000), 'failed');
-  t.match(figures(), { hasLeader: false, proposalsPending: 0, proposalsFailed: 1 });
+  // The client has repeated it once, and that attempt has a deadline of its own.
+  await simulator.runUntil('nothing is pending', () => figures().proposalsPending === 0);
+  t.match(figures(), { hasLeader: false, proposalsFailed: 2 });
   t.same(sim.failures, []);
 });

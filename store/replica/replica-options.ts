@@ -44,6 +44,8 @@ export interface ReplicaConfig {
   readonly watchProgressMs?: number;
   /** How often the log is told what long leases have left (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
+  /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
+  readonly sessionsMax?: number | undefined;
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */

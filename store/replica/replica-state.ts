@@ -25,6 +25,7 @@ import {
   type ApplyOutcome,
   type Configuration,
   type EventReader,
+  type ExportContent,
   type KeyCounter,
   type MemberTable,
   type RangeReader,
@@ -55,6 +56,7 @@ export type ServedState = Pick<
   | 'ranges'
   | 'read'
   | 'revision'
+  | 'sessionCount'
   | 'sizeBytes'
 >;
 
@@ -149,6 +151,10 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.auth();
   }
 
+  sessionCount(): number {
+    return this.#current.sessionCount();
+  }
+
   get hashes(): StateHashes {
     return this.#current.hashes;
   }
@@ -191,8 +197,8 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.compactSlice(recordsMax);
   }
 
-  export(): StateExport {
-    return this.#current.export();
+  export(content?: ExportContent): StateExport {
+    return this.#current.export(content);
   }
 
   /** The snapshot that the log must have a mark of, if the state is one (R44). */

@@ -16,6 +16,7 @@ import {
   optimisticPutTxn,
   optimisticResult,
   refusedByAlarms,
+  sessionExpired,
   type CommandBody,
   type CommandResult,
 } from '../command';
@@ -47,9 +48,17 @@ import { checkLeaseId, checkLeaseTtl } from '../lease';
 import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
 import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../mvcc';
-import type { ServedStore, SnapshotReading, WatchHandle } from '../wire';
+import type {
+  LeasedAttempt,
+  ServedStore,
+  SnapshotReading,
+  SnapshotRequest,
+  WatchHandle,
+} from '../wire';
+import type { Session, WriteAttempt } from '../write-id';
 import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
+import { originalResult } from './proposals/original-result';
 import type { PendingProposals } from './proposals/pending-proposals';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
@@ -78,6 +87,9 @@ export interface ReplicatedStoreOptions {
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
+  /** Whether every member is known to support client sessions (S57). */
+  readonly allSupportSessions: () => boolean;
+  readonly sessionsMax: number;
   /** Whose rights count for commands; absent for who is trusted. */
   readonly caller?: Caller;
 }
@@ -119,19 +131,23 @@ export class ReplicatedStore implements ServedStore {
     key: Uint8Array,
     value: Uint8Array,
     expectedModRevision: Revision,
-    { leaseId = NO_ID }: { readonly leaseId?: string } = {},
+    options: LeasedAttempt = {},
   ): Promise<OptimisticResult> {
     const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length);
     if (refusal !== undefined) return Promise.reject(refusal);
-    const txn = optimisticPutTxn(key, value, expectedModRevision, leaseId);
-    return this.#submit({ kind: 'txn', txn }).then(toOptimisticResult);
+    const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
+    return this.#write({ kind: 'txn', txn }, options).then(toOptimisticResult);
   }
 
-  optimisticDelete(key: Uint8Array, expectedModRevision: Revision): Promise<OptimisticResult> {
+  optimisticDelete(
+    key: Uint8Array,
+    expectedModRevision: Revision,
+    attempt: WriteAttempt = {},
+  ): Promise<OptimisticResult> {
     const refusal = checkKey(key);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticDeleteTxn(key, expectedModRevision);
-    return this.#submit({ kind: 'txn', txn }).then(toOptimisticResult);
+    return this.#write({ kind: 'txn', txn }, attempt).then(toOptimisticResult);
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {
@@ -139,26 +155,28 @@ export class ReplicatedStore implements ServedStore {
     return openLocalWatch(host, range, options);
   }
 
-  async txn(txn: Txn): Promise<TxnResult> {
+  async txn(txn: Txn, attempt: WriteAttempt = {}): Promise<TxnResult> {
     refuse(checkTxn(txn) ?? checkRequestBytes(txnBytes(txn)));
     if (isReadOnly(txn)) return this.#read({}, (state) => state.read(txn));
-    await requireFewKeys(txn, (...asked) => this.#options.state.ranges.count(...asked));
-    return pick(await this.#submit({ kind: 'txn', txn }), 'txn').result;
+    await requireFewKeys(txn, (...asked) => this.#options.state.ranges.count(...asked), attempt);
+    return pick(await this.#write({ kind: 'txn', txn }, attempt), 'txn').result;
   }
 
-  async grantLease(
-    ttlSeconds: number,
-    { leaseId: chosen = NO_ID }: { readonly leaseId?: string } = {},
-  ): Promise<LeaseGrant> {
+  async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
+    const { leaseId: chosen = NO_ID } = options;
     refuse(checkLeaseTtl(ttlSeconds) ?? checkLeaseId(chosen));
     const { random, leaseTtlSecondsMin } = this.#options;
     const ttl = Math.max(ttlSeconds, leaseTtlSecondsMin);
     for (let attempt = 1; ; attempt++) {
       const leaseId = chosen === NO_ID ? randomHexId(random, 63) : chosen;
       try {
-        const result = await this.#submit({ kind: 'leaseGrant', leaseId, ttlSeconds: ttl });
+        const result = await this.#write({ kind: 'leaseGrant', leaseId, ttlSeconds: ttl }, options);
         const granted = pick(result, 'leaseGrant');
-        return { revision: granted.revision, leaseId, ttlSeconds: granted.ttlSeconds };
+        return {
+          revision: granted.revision,
+          leaseId: granted.leaseId,
+          ttlSeconds: granted.ttlSeconds,
+        };
       } catch (error) {
         // Somebody drew the same 63 bits: another draw, and a sign of a broken source of chance.
         const isDrawn = chosen === NO_ID && hasCode(error, 'STORE_LEASE_EXISTS');
@@ -167,18 +185,24 @@ export class ReplicatedStore implements ServedStore {
     }
   }
 
-  async revokeLease(leaseId: string): Promise<{ readonly revision: Revision }> {
+  async revokeLease(
+    leaseId: string,
+    attempt: WriteAttempt = {},
+  ): Promise<{ readonly revision: Revision }> {
     refuse(checkLeaseId(leaseId));
     const { leases } = this.#options;
     const notRevoked = leases.revoking(leaseId);
     try {
       const { revision } = pick(
-        await this.#submit({ kind: 'leaseRevoke', leaseId }),
+        await this.#write({ kind: 'leaseRevoke', leaseId }, attempt),
         'leaseRevoke',
       );
+      // After a repeat, a lease under this id is one that was granted since.
+      notRevoked();
       return { revision };
     } catch (error) {
-      if (isStoreError(error) && error.outcome === 'none') notRevoked();
+      const isRejected = isStoreError(error) && error.outcome === 'none';
+      if (isRejected || hasCode(error, 'STORE_SESSION_EXPIRED')) notRevoked();
       throw error;
     }
   }
@@ -195,9 +219,20 @@ export class ReplicatedStore implements ServedStore {
     return this.#askLeader((clocks) => clocks.leaseList());
   }
 
-  async compact(revision: Revision): Promise<{ readonly revision: Revision }> {
-    const result = pick(await this.#submit({ kind: 'compact', revision }), 'compact');
+  async compact(
+    revision: Revision,
+    attempt: WriteAttempt = {},
+  ): Promise<{ readonly revision: Revision }> {
+    const result = pick(await this.#write({ kind: 'compact', revision }, attempt), 'compact');
     return { revision: result.revision };
+  }
+
+  async openSession(): Promise<Session | undefined> {
+    const { state, allSupportSessions, random, sessionsMax } = this.#options;
+    if (state.sessionCount() === 0 && !allSupportSessions()) return undefined;
+    const token = random.below(2 ** 32);
+    return pick(await this.#submit({ kind: 'openSession', token, sessionsMax }), 'openSession')
+      .session;
   }
 
   async currentRevision(): Promise<Revision> {
@@ -254,14 +289,35 @@ export class ReplicatedStore implements ServedStore {
     return leases.isRunning ? ask(this.atLeader) : askLeader(ask);
   }
 
-  async openSnapshot({
-    serializable,
-  }: {
-    readonly serializable: boolean;
-  }): Promise<SnapshotReading> {
+  async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {
     // The state never goes back: what is there after the confirmation includes what it covers.
     if (!serializable) await this.currentRevision();
-    return this.#options.readings.open();
+    return this.#options.readings.open(withSessions === true ? 'whole' : 'backup');
+  }
+
+  /** Submits a client's write. One that has an id may turn out to be applied already. */
+  #write(body: CommandBody, { writeId, isRepeat }: WriteAttempt): Promise<CommandResult> {
+    if (writeId === undefined) return this.#submit(body);
+    const { state, proposals } = this.#options;
+    // An old member would exit on a write id, so none gets into the log before the first session.
+    if (state.sessionCount() === 0) return this.#writeAfterCatchUp(body, { writeId, isRepeat });
+    // An alarm may be younger than the first attempt, so for a repeat the log decides.
+    const alarms = isRepeat === true ? [] : state.alarms();
+    const refusal = this.#overload() ?? refusedByAlarms(alarms, body);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    return proposals
+      .submit(body, { writeId })
+      .then((result) =>
+        result.kind === 'repeat'
+          ? this.#checked(originalResult(body, result.outcome, state))
+          : result,
+      );
+  }
+
+  async #writeAfterCatchUp(body: CommandBody, attempt: WriteAttempt): Promise<CommandResult> {
+    await this.#options.reads.confirm();
+    if (this.#options.state.sessionCount() > 0) return this.#write(body, attempt);
+    throw sessionExpired('this cluster has no sessions');
   }
 
   /** No `async` here and in the optimistic calls: each would cost a write one promise more. */

@@ -13,3 +13,5 @@ export type { StateUpkeep } from './state-upkeep';
 export { StateImport, type StateImportOptions } from './snapshot/state-import';
 export { StateRestore, type StateRestoreOptions } from './snapshot/state-restore';
 export { StateStore, type StateStoreOptions } from './state-store';
+export { replayTxn, type ReplayState } from './read/replay-txn';
+export type { ExportContent } from './snapshot/state-export';

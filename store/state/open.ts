@@ -21,6 +21,7 @@ import {
   emptyApplied,
   initialConfiguration,
   initialMemberTable,
+  isKnownSchema,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
@@ -31,6 +32,8 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
+  SESSION_SCHEMA_VERSION,
+  SessionTable,
   type AppliedRecord,
   type FlushedRecord,
   type LeaseRecord,
@@ -49,6 +52,7 @@ export interface OpenedState {
   readonly members: MemberTable;
   readonly alarms: Alarms;
   readonly auth: AuthTable;
+  readonly sessions: SessionTable;
   /** See `StateStore.installedSnapshot`. */
   readonly installed: AppliedPosition | undefined;
 }
@@ -76,7 +80,9 @@ export async function openState(
   const alarms = await readAlarms(engine);
   const auth = await readAuth(engine);
   const installed = readInstalled(engine);
-  const memory = { leases, members, alarms, auth };
+  const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
+  const sessions = SessionTable.decode(engine.location, records);
+  const memory = { leases, members, alarms, auth, sessions };
   return { applied, flushed, compactDone: compactDone as Revision, ...memory, installed };
 }
 
@@ -108,18 +114,19 @@ async function create(
   await batch.write({ sync: true });
   const compactDone = 0 as Revision;
   const leases = new Map<string, LeaseRecord>();
-  const memory = { leases, members, alarms: [], auth: EMPTY_AUTH_TABLE };
+  const sessions = new SessionTable();
+  const memory = { leases, members, alarms: [], auth: EMPTY_AUTH_TABLE, sessions };
   return { applied, flushed, compactDone, ...memory, installed: undefined };
 }
 
 function checkIdentity(engine: KvEngine, clusterId: string): void {
   const { location } = engine;
   const schema = decodeMetaCounter(location, META_KEYS.schema, required(engine, 'schema'));
-  if (schema !== SCHEMA_VERSION) {
+  if (!isKnownSchema(schema)) {
     throw storeError(
       'STORE_INVALID',
       `The store in ${location} has unsupported layout version ${String(schema)} (supported: ` +
-        `${String(SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
+        `up to ${String(SESSION_SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
     );
   }
   const found = decodeClusterId(location, required(engine, 'clusterId'));

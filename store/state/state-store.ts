@@ -6,7 +6,7 @@
  */
 import { assert } from '../../base/assert';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
-import { hash128ToHex } from '../../base/encoding/hash128';
+import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import { Serial } from '../../base/async/serial';
 import type { Alarms } from '../alarm';
@@ -24,23 +24,22 @@ import {
   type MemberTable,
   type NewMember,
 } from '../mvcc';
-import type { RevisionEvents } from '../watch';
 import type { AppliedPosition, ApplyOutcome, StateEntry } from './apply/apply-outcome';
 import { readAttachedKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
-import { evaluateCommand, evaluateConfChange } from './apply/evaluate';
+import { evaluateBatch } from './apply/evaluate-batch';
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
 import { RangeReader } from './read/range-reader';
-import { StateExport } from './snapshot/state-export';
+import { StateExport, type ExportContent } from './snapshot/state-export';
 import { StateUpkeep } from './state-upkeep';
 import { fetchReadSet } from './apply/fetch-read-set';
 import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
-import { isHashKept, StateHashes } from './integrity/state-hashes';
+import { StateHashes } from './integrity/state-hashes';
 
 /** How to open a state. */
 export interface StateStoreOptions {
@@ -85,6 +84,8 @@ export class StateStore {
   #members: MemberTable;
   #alarms: Alarms;
   #auth: AuthTable;
+  /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
+  readonly #sessionsHash = emptyHash128();
   readonly #compactor: Compactor;
   readonly #flusher: Flusher;
   readonly #encoders = makeEncoders();
@@ -127,7 +128,8 @@ export class StateStore {
     const members = (): MemberTable => this.#members;
     const alarms = (): Alarms => this.#alarms;
     const auth = (): AuthTable => this.#auth;
-    const memory = { leases: this.#leases, members, alarms, auth };
+    const memory = { leases: this.#leases, members, alarms, auth, sessions: opened.sessions };
+    this.#sessionsHash.set(opened.sessions.hash);
     this.#source = new CurrentSource({ engine, ...memory, cacheBytes });
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
@@ -207,6 +209,11 @@ export class StateStore {
     return this.#auth;
   }
 
+  /** The number of client sessions. Above 0, every member has agreed to layout 2 (S57). */
+  sessionCount(): number {
+    return this.#source.sessions().size;
+  }
+
   /** S6: whether each batch is synced. */
   setSyncEveryBatch(sync: boolean): void {
     this.#syncEveryBatch = sync;
@@ -274,10 +281,11 @@ export class StateStore {
   }
 
   /** What is visible now, to be read out while applies go on. The caller closes it. */
-  export(): StateExport {
+  export(content: ExportContent = 'whole'): StateExport {
     const view = this.#views.acquire();
     try {
-      const each = new StateExport(this.#engine, view, () => this.#exports.delete(each));
+      const omitted = content === 'backup' ? this.#sessionsHash : undefined;
+      const each = new StateExport(this.#engine, view, () => this.#exports.delete(each), omitted);
       this.#exports.add(each);
       return each;
     } catch (error) {
@@ -323,7 +331,7 @@ export class StateStore {
       sink: batch,
       encoders: this.#encoders,
     });
-    const outcome = evaluateAll(staged, entries, configuration, this.hashes);
+    const outcome = evaluateBatch(staged, entries, configuration, this.hashes);
     const last = entries.at(-1) as StateEntry;
     const applied = staged.finish({
       firstIndex: (entries[0] as StateEntry).index,
@@ -356,6 +364,7 @@ export class StateStore {
     this.#members = staged.members;
     this.#alarms = staged.alarms;
     this.#auth = staged.auth;
+    this.#sessionsHash.set(staged.sessions.hash);
     this.#applied = applied;
     this.#views.endWrite();
     this.#options.onApplied(outcome);
@@ -367,29 +376,6 @@ export class StateStore {
     const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
     if (isDue) await this.#flusher.begin(this.#applied);
   }
-}
-
-function evaluateAll(
-  staged: StagedState,
-  entries: readonly StateEntry[],
-  configuration: Configuration,
-  hashes: StateHashes,
-): Pick<ApplyOutcome, 'results' | 'changes'> {
-  const changes: RevisionEvents[] = [];
-  let previous = (entries[0] as StateEntry).index - 1;
-  const results = entries.map(({ index, term, command, isConfChange }) => {
-    assert(index === previous + 1, 'entries of a batch are contiguous (R32)', { index, previous });
-    previous = index;
-    if (isConfChange === true) {
-      assert(index === entries.at(-1)?.index, 'a change of the membership ends its batch (R52)');
-      evaluateConfChange(staged, command, configuration);
-    }
-    const result =
-      command === undefined ? undefined : evaluateCommand(staged, command, term, changes);
-    if (isHashKept(index)) hashes.add(index, staged.stateHash());
-    return result;
-  });
-  return { results, changes };
 }
 
 function visible(

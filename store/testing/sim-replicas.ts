@@ -2,7 +2,13 @@
  * Real replicas and clients on simulated edges, in one process on virtual time. The engine of a
  * replica that dies keeps what a crash leaves of it, its disk what a power cut leaves.
  */
-import { Simulator, SimDisk, SimNetwork, type SimProcess } from '../../cluster-test/sim';
+import {
+  FaultyProcess,
+  Simulator,
+  SimDisk,
+  SimNetwork,
+  type SimProcess,
+} from '../../cluster-test/sim';
 import { nullLogger } from '../../base/ports/logger';
 import { RAFT_UP } from '../../raft';
 import { MemoryHome } from '../engine';
@@ -17,7 +23,7 @@ export interface SimMember {
   readonly address: string;
   disk: SimDisk;
   engines: MemoryHome;
-  process: SimProcess | undefined;
+  process: FaultyProcess | undefined;
   replica: Replica | undefined;
   lives: number;
 }
@@ -69,7 +75,7 @@ export class SimReplicas {
     const first = this.members.slice(0, this.#initial);
     const isJoining = !first.includes(member);
     member.lives += 1;
-    const process = simulator.process(member.name);
+    const process = new FaultyProcess(simulator, member.name);
     member.process = process;
     const opening = Replica.open({
       config: {

@@ -163,6 +163,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('txn'), txn }),
   fc.record({ kind: kind('compact'), revision }),
   fc.record({ kind: kind('currentRevision') }),
+  fc.record({ kind: kind('openSession') }),
   fc.record({ kind: kind('grantLease'), ttlSeconds: number, leaseId: id }),
   fc.record({ kind: kind('revokeLease'), leaseId: id }),
   fc.record({ kind: kind('keepAliveLease'), leaseId: id, atLeader: flag }),
@@ -208,6 +209,15 @@ export const serverBody = fc.oneof(
     hasLeader: flag,
   }),
   fc.record({ kind: kind('health'), hasLeader: flag }),
+  fc.record({
+    kind: kind('health'),
+    hasLeader: flag,
+    leaderView: fc.record({ term: fc.nat(), leaderId: fc.option(id, { nil: undefined }) }),
+  }),
+  fc.record({
+    kind: kind('session'),
+    session: fc.option(fc.record({ sessionId: fc.nat(), token: fc.nat() }), { nil: undefined }),
+  }),
   fc.record({ kind: kind('failure'), failure }),
   fc.record({ kind: kind('get'), revision, keyValue: optionalPair }),
   fc.record({

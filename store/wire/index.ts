@@ -1,9 +1,20 @@
 /** The wire between API servers and replicas: `TxnKv` over a `Network`. */
 export { createKvClient, type KvClient, type KvClientOptions } from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
-export { KvServer, type KvServerOptions, type LeaderHealth } from './server/kv-server';
+export {
+  KvServer,
+  type Elections,
+  type KvServerOptions,
+  type LeaderHealth,
+} from './server/kv-server';
 export { openRemoteSnapshot, type RemoteSnapshotOptions } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';
-export type { SnapshotReading } from './server/served-snapshot';
+export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot';
 export { serveStatusOnly } from './server/status-only';
-export type { ServedStore, WatchHandle, WatchSink, WatchSource } from './server/watch-source';
+export type {
+  LeasedAttempt,
+  ServedStore,
+  WatchHandle,
+  WatchSink,
+  WatchSource,
+} from './server/watch-source';

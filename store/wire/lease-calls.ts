@@ -4,29 +4,18 @@ import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../k
 import type { ClientBody, ServerBody } from './messages';
 import type { ServedStore } from './server/watch-source';
 
-/** A request about leases. */
+/** A request about the time that leases have left. */
 export type LeaseBody = Extract<
   ClientBody,
   {
-    readonly kind:
-      'grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList';
+    readonly kind: 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList';
   }
 >;
 
 /** Answers one of them. */
 export function callLease(store: ServedStore, body: LeaseBody): Promise<ServerBody> {
-  const clocks = 'atLeader' in body && body.atLeader ? store.atLeader : store;
+  const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
-    case 'grantLease': {
-      const { leaseId, ttlSeconds } = body;
-      return store
-        .grantLease(ttlSeconds, { leaseId })
-        .then((grant) => ({ kind: 'lease', ...grant }));
-    }
-    case 'revokeLease':
-      return store
-        .revokeLease(body.leaseId)
-        .then(({ revision }) => ({ kind: 'revision', revision }));
     case 'keepAliveLease': {
       const { leaseId } = body;
       return clocks.keepAliveLease(leaseId).then((kept) => ({ kind: 'lease', leaseId, ...kept }));

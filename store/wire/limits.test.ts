@@ -88,7 +88,11 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       const world = new World('request bytes');
       const { kv } = await world.store();
       const done: OptimisticResult = { succeeded: true, revision: NONE, previous: undefined };
-      await world.serve('a', double(kv, { optimisticPut: () => Promise.resolve(done) }));
+      const openSession = () => Promise.resolve(undefined);
+      await world.serve(
+        'a',
+        double(kv, { openSession, optimisticPut: () => Promise.resolve(done) }),
+      );
       const put = (value: Uint8Array): ClientBody => ({
         ...{ kind: 'optimisticPut', key: KEY, value },
         ...{ expectedModRevision: NONE, leaseId: NO_ID },
@@ -227,9 +231,13 @@ async function connected(store: Partial<ServedStore>) {
   const nothing = (): void => undefined;
   const connection = new ServerConnection(link, {
     store: { localRevision: () => NONE, ...store } as ServedStore,
-    clusterId: '00000000000000c1',
-    memberId: '0000000000000001',
-    hasLeader: () => true,
+    hello: () => ({
+      kind: 'hello',
+      protocolVersion: 1,
+      clusterId: '00000000000000c1',
+      memberId: '0000000000000001',
+      hasLeader: true,
+    }),
     isStopping: () => false,
     ...{ onGone: nothing, onIdle: nothing, onMalformed: nothing, onAnswer: nothing },
   });

@@ -17,6 +17,7 @@ import type {
   WatchFilter,
 } from '../kv';
 import type { MemberAddress, MemberList } from '../membership';
+import type { Session, WriteAttempt } from '../write-id';
 
 /** Raised when old and new cannot talk any more; both ends must have the same. */
 export const PROTOCOL_VERSION = 1;
@@ -75,6 +76,8 @@ export type ClientBody =
       readonly atLeader: boolean;
     }
   | { readonly kind: 'leaseList'; readonly atLeader: boolean }
+  /** Only to a replica whose hello has `hasSessions`. */
+  | { readonly kind: 'openSession' }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
   | {
@@ -95,12 +98,17 @@ export type ClientBody =
   | { readonly kind: 'memberPromote'; readonly memberId: string }
   | { readonly kind: 'memberRemove'; readonly memberId: string }
   | { readonly kind: 'memberMove'; readonly memberId: string; readonly address: string }
-  | { readonly kind: 'openSnapshot'; readonly serializable: boolean }
+  /** Only a member that rebuilds its state asks for the sessions: a backup has none. */
+  | {
+      readonly kind: 'openSnapshot';
+      readonly serializable: boolean;
+      readonly withSessions?: boolean;
+    }
   /** The next piece of what was opened on this connection. */
   | { readonly kind: 'readSnapshot' };
 
 /** One message of a client: its number, and what is asked. */
-export interface ClientMessage {
+export interface ClientMessage extends WriteAttempt {
   readonly id: number;
   readonly body: ClientBody;
 }
@@ -112,6 +120,12 @@ export interface WireFailure {
   readonly details: Readonly<Record<string, string | number>>;
 }
 
+/** A replica's term, and the leader that it knows in that term. */
+export interface LeaderView {
+  readonly term: number;
+  readonly leaderId: string | undefined;
+}
+
 /** What a replica says. */
 export type ServerBody =
   | {
@@ -120,8 +134,14 @@ export type ServerBody =
       readonly clusterId: string;
       readonly memberId: string;
       readonly hasLeader: boolean;
+      /** Older releases send none of these. */
+      readonly hasSessions?: boolean;
+      readonly electionTimeoutMs?: number;
+      readonly leaderView?: LeaderView;
     }
-  | { readonly kind: 'health'; readonly hasLeader: boolean }
+  | { readonly kind: 'health'; readonly hasLeader: boolean; readonly leaderView?: LeaderView }
+  /** Without a session while some member is not known to support them (S57). */
+  | { readonly kind: 'session'; readonly session: Session | undefined }
   | { readonly kind: 'failure'; readonly failure: WireFailure }
   | { readonly kind: 'get'; readonly revision: Revision; readonly keyValue: KeyValue | undefined }
   | {

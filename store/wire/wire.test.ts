@@ -27,12 +27,13 @@ function never<T>(): Promise<T> {
 }
 
 t.test(
-  'a write that left and got no answer is unknown, one that did not leave moves on',
+  'without sessions, a write that got no response is unknown, and an unsent one moves on',
   async (t) => {
     const world = new World('unknown');
     const { kv } = await world.store();
     let received = 0;
     const silent = double(kv, {
+      openSession: () => Promise.resolve(undefined),
       optimisticPut: () => {
         received += 1;
         return never<OptimisticResult>();
@@ -73,10 +74,10 @@ t.test('reads move on to another replica, within their deadline', async (t) => {
   );
   t.ok(world.simulator.nowMs - startMs < 21_000, 'both gave up at their deadline');
   const [c] = await world.run(nobody.endpointStatus());
-  t.same(c, { address: 'c:1', reachable: false, reason: 'cannot connect (1006)' });
+  t.same(c, { address: 'c:1', reachable: false, reason: 'cannot connect' });
 });
 
-t.test('a silent replica is left after some seconds, a request to it ends in time', async (t) => {
+t.test('a silent replica is left even if it reports no elections', async (t) => {
   const world = new World('silent');
   const { kv } = await world.store();
   await world.serve('a', kv);
@@ -86,9 +87,9 @@ t.test('a silent replica is left after some seconds, a request to it ends in tim
   world.network.clog('a', 'client1');
   const startMs = world.simulator.nowMs;
   const [read, write] = [client.get(utf8('k')), client.optimisticPut(utf8('k'), utf8(''), NONE)];
-  t.equal(await world.run(codeOf(write)), 'STORE_CONNECTION_LOST unknown');
+  t.match(await world.run(write), { succeeded: true, revision: 2 });
   await world.run(read);
-  t.ok(world.simulator.nowMs - startMs < 8_000);
+  t.ok(world.simulator.nowMs - startMs < 2_000);
 });
 
 t.test('what a replica certainly did not do is asked of another', async (t) => {

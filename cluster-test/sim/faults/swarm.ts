@@ -110,6 +110,8 @@ export interface Swarm {
   readonly historyKeptMs: number;
   /** How often leases are recorded and idle watches told. Not in schedules of earlier days. */
   readonly periods?: { readonly leaseCheckpointMs: number; readonly watchProgressMs: number };
+  /** Tiny, so that client sessions expire all the time, or the default. */
+  readonly sessionsMax?: number | undefined;
   readonly flushEveryEntries: number;
   /** Clocks drift by up to this part. */
   readonly driftMax: number;
@@ -166,6 +168,7 @@ function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swar
     snapshotStream: drawSnapshotStream(random.fork('snapshot stream')),
     historyKeptMs: draw.pick([0, 1_000, 5_000, 300_000]),
     periods: drawPeriods(random.fork('periods')),
+    sessionsMax: random.fork('sessions').pick([1, 2, undefined, undefined]),
     flushEveryEntries: draw.pick([0, 1, 20, 200]),
     driftMax: faults.pick([0, 0.001, 0.05]),
     isForgettingNames: faults.unit() < 0.5,

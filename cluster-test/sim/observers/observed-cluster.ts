@@ -29,6 +29,7 @@ import {
   peersOf,
   type ObservedMember,
 } from './observed-member';
+import { observeCommands } from './observe-commands';
 import { seenEvents, seenState } from './seen-values';
 import { SimDisk } from '../devices/sim-disk';
 import { engineOptions, flushUnlessDamaged } from '../devices/simulated-engine';
@@ -162,6 +163,7 @@ export class ObservedCluster implements TapSink {
         retention: swarm.retention,
         ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
         historyKeptMs: swarm.historyKeptMs,
+        sessionsMax: swarm.sessionsMax,
         ...swarm.periods,
         ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
       },
@@ -342,21 +344,7 @@ export class ObservedCluster implements TapSink {
     for (const { revision, events } of outcome.changes) {
       this.truth.learn(memberId, revision, seenEvents(events));
     }
-    entries.forEach(({ command, index }, i) => {
-      if (command !== undefined) {
-        const { memberId: asker, incarnation, counter } = command.requestId;
-        // A change of the members carries a command that nobody waits for by its number.
-        if (counter > 0) this.raft.requested(index, `${asker} ${incarnation} ${counter}`);
-      }
-      const result = outcome.results[i];
-      if (result?.kind === 'leaseGrant') this.leases.granted(result.leaseId, result.ttlSeconds);
-      if (result?.kind === 'leaseExpire') {
-        for (const id of result.expired) this.leases.ended(id, this.simulator.nowMs);
-      }
-      if (result?.kind === 'leaseRevoke' && command?.kind === 'leaseRevoke') {
-        this.leases.ended(command.leaseId, this.simulator.nowMs);
-      }
-    });
+    observeCommands(this, batch);
     this.note(`${member.name} ${outcome.appliedIndex} ${outcome.revision}`);
     if (member.node !== undefined) this.#look(member, member.node);
     if (this.swarm.flushEveryEntries > 0 && outcome.appliedIndex % this.swarm.flushEveryEntries < 1)

@@ -1,7 +1,6 @@
 /** The store's commands between their proposal and their result (store 3.1, S26). */
 import { ProposalTracker, type ProposalTrackerOptions } from '../../../raft/service';
-import type { Caller } from '../../auth';
-import type { CommandBody, CommandResult } from '../../command';
+import type { CommandBody, CommandOrigin, CommandResult } from '../../command';
 import { createError } from './create-error';
 import { encodeFencedCommand } from './fenced-command';
 
@@ -13,11 +12,9 @@ export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, 'c
 }
 
 /** How to offer a command. */
-export interface SubmitOptions {
+export interface SubmitOptions extends CommandOrigin {
   /** Offered in this term or not at all: for what a leader decides (S40). */
   readonly onlyInTerm?: number;
-  /** Whose rights count when it is applied (S51); absent for who is trusted. */
-  readonly caller?: Caller;
 }
 
 /** All commands of this member on their way. */
@@ -30,11 +27,12 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
   }
 
   /** Replicates a command; resolves with what applying it gave, rejects if it was refused then. */
-  submit(body: CommandBody, { onlyInTerm, caller }: SubmitOptions = {}): Promise<CommandResult> {
+  submit(body: CommandBody, options: SubmitOptions = {}): Promise<CommandResult> {
     const { memberId, incarnation } = this.#options;
     const encode = (fence: number, counter: number): Uint8Array =>
-      encodeFencedCommand(fence, { memberId, incarnation, counter }, body, caller);
-    return this.track(encode, onlyInTerm);
+      encodeFencedCommand(fence, { memberId, incarnation, counter }, body, options);
+    const { onlyInTerm, writeId } = options;
+    return this.track(encode, { onlyInTerm, isRepeatable: writeId !== undefined });
   }
 
   /** An entry with request `counter` of this member was applied. */

@@ -1,9 +1,11 @@
 /** How much of the state a transaction takes into memory, before it is proposed. */
 import { hasCode } from '../../../base/error';
+import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { CountResult, KeyRange, Revision, Txn } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { joinRanges, needsOfTxn } from '../../mvcc';
+import type { WriteAttempt } from '../../write-id';
 
 /** Counts the keys of a range at a revision; 0 is the latest. */
 type CountKeys = (range: KeyRange, revision: Revision) => Promise<CountResult>;
@@ -14,7 +16,11 @@ type CountKeys = (range: KeyRange, revision: Revision) => Promise<CountResult>;
  * back. Keys that come meanwhile do not count, so the limit is one of sanity, and no part of the
  * replicated state (S2).
  */
-export async function requireFewKeys(txn: Txn, count: CountKeys): Promise<void> {
+export async function requireFewKeys(
+  txn: Txn,
+  count: CountKeys,
+  { isRepeat }: WriteAttempt = {},
+): Promise<void> {
   const needs = new Map<Revision, KeyRange[]>();
   needsOfTxn(txn, ({ range, revision }) => {
     needs.set(revision, [...(needs.get(revision) ?? []), range]);
@@ -26,7 +32,8 @@ export async function requireFewKeys(txn: Txn, count: CountKeys): Promise<void> 
       keys += await countAt(range, revision, count);
       if (keys <= limit) continue;
       const message = `Transaction ranges cover more than ${limit} keys: got ${keys}`;
-      throw storeError('STORE_TOO_LARGE', message);
+      // The keys may have come after an earlier attempt was applied.
+      throw isRepeat === true ? sessionExpired(message) : storeError('STORE_TOO_LARGE', message);
     }
   }
 }

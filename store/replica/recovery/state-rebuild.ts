@@ -121,7 +121,7 @@ async function receiveFrom(
   const { clusterId } = config;
   // The peer's own state will do: without this member there may be no majority to confirm more.
   const source = { network, clock, address, serializable: true, silenceMs: SILENCE_MS };
-  const reading = await openRemoteSnapshot(source);
+  const reading = await openRemoteSnapshot({ ...source, withSessions: true });
   try {
     const engine = await engines.replaceDamaged();
     try {

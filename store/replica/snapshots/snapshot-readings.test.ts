@@ -117,7 +117,7 @@ t.test('a piece is asked for when the one before has come, from what was opened'
   const { local } = await served('twice', 1);
   const snapshot = new ServedSnapshot(local.kv);
   t.equal(await codeOf(snapshot.read()), 'STORE_INVALID');
-  await snapshot.open(true);
+  await snapshot.open({ serializable: true });
   const both = [snapshot.read(), snapshot.read()];
   t.same(await Promise.all(both.map((each) => codeOf(each))), ['no failure', 'STORE_INVALID']);
   snapshot.close();

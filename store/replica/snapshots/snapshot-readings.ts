@@ -6,6 +6,7 @@
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
+import type { ExportContent } from '../../state';
 import type { SnapshotReading } from '../../wire';
 
 /** Limits of what clients read out. */
@@ -29,7 +30,7 @@ export interface StateSource {
 export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** The state as it is at that moment. */
-  readonly exportState: () => StateSource;
+  readonly exportState: (content: ExportContent) => StateSource;
   /** Told of damage that a reading met (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -44,7 +45,7 @@ export class SnapshotReadings {
   }
 
   /** Begins to read the present state. */
-  open(): SnapshotReading {
+  open(content: ExportContent = 'backup'): SnapshotReading {
     const { readingsMax } = READING_LIMITS;
     if (this.#open.size >= readingsMax) {
       throw storeError(
@@ -53,7 +54,7 @@ export class SnapshotReadings {
       );
     }
     const { clock, exportState } = this.#options;
-    const source = this.#checked(exportState);
+    const source = this.#checked(() => exportState(content));
     const reading = new TimedReading(clock, source, {
       onClosed: () => this.#open.delete(reading),
       onError: (error) => this.#tell(error),

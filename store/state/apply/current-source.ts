@@ -8,6 +8,7 @@ import {
   type CurrentRecord,
   type LeaseRecord,
   type MemberTable,
+  type SessionTable,
   type StateSource,
 } from '../../mvcc';
 import { RecordCache } from './record-cache';
@@ -19,6 +20,7 @@ export class CurrentSource implements StateSource {
   readonly #members: () => MemberTable;
   readonly #alarms: () => Alarms;
   readonly #auth: () => AuthTable;
+  readonly #sessions: SessionTable;
   readonly #cache: RecordCache;
 
   constructor(options: {
@@ -27,6 +29,7 @@ export class CurrentSource implements StateSource {
     readonly members: () => MemberTable;
     readonly alarms: () => Alarms;
     readonly auth: () => AuthTable;
+    readonly sessions: SessionTable;
     readonly cacheBytes: number;
   }) {
     this.#engine = options.engine;
@@ -34,6 +37,7 @@ export class CurrentSource implements StateSource {
     this.#members = options.members;
     this.#alarms = options.alarms;
     this.#auth = options.auth;
+    this.#sessions = options.sessions;
     this.#cache = new RecordCache(options.cacheBytes);
   }
 
@@ -49,6 +53,7 @@ export class CurrentSource implements StateSource {
       members: this.#members,
       alarms: this.#alarms,
       auth: this.#auth,
+      sessions: () => this.#sessions,
     };
   }
 
@@ -66,6 +71,10 @@ export class CurrentSource implements StateSource {
 
   auth(): AuthTable {
     return this.#auth();
+  }
+
+  sessions(): SessionTable {
+    return this.#sessions;
   }
 
   /** A batch has made `record` of the key (undefined: deleted it). */

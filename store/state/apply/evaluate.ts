@@ -61,15 +61,16 @@ export function needsOfCommand(command: CommandBody, needs: CommandNeeds): void 
     case 'logId':
     case 'alarm':
     case 'auth':
+    case 'openSession':
       return;
   }
 }
 
-/** Evaluates a command of an entry of `term`; events of committed changes go to `changes`. */
+/** Evaluates the command of an entry; events of committed changes go to `changes`. */
 export function evaluateCommand(
   state: StagedState,
   command: CommandBody & { readonly caller?: Caller },
-  term: number,
+  { index, term }: { readonly index: number; readonly term: number },
   changes: RevisionEvents[],
 ): CommandResult {
   const refusal = refusedByAlarms(state.alarms, command) ?? refusedToCaller(state, command);
@@ -120,6 +121,11 @@ export function evaluateCommand(
       return changeAlarm(state, command);
     case 'auth':
       return changeUsers(state, command.change);
+    case 'openSession': {
+      const session = { sessionId: index, token: command.token };
+      state.sessions.open(session, command.sessionsMax);
+      return { kind: 'openSession', revision: state.revision, session };
+    }
   }
 }
 

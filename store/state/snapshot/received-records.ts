@@ -55,9 +55,9 @@ export class ReceivedRecords {
   constructor(applied: AppliedRecord, origin = SNAPSHOT) {
     this.#applied = applied;
     this.#origin = origin;
-    const parts = snapshotParts().map(({ namespace }) => namespace);
-    this.#namespaces = new Set(parts);
-    for (const namespace of parts) this.#counts.set(namespace, 0);
+    const parts = snapshotParts();
+    this.#namespaces = new Set(parts.map(({ namespace }) => namespace));
+    for (const { namespace, isOptional } of parts) if (!isOptional) this.#counts.set(namespace, 0);
   }
 
   add(key: Uint8Array, value: Uint8Array): void {
@@ -135,6 +135,7 @@ export class ReceivedRecords {
       case NAMESPACE.auth:
       case NAMESPACE.user:
       case NAMESPACE.role:
+      case NAMESPACE.session:
         checkedBody(location, key, value);
         addToStateHash(this.stateHash, { engineKey: key, engineValue: value });
         return;

@@ -91,7 +91,8 @@ function currentRecord(maker: CurrentRecordMaker, pair: KeyValue): EngineEntry {
 async function* encodeStream(
   batches: AsyncIterable<readonly EngineEntry[]>,
 ): AsyncGenerator<Uint8Array> {
-  const counts = new Map(snapshotParts().map(({ namespace }) => [namespace, 0]));
+  const counted = snapshotParts().filter(({ isOptional }) => !isOptional);
+  const counts = new Map(counted.map(({ namespace }) => [namespace, 0]));
   for await (const records of batches) {
     for (const { key } of records) {
       const namespace = key[0] as number;

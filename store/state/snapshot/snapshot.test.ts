@@ -43,6 +43,7 @@ async function randomState(random: Random, changes = 120): Promise<Bench> {
   const bench = await Bench.open(new MemoryEngine(), { initialMembers: MEMBERS });
   const key = (): string => random.pick(['a', 'b\0', 'b\0\x01', 'c', 'd', 'e', 'f']);
   for (const leaseId of LEASES) await bench.one({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 });
+  await bench.one({ kind: 'openSession', token: 1, sessionsMax: 1 });
   for (const change of USERS) await bench.one({ kind: 'auth', change });
   for (let i = 0; i < changes; i++) {
     const value = 'v'.repeat(random.below(200));

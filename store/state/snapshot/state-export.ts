@@ -3,29 +3,28 @@
  * applies go on. Every record is checked on its way: rot at the source stays there.
  */
 import { assert } from '../../../base/assert';
+import type { Hash128 } from '../../../base/encoding/hash128';
 import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import {
   checkedBody,
-  corrupt,
-  decodeApplied,
-  decodeClusterId,
-  decodeMetaCounter,
-  META_KEYS,
   NAMESPACE,
-  snapshotMetaKeys,
   snapshotParts,
   type AppliedRecord,
   type SnapshotPart,
 } from '../../mvcc';
 import type { ReadView } from '../read/read-view';
-import { encodeEnd, encodeRecords, encodeSnapshotHeader } from './snapshot-format';
+import { readExportMeta } from './export-meta';
+import { encodeEnd, encodeRecords } from './snapshot-format';
 
 /**
  * Records fetched at once: about a piece. What waits in a long pause between two pieces is soon old
  * to the collector, and stays in memory until it looks at everything.
  */
 const ENTRIES_PER_FETCH = 200;
+
+/** `whole` is for members of the cluster. A `backup` lacks the client sessions. */
+export type ExportContent = 'whole' | 'backup';
 
 /** Reads a state out, once, from its begin to its end. */
 export class StateExport {
@@ -35,7 +34,7 @@ export class StateExport {
   readonly #engine: KvEngine;
   readonly #view: ReadView;
   readonly #onClosed: () => void;
-  readonly #parts: SnapshotPart[] = snapshotParts();
+  readonly #parts: SnapshotPart[];
   readonly #counts = new Map<number, number>();
   #part: SnapshotPart | undefined;
   /**
@@ -52,30 +51,21 @@ export class StateExport {
   #isReading = false;
   #isClosed = false;
 
-  /** Takes over `view`: it is released by `close`, which calls `onClosed`. */
-  constructor(engine: KvEngine, view: ReadView, onClosed: () => void) {
+  /**
+   * Takes over `view`: it is released by `close`, which calls `onClosed`. Given the hash of the
+   * session table, it leaves that table out.
+   */
+  constructor(engine: KvEngine, view: ReadView, onClosed: () => void, omittedSessions?: Hash128) {
     this.#engine = engine;
     this.#view = view;
     this.#onClosed = onClosed;
-    const meta = new Map<Uint8Array, Uint8Array>();
-    for (const key of snapshotMetaKeys()) {
-      const value = engine.getSync(key, { snapshot: view.snapshot });
-      if (value !== undefined) meta.set(key, value);
-    }
-    const { location } = engine;
-    const required = (key: Uint8Array): Uint8Array => {
-      const value = meta.get(key);
-      if (value === undefined) throw corrupt(location, 'a meta record is missing');
-      return value;
-    };
-    const appliedValue = required(META_KEYS.applied);
-    this.applied = decodeApplied(location, appliedValue);
-    this.header = encodeSnapshotHeader({
-      schema: decodeMetaCounter(location, META_KEYS.schema, required(META_KEYS.schema)),
-      clusterId: decodeClusterId(location, required(META_KEYS.clusterId)),
-      appliedValue,
-    });
-    this.#entries = [...meta].map(([key, value]) => ({ key, value }));
+    const { applied, header, records } = readExportMeta(engine, view.snapshot, omittedSessions);
+    this.applied = applied;
+    this.header = header;
+    this.#entries = records;
+    this.#parts = snapshotParts().filter(
+      ({ namespace }) => omittedSessions === undefined || namespace !== NAMESPACE.session,
+    );
     this.#counts.set(NAMESPACE.meta, 0);
   }
 
@@ -159,8 +149,8 @@ export class StateExport {
   #nextPart(): EngineIterator | undefined {
     this.#part = this.#parts.shift();
     if (this.#part === undefined) return undefined;
-    const { namespace, bounds } = this.#part;
-    this.#counts.set(namespace, 0);
+    const { namespace, bounds, isOptional } = this.#part;
+    if (!isOptional) this.#counts.set(namespace, 0);
     const snapshot: EngineSnapshot = this.#view.snapshot;
     return this.#engine.iterate(bounds, { snapshot });
   }

@@ -13,7 +13,7 @@ import {
   putFlushed,
   putInstalled,
   RecordWriter,
-  SCHEMA_VERSION,
+  isKnownSchema,
 } from '../../mvcc';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
@@ -41,10 +41,10 @@ export class StateImport {
   constructor({ engine, clusterId, header, flushBytes }: StateImportOptions) {
     this.#check = new SnapshotCheck(header);
     const found = this.#check.header;
-    if (found.clusterId !== clusterId || found.schema !== SCHEMA_VERSION) {
+    if (found.clusterId !== clusterId || !isKnownSchema(found.schema)) {
       throw storeError(
         'STORE_INVALID',
-        `Snapshot mismatch: expected cluster ${clusterId} with layout ${SCHEMA_VERSION}, got ` +
+        `Snapshot mismatch: expected cluster ${clusterId} with layout 1 or 2, got ` +
           `cluster ${found.clusterId} with layout ${found.schema}`,
       );
     }

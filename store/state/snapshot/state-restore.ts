@@ -6,6 +6,7 @@
  */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../../engine';
+import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import {
   beginJournal,
@@ -51,6 +52,13 @@ export class StateRestore {
     this.#check = new SnapshotCheck(options.header);
     const { revision } = this.#check.header.applied;
     assert(options.revision > revision, 'a restore moves the revision forward', { revision });
+    if (this.#check.header.schema !== SCHEMA_VERSION) {
+      const found = `layout ${this.#check.header.schema}`;
+      throw storeError(
+        'STORE_INVALID',
+        `Cannot restore a snapshot of ${found}: it is not a backup`,
+      );
+    }
     this.#writer = new BulkWriter(options.engine);
   }
 

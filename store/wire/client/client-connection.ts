@@ -1,11 +1,19 @@
 /** One link of a client to a replica: it is of use once the replica has said who it is. */
-import type { CloseReason, Link, LinkHandler, Network } from '../../../base/ports/network';
+import {
+  describeClose,
+  type CloseReason,
+  type Link,
+  type LinkHandler,
+  type Network,
+} from '../../../base/ports/network';
+import type { WriteAttempt } from '../../write-id';
 import { writeClientMessage } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import {
   PROTOCOL_VERSION,
   type ClientBody,
+  type LeaderView,
   type ServerBody,
   type ServerMessage,
 } from '../messages';
@@ -17,7 +25,7 @@ export interface ClientConnectionOwner {
   /** The replica introduced itself: requests may be sent. */
   onReady(connection: ClientConnection): void;
   onMessage(connection: ClientConnection, message: ServerMessage): void;
-  /** The replica gained or lost its leader. */
+  /** The replica's term or leader has changed. */
   onHealth(connection: ClientConnection): void;
   /** The replica stops soon, or the link is stale: nothing new should be sent to it. */
   onGoodbye(connection: ClientConnection): void;
@@ -27,6 +35,8 @@ export interface ClientConnectionOwner {
   onGone(connection: ClientConnection, reason: string): void;
 }
 
+type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
+
 /** A connection from dialling to its end. */
 export class ClientConnection implements LinkHandler {
   readonly address: string;
@@ -35,9 +45,11 @@ export class ClientConnection implements LinkHandler {
   readonly #listParts = new ListParts();
   readonly #cork: FrameCork;
   #state: 'dialling' | 'ready' | 'gone' = 'dialling';
-  #clusterId = '';
+  #hello: Hello | undefined;
   #hasLeader = false;
+  #leaderView: LeaderView | undefined;
   #frames = 0;
+  #silentChecks = 0;
   /** What to mark once the frame that holds it has left. */
   #inFrame: { isSent: boolean }[] = [];
 
@@ -61,7 +73,25 @@ export class ClientConnection implements LinkHandler {
 
   /** Whose data it serves; known once ready. */
   get clusterId(): string {
-    return this.#clusterId;
+    return this.#hello?.clusterId ?? '';
+  }
+
+  get memberId(): string {
+    return this.#hello?.memberId ?? '';
+  }
+
+  /** Whether the replica understands write ids. The cluster may still have no sessions. */
+  get hasSessions(): boolean {
+    return this.#hello?.hasSessions === true;
+  }
+
+  /** Undefined for an older release, like `leaderView`. */
+  get electionTimeoutMs(): number | undefined {
+    return this.#hello?.electionTimeoutMs;
+  }
+
+  get leaderView(): LeaderView | undefined {
+    return this.#leaderView;
   }
 
   get hasLeader(): boolean {
@@ -73,15 +103,26 @@ export class ClientConnection implements LinkHandler {
     return this.#frames;
   }
 
+  /** Calls of `checkSilence` since the last frame. */
+  get silentChecks(): number {
+    return this.#silentChecks;
+  }
+
+  /** Counts a check, and pings the replica unless a ping is still unanswered. */
+  checkSilence(): void {
+    if (this.#silentChecks++ === 0) this.write(0, { kind: 'ping' });
+  }
+
   /**
    * Adds a message to this turn's frame; `sent.isSent` is set when the frame has left. False if
    * the message is larger than any replica would take, and then it was not added; nor is one that
    * has no encoding, which throws a `RangeError`.
    */
-  write(id: number, body: ClientBody, sent?: { isSent: boolean }): boolean {
+  write(id: number, body: ClientBody, sent?: { isSent: boolean }, attempt?: WriteAttempt): boolean {
     const { writer } = this.#cork;
     const before = writer.length;
-    writeClientMessage(writer, id, body.kind === 'list' ? { ...body, acceptsParts: true } : body);
+    const sentBody = body.kind === 'list' ? { ...body, acceptsParts: true } : body;
+    writeClientMessage(writer, id, sentBody, attempt);
     if (writer.length - before > WIRE_LIMITS.requestBytesMax) {
       writer.rewind(before);
       return false;
@@ -106,6 +147,7 @@ export class ClientConnection implements LinkHandler {
   onFrame(frame: Uint8Array): void {
     if (this.#state === 'gone') return;
     this.#frames += 1;
+    this.#silentChecks = 0;
     let messages: (ServerMessage | undefined)[];
     try {
       messages = readServerFrame(frame).map((message) => this.#listParts.join(message));
@@ -122,8 +164,8 @@ export class ClientConnection implements LinkHandler {
     else this.close('the certificates were replaced');
   }
 
-  onClose({ code, message }: CloseReason): void {
-    this.#end(`${message === '' ? 'closed' : message} (${code})`);
+  onClose(reason: CloseReason): void {
+    this.#end(describeClose(reason));
   }
 
   #receive(message: ServerMessage): void {
@@ -134,12 +176,13 @@ export class ClientConnection implements LinkHandler {
     else if (this.#state !== 'ready') this.close('the replica sent no handshake');
     else if (body.kind === 'health') {
       this.#hasLeader = body.hasLeader;
+      this.#leaderView = body.leaderView;
       this.#owner.onHealth(this);
     } else if (body.kind === 'goodbye') this.#owner.onGoodbye(this);
     else this.#owner.onMessage(this, message);
   }
 
-  #greet(hello: Extract<ServerBody, { readonly kind: 'hello' }>): void {
+  #greet(hello: Hello): void {
     if (this.#state !== 'dialling') {
       this.close('the replica sent a second handshake');
       return;
@@ -148,7 +191,8 @@ export class ClientConnection implements LinkHandler {
       this.close(`the replica uses unsupported protocol version ${hello.protocolVersion}`);
       return;
     }
-    this.#clusterId = hello.clusterId;
+    this.#hello = hello;
+    this.#leaderView = hello.leaderView;
     this.#hasLeader = hello.hasLeader;
     this.#state = 'ready';
     this.#owner.onReady(this);

@@ -1,48 +1,31 @@
 /**
- * The requests of a client on their way: matched with answers by number, moved to another replica
- * where that is safe, and ended in time. The rule of S26 is here: a write whose frame may have left
- * is never sent again; it ends with an unknown outcome.
+ * The pending requests of a client: matched with responses by id, moved to another replica where
+ * that is safe (`pending-request.ts`), and ended at their deadline.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
-import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
+import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-request';
+import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
 const RETRY_DELAY_MS = 50;
-
-/** The replica certainly did nothing, and another one may do it. */
-const RETRY_ANYTHING: ReadonlySet<StoreErrorCode> = new Set([
-  'STORE_STOPPED',
-  'RAFT_NO_LEADER',
-  'RAFT_NOT_LEADER',
-  'RAFT_PROPOSAL_DROPPED',
-  'RAFT_NO_SPACE',
-]);
-/** For a read it does not matter what became of the first attempt. */
-const RETRY_READS: ReadonlySet<StoreErrorCode> = new Set(['RAFT_LEADER_CHANGED', 'STORE_TIMEOUT']);
-
-/** One request. */
-interface Pending {
-  readonly body: ClientBody;
-  readonly isWrite: boolean;
-  readonly deadlineMs: number;
-  readonly resolve: (answer: ServerBody) => void;
-  readonly reject: (error: Error) => void;
-  connection: ClientConnection | undefined;
-  /** Its frame has left. */
-  isSent: boolean;
-  /** What the last attempt ended with. */
-  lastError: StoreError | undefined;
-}
 
 /** What the table needs of its client. */
 export interface RequestsHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeoutMs: number;
+  readonly sessions: WriteSessions;
+  readonly watches: {
+    /** How many were ever opened. */
+    readonly opened: number;
+    /** Whether each of the first `count` knows its start revision, or has ended. */
+    haveStarted(count: number): boolean;
+  };
   current(): ClientConnection | undefined;
   nextId(): number;
   /** A connection is needed. */
@@ -60,9 +43,11 @@ export interface RequestsHost {
 /** All requests of a client. */
 export class ClientRequests {
   readonly #host: RequestsHost;
-  readonly #sent = new Map<number, Pending>();
-  readonly #waiting = new Set<Pending>();
+  /** In the order of their ids. */
+  readonly #sent = new Map<number, PendingRequest>();
+  readonly #waiting = new Set<PendingRequest>();
   #cancelSweep: Cancel | undefined;
+  #cancelRetry: Cancel | undefined;
   #isClosed = false;
 
   constructor(host: RequestsHost) {
@@ -74,28 +59,32 @@ export class ClientRequests {
     return this.#waiting.size > 0;
   }
 
+  /** The id of the request that has waited longest for its response. */
+  get oldestId(): number | undefined {
+    return this.#sent.keys().next().value;
+  }
+
   /** Whether an answer is awaited on `connection`. */
   isUsing(connection: ClientConnection): boolean {
     for (const pending of this.#sent.values()) if (pending.connection === connection) return true;
     return false;
   }
 
-  /** Sends a request, and resolves with its answer. */
-  request(body: ClientBody, isWrite: boolean, signal?: AbortSignal): Promise<ServerBody> {
+  /** Sends a request, and resolves with its answer. Only a read can be aborted. */
+  request(body: ClientBody, kind: RequestKind, signal?: AbortSignal): Promise<ServerBody> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) {
-        reject(
-          storeError('STORE_STOPPED', `Store request ${body.kind} failed: the client is closed`),
-        );
+        reject(closedError(body));
         return;
       }
-      const { clock, timeoutMs } = this.#host;
+      const { clock, timeoutMs, watches } = this.#host;
       const onAbort = (): void => this.#abort(pending, signal?.reason);
       const release = (): void => signal?.removeEventListener('abort', onAbort);
-      const pending: Pending = {
+      const pending = new PendingRequest({
         body,
-        isWrite,
+        kind,
         deadlineMs: clock.monotonicMs() + timeoutMs,
+        watchesBefore: watches.opened,
         resolve: (answer) => {
           release();
           resolve(answer);
@@ -104,10 +93,7 @@ export class ClientRequests {
           release();
           reject(error);
         },
-        connection: undefined,
-        isSent: false,
-        lastError: undefined,
-      };
+      });
       signal?.addEventListener('abort', onAbort, { once: true });
       if (signal?.aborted === true) {
         onAbort();
@@ -118,8 +104,9 @@ export class ClientRequests {
     });
   }
 
-  /** A connection is ready: sends what waits for one. */
+  /** A connection, a session or a watch is ready: sends what waits for one. */
   sendWaiting(): void {
+    if (this.#waiting.size === 0) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const pending of waiting) this.#send(pending);
@@ -139,16 +126,16 @@ export class ClientRequests {
     const pending = this.#sent.get(id);
     if (pending?.connection !== connection) return false;
     this.#sent.delete(id);
-    const isRetried = this.#mayRetry(pending, error);
-    if (isRetried) {
-      pending.lastError = error;
-      pending.connection = undefined;
-      this.#waiting.add(pending);
-    } else pending.reject(error);
-    // One that is far behind the others knows of a leader, and answers nothing in time.
-    const isOfNoUse = RETRY_ANYTHING.has(error.code) || error.code === 'STORE_TIMEOUT';
-    if (isOfNoUse) this.#host.leave(connection, error.message);
-    if (isRetried) this.#retryLater();
+    const { clock, sessions } = this.#host;
+    const isExpired = error.code === 'STORE_SESSION_EXPIRED';
+    if (isExpired && pending.session !== undefined) sessions.expired(pending.session);
+    const hasTime = isExpired || clock.monotonicMs() + RETRY_DELAY_MS < pending.start.deadlineMs;
+    const isRetried = pending.failed(error) && hasTime;
+    if (!isRetried) pending.reject(error);
+    else if (isExpired) this.#send(pending);
+    else this.#waiting.add(pending);
+    if (isReplicaUnusable(error.code)) this.#host.leave(connection, error.message);
+    if (isRetried && !isExpired) this.#retryLater();
     this.#host.settle(connection);
     return true;
   }
@@ -158,8 +145,8 @@ export class ClientRequests {
     for (const [id, pending] of this.#sent) {
       if (pending.connection !== connection) continue;
       this.#sent.delete(id);
-      if (pending.isWrite && pending.isSent) {
-        const message = `Outcome of ${pending.body.kind} unknown: the connection to`;
+      if (pending.isSent && !pending.isRepeatable) {
+        const message = `Outcome of ${pending.start.body.kind} unknown: the connection to`;
         pending.reject(
           storeError(
             'STORE_CONNECTION_LOST',
@@ -168,21 +155,33 @@ export class ClientRequests {
         );
         continue;
       }
-      pending.connection = undefined;
+      pending.abandon(pending.isSent);
       this.#waiting.add(pending);
     }
-    if (this.#waiting.size > 0) this.#host.want();
+    // It may have been draining beside a current one.
+    this.sendWaiting();
+  }
+
+  /** A connection is still open but no longer trusted: repeats elsewhere what can be repeated. */
+  reclaim(connection: ClientConnection): void {
+    for (const [id, pending] of this.#sent) {
+      if (pending.connection !== connection || !pending.isRepeatable) continue;
+      this.#sent.delete(id);
+      pending.abandon(true);
+      this.#waiting.add(pending);
+    }
+    this.sendWaiting();
+    this.#host.settle(connection);
   }
 
   /** Ends everything. */
   close(): void {
     this.#isClosed = true;
     this.#cancelSweep?.();
-    for (const pending of this.#all()) {
-      const code = pending.isWrite && pending.isSent ? 'STORE_CONNECTION_LOST' : 'STORE_STOPPED';
-      pending.reject(
-        storeError(code, `Store request ${pending.body.kind} failed: the client is closed`),
-      );
+    this.#cancelRetry?.();
+    for (const pending of [...this.#sent.values(), ...this.#waiting]) {
+      pending.abandon(pending.isSent);
+      pending.giveUp(closedError(pending.start.body), 'STORE_CONNECTION_LOST');
     }
     this.#sent.clear();
     this.#waiting.clear();
@@ -200,11 +199,16 @@ export class ClientRequests {
     });
   }
 
-  #send(pending: Pending): void {
+  #send(pending: PendingRequest): void {
     const connection = this.#host.current();
-    if (connection === undefined) {
+    if (connection === undefined || !this.#prepare(pending, connection)) {
       this.#waiting.add(pending);
       this.#host.want();
+      return;
+    }
+    if (pending.start.body.kind === 'openSession' && !connection.hasSessions) {
+      // It was meant for another replica. An older one would close the connection.
+      pending.resolve({ kind: 'session', session: undefined });
       return;
     }
     const id = this.#host.nextId();
@@ -214,68 +218,94 @@ export class ClientRequests {
     const refusal = write(connection, id, pending);
     if (refusal === undefined) return;
     this.#sent.delete(id);
-    pending.reject(refusal);
+    pending.giveUp(refusal);
   }
 
-  #mayRetry(pending: Pending, error: StoreError): boolean {
-    if (this.#host.clock.monotonicMs() + RETRY_DELAY_MS >= pending.deadlineMs) return false;
-    if (RETRY_ANYTHING.has(error.code)) return true;
-    return !pending.isWrite && RETRY_READS.has(error.code);
+  /** Gives a write its id. False if it has to wait. */
+  #prepare(pending: PendingRequest, connection: ClientConnection): boolean {
+    if (pending.start.kind !== 'write') return true;
+    if (!connection.hasSessions) {
+      // An older replica would ignore the id, and apply a repeat again.
+      if (pending.isInDoubt) return false;
+      pending.release();
+      return true;
+    }
+    if (!pending.needsSession) return true;
+    const session = this.#host.sessions.take();
+    if (session === 'unsupported') return true;
+    // A watch that moved to another replica before it knew its start could miss this write.
+    const isHeld = !this.#host.watches.haveStarted(pending.start.watchesBefore);
+    if (session === 'opening' || isHeld) return false;
+    pending.identify(session);
+    return true;
   }
 
   /** Not at once: a replica that refuses quickly would be asked in a tight loop. */
   #retryLater(): void {
     const { clock, random } = this.#host;
-    clock.after(RETRY_DELAY_MS * (0.5 + random.unit() / 2), () => {
-      if (!this.#isClosed) this.sendWaiting();
+    this.#cancelRetry ??= clock.after(RETRY_DELAY_MS * (0.5 + random.unit() / 2), () => {
+      this.#cancelRetry = undefined;
+      this.sendWaiting();
     });
   }
 
   #expire(nowMs: number): void {
+    // Those that wait come first: leaving a replica changes the reason for their failure.
+    for (const pending of this.#waiting) {
+      if (pending.start.deadlineMs > nowMs) continue;
+      this.#waiting.delete(pending);
+      pending.giveUp(pending.lastError ?? this.#neverSent(pending.start.body));
+    }
     for (const [id, pending] of this.#sent) {
-      if (pending.deadlineMs > nowMs) continue;
+      if (pending.start.deadlineMs > nowMs) continue;
       this.#sent.delete(id);
-      const error = storeError(
-        'STORE_TIMEOUT',
-        `Store request ${pending.body.kind} timed out: no response`,
-      );
-      pending.reject(error);
+      const message = `Store request ${pending.start.body.kind} timed out: no response`;
+      pending.reject(storeError('STORE_TIMEOUT', message));
       if (pending.connection === undefined) continue;
-      this.#host.leave(pending.connection, error.message);
+      this.#host.leave(pending.connection, message);
       this.#host.settle(pending.connection);
     }
-    for (const pending of this.#waiting) {
-      if (pending.deadlineMs > nowMs) continue;
-      this.#waiting.delete(pending);
-      const message = `Store request ${pending.body.kind} failed: all replicas are unreachable`;
-      pending.reject(
-        pending.lastError ?? storeError('STORE_UNREACHABLE', `${message}: ${this.#host.reason()}`),
-      );
-    }
   }
 
-  #abort(pending: Pending, reason: unknown): void {
+  #neverSent({ kind }: ClientBody): StoreError {
+    const connection = this.#host.current();
+    const failed = `Store request ${kind} failed`;
+    if (connection === undefined) {
+      const message = `${failed}: all replicas are unreachable: ${this.#host.reason()}`;
+      return storeError('STORE_UNREACHABLE', message);
+    }
+    if (!connection.hasLeader) {
+      return storeError('RAFT_NO_LEADER', `${failed}: ${connection.address} has no leader`);
+    }
+    const message = `${failed}: the cluster did not respond in time through ${connection.address}`;
+    return storeError('STORE_UNREACHABLE', message);
+  }
+
+  #abort(pending: PendingRequest, reason: unknown): void {
     this.#waiting.delete(pending);
     for (const [id, each] of this.#sent) if (each === pending) this.#sent.delete(id);
-    pending.reject(reason as Error);
-  }
-
-  *#all(): Iterable<Pending> {
-    yield* this.#sent.values();
-    yield* this.#waiting;
+    pending.start.reject(reason as Error);
   }
 }
 
+function closedError({ kind }: ClientBody): StoreError {
+  return storeError('STORE_STOPPED', `Store request ${kind} failed: the client is closed`);
+}
+
 /** Adds a request to the frame of this turn; the failure of one that cannot be sent. */
-function write(connection: ClientConnection, id: number, pending: Pending): StoreError | undefined {
-  const { kind } = pending.body;
+function write(
+  connection: ClientConnection,
+  id: number,
+  pending: PendingRequest,
+): StoreError | undefined {
+  const { body } = pending.start;
   try {
-    if (connection.write(id, pending.body, pending)) return undefined;
-    const message = `Store request ${kind} is too large: it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
+    if (connection.write(id, body, pending, pending.attempt())) return undefined;
+    const message = `Store request ${body.kind} is too large: it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
     return storeError('STORE_TOO_LARGE', message);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    const message = `Failed to encode store request ${kind}: ${error.message}`;
+    const message = `Failed to encode store request ${body.kind}: ${error.message}`;
     return storeError('STORE_INVALID', message, { cause: error });
   }
 }

@@ -11,6 +11,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
+import { FailoverSearch } from './failover-search';
 import type { ServerMessage } from '../messages';
 
 /** Times of a session, in milliseconds. */
@@ -29,10 +30,10 @@ export const SESSION_TIMES = {
   pingIntervalMs: 1_000,
   /** Looks without any frame until the connection counts as dead. */
   silentLooksMax: 4,
-  /** Between two attempts to find a replica that has a leader; twice as long after each round. */
-  seekIntervalMs: 500,
-  seekMaxMs: 8_000,
 } as const;
+
+/** Stall checks without a frame, after which a draining connection's requests go elsewhere. */
+const DRAINING_SILENT_CHECKS = 4;
 
 /** What a session is made of. */
 export interface SessionOptions {
@@ -51,6 +52,10 @@ export interface SessionOwner {
   beforeFlush(connection: ClientConnection): void;
   /** What was under way on it will not be answered. */
   onLost(connection: ClientConnection, reason: string): void;
+  /** It is still open, but its requests should be repeated on the current connection. */
+  onAbandoned(connection: ClientConnection): void;
+  /** An idle connection was pinged, and the response is awaited like any other. */
+  onPing(): void;
   /** Whether something waits for a connection. */
   isWaiting(): boolean;
   /** Whether something waits for an answer on it. */
@@ -62,9 +67,11 @@ export class ClientSession implements ClientConnectionOwner {
   readonly #options: SessionOptions;
   readonly #owner: SessionOwner;
   readonly #draining = new Set<ClientConnection>();
+  readonly #search: FailoverSearch;
   #endpoints: readonly string[];
   #current: ClientConnection | undefined;
   #dialling: ClientConnection | undefined;
+  #isDiallingStandby = false;
   #next: number;
   /** Endpoints that were of no use since one lasted. */
   #failures = 0;
@@ -73,9 +80,6 @@ export class ClientSession implements ClientConnectionOwner {
   readonly #reasons = new Map<string, string>();
   #cancelDial: Cancel | undefined;
   #cancelPing: Cancel | undefined;
-  /** Looks for a leader since the current replica had one. */
-  #seeks = 0;
-  #cancelSeek: Cancel | undefined;
   #isClosed = false;
 
   constructor(options: SessionOptions, owner: SessionOwner) {
@@ -84,6 +88,14 @@ export class ClientSession implements ClientConnectionOwner {
     this.#endpoints = options.endpoints;
     // Clients spread over the replicas by where they begin.
     this.#next = options.random.below(Math.max(1, options.endpoints.length));
+    this.#search = new FailoverSearch({
+      clock: options.clock,
+      random: options.random,
+      current: () => this.#current,
+      endpointCount: () => this.#endpoints.length,
+      dialOther: () => this.#dialStandby(),
+      failOver: (standby) => this.#failOver(standby),
+    });
   }
 
   /** The connection to use, if there is one. */
@@ -130,11 +142,20 @@ export class ClientSession implements ClientConnectionOwner {
     }
   }
 
+  /** `stalledChecks` stall checks in a row have found an old request without a response. */
+  onStallCheck(stalledChecks: number): void {
+    for (const connection of stalledChecks > 0 ? [...this.#draining] : []) {
+      connection.checkSilence();
+      if (connection.silentChecks >= DRAINING_SILENT_CHECKS) this.#owner.onAbandoned(connection);
+    }
+    if (this.#current !== undefined) this.#search.onStallCheck(this.#current, stalledChecks);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#cancelDial?.();
     this.#cancelPing?.();
-    this.#cancelSeek?.();
+    this.#search.reset();
     this.#dialling?.close('client closed');
     this.#current?.close('client closed');
     for (const connection of [...this.#draining]) connection.close('client closed');
@@ -147,32 +168,28 @@ export class ClientSession implements ClientConnectionOwner {
       connection.close(`it belongs to cluster ${connection.clusterId}, not ${this.#clusterId}`);
       return;
     }
-    if (this.#current !== undefined && !connection.hasLeader) {
+    const isStandby = this.#isDiallingStandby;
+    if (this.#current !== undefined && !isStandby && !connection.hasLeader) {
       connection.close('it has no leader either');
       return;
     }
     this.#endDial();
-    this.#reasons.clear();
-    const before = this.#current;
-    this.#current = connection;
-    if (before !== undefined) this.#draining.add(before);
-    this.#watchOver(connection);
-    this.#owner.onCurrent(connection);
-    for (const drained of [...this.#draining]) this.settle(drained);
-    this.onHealth(connection);
+    if (this.#current !== undefined && isStandby) this.#search.adopt(connection);
+    else this.#switchTo(connection);
   }
 
   onMessage(connection: ClientConnection, message: ServerMessage): void {
-    this.#owner.onMessage(connection, message);
+    if (connection === this.#search.standby) this.#search.onStandbyMessage();
+    else this.#owner.onMessage(connection, message);
   }
 
   onHealth(connection: ClientConnection): void {
-    if (connection !== this.#current) return;
-    if (connection.hasLeader) this.#seeks = 0;
-    else this.#seek();
+    if (connection === this.#search.standby) this.#search.onStandbyMessage();
+    else if (connection === this.#current) this.#search.review();
   }
 
   onGoodbye(connection: ClientConnection): void {
+    if (connection === this.#search.standby) this.#search.closeStandby();
     if (this.#current !== connection) return;
     this.#drain(connection);
     this.want();
@@ -190,7 +207,9 @@ export class ClientSession implements ClientConnectionOwner {
       this.#dialAgain();
       return;
     }
-    if (this.#draining.delete(connection)) {
+    if (connection === this.#search.standby) {
+      this.#search.closeStandby();
+    } else if (this.#draining.delete(connection)) {
       this.#owner.onLost(connection, reason);
     } else if (connection === this.#current) {
       this.#reasons.set(connection.address, reason);
@@ -226,6 +245,7 @@ export class ClientSession implements ClientConnectionOwner {
 
   #endDial(): void {
     this.#dialling = undefined;
+    this.#isDiallingStandby = false;
     this.#cancelDial?.();
     this.#cancelDial = undefined;
   }
@@ -252,29 +272,32 @@ export class ClientSession implements ClientConnectionOwner {
     });
   }
 
-  /**
-   * Looks for a replica that has a leader while the current one has none. Each look costs a
-   * handshake: without pauses that grow, many clients would take the time that an election needs.
-   */
-  #seek(): void {
-    const { clock, random } = this.#options;
-    if (this.#endpoints.length < 2 || this.#cancelSeek !== undefined) return;
-    const rounds = Math.floor(this.#seeks / this.#endpoints.length);
-    const { seekIntervalMs, seekMaxMs } = SESSION_TIMES;
-    const wait = Math.min(seekMaxMs, seekIntervalMs * 2 ** rounds) * (0.5 + random.unit() / 2);
-    this.#cancelSeek = clock.after(wait, () => {
-      this.#cancelSeek = undefined;
-      if (this.#current === undefined || this.#current.hasLeader || this.#isClosed) return;
-      this.#seeks += 1;
-      if (this.#dialling === undefined && this.#cancelDial === undefined) {
-        const endpoints = this.#endpoints;
-        const isSelf = (): boolean =>
-          endpoints[this.#next % endpoints.length] === this.#current?.address;
-        if (isSelf()) this.#next += 1;
-        this.#dial();
-      }
-      this.#seek();
-    });
+  #dialStandby(): void {
+    if (this.#dialling !== undefined || this.#cancelDial !== undefined) return;
+    const endpoints = this.#endpoints;
+    if (endpoints[this.#next % endpoints.length] === this.#current?.address) this.#next += 1;
+    this.#dial();
+    this.#isDiallingStandby = true;
+  }
+
+  #switchTo(connection: ClientConnection): void {
+    this.#reasons.clear();
+    const before = this.#current;
+    this.#current = connection;
+    if (before !== undefined) this.#draining.add(before);
+    this.#search.reset();
+    this.#watchOver(connection);
+    this.#owner.onCurrent(connection);
+    for (const drained of [...this.#draining]) this.settle(drained);
+    this.#search.review();
+  }
+
+  #failOver(standby: ClientConnection): void {
+    const before = this.#current;
+    const fields = { from: before?.address, to: standby.address };
+    this.#options.logger.info('left a replica that does not serve requests', fields);
+    this.#switchTo(standby);
+    if (before !== undefined) this.#owner.onAbandoned(before);
   }
 
   /** Pings a silent connection, and gives it up after a while. */
@@ -291,7 +314,11 @@ export class ClientSession implements ClientConnectionOwner {
         connection.close('heartbeat timed out');
         return;
       }
-      if (silentLooks > 0) connection.write(0, { kind: 'ping' });
+      if (silentLooks > 0) {
+        connection.checkSilence();
+        this.#owner.onPing();
+      }
+      this.#search.review();
       this.#cancelPing = this.#options.clock.after(SESSION_TIMES.pingIntervalMs, look);
     };
     this.#cancelPing = this.#options.clock.after(SESSION_TIMES.pingIntervalMs, look);

@@ -17,6 +17,8 @@ export interface WatchTableHost {
   want(): void;
   /** When somebody who begins to wait now gives up. */
   deadlineMs(): number;
+  /** A watch without a start revision has learnt it, or has ended. */
+  onStarted(): void;
 }
 
 type WatchBody = Extract<
@@ -33,6 +35,11 @@ export class WatchTable implements WatchClient {
   readonly #due = new Set<ClientWatch>();
   /** Questions under way, with the watches they name. */
   readonly #asked = new Map<number, ClientWatch[]>();
+  /** Watches that do not know their start revision yet, with how many were opened before each. */
+  readonly #unstarted = new Map<ClientWatch, number>();
+  /** Removes a watch's listener from its signal, which may outlive it. */
+  readonly #unlisten = new Map<ClientWatch, () => void>();
+  #opened = 0;
   /** Where the watches are; may be draining already. */
   #home: ClientConnection | undefined;
   #isClosed = false;
@@ -44,6 +51,28 @@ export class WatchTable implements WatchClient {
   /** Number of open watches. */
   get size(): number {
     return this.#watches.size;
+  }
+
+  /** Number of watches ever opened. */
+  get opened(): number {
+    return this.#opened;
+  }
+
+  /** The id of the oldest watch or progress request that awaits a response. */
+  get oldestId(): number | undefined {
+    const ids = [...this.#asked]
+      .filter(([id, watches]) => watches.some((watch) => watch.isAsking(id)))
+      .map(([id]) => id);
+    const oldest = Math.min(
+      ids[0] ?? Infinity,
+      this.#unstarted.keys().next().value?.wireId ?? Infinity,
+    );
+    return oldest === Infinity ? undefined : oldest;
+  }
+
+  /** Whether each of the first `count` watches knows its start revision, or has ended. */
+  haveStarted(count: number): boolean {
+    return this.#unstarted.size === 0 || (this.#unstarted.values().next().value ?? 0) >= count;
   }
 
   /** Opens a watch. */
@@ -69,8 +98,14 @@ export class WatchTable implements WatchClient {
       watch.close();
       return watch;
     }
-    signal?.addEventListener('abort', () => watch.close(), { once: true });
+    if (signal !== undefined) {
+      const close = (): void => watch.close();
+      signal.addEventListener('abort', close, { once: true });
+      this.#unlisten.set(watch, () => signal.removeEventListener('abort', close));
+    }
     this.#watches.add(watch);
+    if (startRevision === 0) this.#unstarted.set(watch, this.#opened);
+    this.#opened += 1;
     const connection = this.#host.current();
     if (connection === undefined) this.#host.want();
     else this.#attach(watch, connection);
@@ -112,8 +147,10 @@ export class WatchTable implements WatchClient {
     }
     const watch = this.#byWireId.get(id);
     if (watch === undefined) return;
-    if (body.kind === 'watchStarted') watch.started(body.startRevision);
-    else if (body.failure !== undefined) this.#ended(watch, fromWireFailure(body.failure));
+    if (body.kind === 'watchStarted') {
+      watch.started(body.startRevision);
+      if (this.#unstarted.delete(watch)) this.#host.onStarted();
+    } else if (body.failure !== undefined) this.#ended(watch, fromWireFailure(body.failure));
   }
 
   /** A question about progress failed. Whoever still waits has it asked again, until too late. */
@@ -170,6 +207,9 @@ export class WatchTable implements WatchClient {
   onWatchClosed(watch: ClientWatch): void {
     this.#watches.delete(watch);
     this.#due.delete(watch);
+    this.#unlisten.get(watch)?.();
+    this.#unlisten.delete(watch);
+    if (this.#unstarted.delete(watch)) this.#host.onStarted();
     if (watch.wireId === 0) return;
     this.#byWireId.delete(watch.wireId);
     if (this.#home?.isReady === true) this.#home.write(watch.wireId, { kind: 'cancelWatch' });

@@ -65,7 +65,7 @@ t.test('a connection outlives the time that its dial had', async (t) => {
     },
     {
       ...{ onCurrent: nothing, onMessage: nothing, beforeFlush: nothing, onLost: nothing },
-      ...{ isWaiting: () => true, isUsing: () => true },
+      ...{ onAbandoned: nothing, onPing: nothing, isWaiting: () => true, isUsing: () => true },
     },
   );
   session.want();

@@ -1,15 +1,11 @@
 /**
  * `TxnKv` over the network (Raft §6.2): any replica may be asked, requests and watches move on to
- * another one when theirs dies, and a write that may have happened is reported as such and never
- * sent again (S26). Reads that ask for a real past state never see one older than what this client
- * has already seen (S50), whichever replica answers.
+ * another one when theirs dies or falls silent, and a write is applied once however often it is
+ * sent (S54). Reads that ask for a real past state never see one older than what this client has
+ * already seen (S50), whichever replica answers.
  */
 import { assert } from '../../../base/assert';
-import type { Clock } from '../../../base/ports/clock';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { nullLogger, type Logger } from '../../../base/ports/logger';
-import type { Network } from '../../../base/ports/network';
-import type { Random } from '../../../base/ports/random';
 import { isStoreError } from '../../errors';
 import type {
   CountResult,
@@ -34,23 +30,15 @@ import type {
   WatchOptions,
 } from '../../kv';
 import type { MemberAddress, Membership, MemberList } from '../../membership';
-import { ClientRequests } from './client-requests';
-import { ClientSession } from './client-session';
-import { WatchTable } from './client-watch-table';
+import { isReadOnly } from '../../mvcc';
+import { ClientChannel, type ChannelOptions } from './client-channel';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
 import { LeaderAffinity } from './leader-affinity';
 import { WireLeases } from '../lease-calls';
-import type { ClientBody, ServerBody, ServerMessage, WireRead } from '../messages';
-import type { ClientConnection } from './client-connection';
-import { fromWireFailure } from '../wire-failure';
+import type { ClientBody, ServerBody, WireRead } from '../messages';
 
 /** What a client is made of. */
-export interface KvClientOptions {
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Addresses of replicas, any of them will do; `host:port`. */
-  readonly endpoints: readonly string[];
+export interface KvClientOptions extends ChannelOptions {
   /**
    * Asks each replica that it connects to for the members, hears from it when they change, and goes
    * to those from then on: a client that lives long must not depend on where the first members
@@ -59,9 +47,6 @@ export interface KvClientOptions {
   readonly followsMembers?: boolean;
   /** Moves to the leader under sustained writes. Default false. */
   readonly prefersLeader?: boolean;
-  readonly logger?: Logger;
-  /** How long a request may take, fail-over included. Default 10 s. */
-  readonly requestTimeoutMs?: number;
 }
 
 /** A client: `TxnKv`, and what only somebody with several endpoints can do. */
@@ -78,8 +63,6 @@ export interface KvClient extends TxnKv, Membership {
   close(): void;
 }
 
-/** More than a replica's own deadline for writes: its answer is better than our guess. */
-const REQUEST_TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 2_000;
 
 /** Makes a client; it connects at its first request and stays connected. */
@@ -90,56 +73,19 @@ export function createKvClient(options: KvClientOptions): KvClient {
 
 class WireClient implements KvClient {
   readonly #options: KvClientOptions;
-  readonly #session: ClientSession;
-  readonly #requests: ClientRequests;
-  readonly #watches: WatchTable;
+  readonly #channel: ClientChannel;
   readonly #affinity: LeaderAffinity;
   readonly #leases = new WireLeases((...asked) => this.#ask(...asked), false);
   readonly atLeader = new WireLeases((...asked) => this.#ask(...asked), true);
-  #lastId = 0;
-  #seenRevision = 0 as Revision;
   #isLearning = false;
 
   constructor(options: KvClientOptions) {
     this.#options = options;
-    const { network, clock, random, endpoints, logger = nullLogger } = options;
-    const timeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-    this.#session = new ClientSession(
-      { network, clock, random: random.fork('session'), endpoints, logger },
-      {
-        onCurrent: (connection) => this.#onCurrent(connection),
-        onMessage: (connection, message) => this.#onMessage(connection, message),
-        beforeFlush: (connection) => this.#watches.writeDue(connection),
-        onLost: (connection, reason) => this.#onLost(connection, reason),
-        isWaiting: () => this.#requests.isWaiting || this.#watches.size > 0,
-        isUsing: (connection) => this.#requests.isUsing(connection),
-      },
-    );
-    this.#affinity = new LeaderAffinity(clock, this, this.#session);
-    const nextId = (): number => ++this.#lastId;
-    const current = (): ClientConnection | undefined => this.#session.current;
-    const want = (): void => this.#session.want();
-    this.#watches = new WatchTable({
-      current,
-      nextId,
-      want,
-      deadlineMs: () => {
-        this.#requests.sweepLater();
-        return clock.monotonicMs() + timeoutMs;
-      },
+    this.#channel = new ClientChannel(options, {
+      onCurrent: () => this.#learnMembers(),
+      onMembers: (list) => this.#follow(list),
     });
-    this.#requests = new ClientRequests({
-      clock,
-      random: random.fork('retry'),
-      timeoutMs,
-      current,
-      nextId,
-      want,
-      leave: (connection, reason) => this.#session.leave(connection, reason),
-      settle: (connection) => this.#session.settle(connection),
-      reason: () => this.#session.reason,
-      expire: (nowMs) => this.#watches.expire(nowMs),
-    });
+    this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.session);
   }
 
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
@@ -186,11 +132,12 @@ class WireClient implements KvClient {
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {
-    return this.#watches.open(range, options);
+    return this.#channel.watches.open(range, options);
   }
 
   async txn(txn: Txn): Promise<TxnResult> {
-    return (await this.#write({ kind: 'txn', txn }, 'txn')).result;
+    const body = { kind: 'txn', txn } as const;
+    return (await (isReadOnly(txn) ? this.#ask(body, 'txn') : this.#write(body, 'txn'))).result;
   }
 
   async grantLease(
@@ -260,7 +207,8 @@ class WireClient implements KvClient {
   }
 
   async transferLeadership(targetId?: string): Promise<TransferResult> {
-    return (await this.#write({ kind: 'transferLeadership', targetId }, 'transfer')).result;
+    const body = { kind: 'transferLeadership', targetId } as const;
+    return expectAnswer(await this.#channel.requests.request(body, 'once'), 'transfer').result;
   }
 
   endpointStatus(timeoutMs = STATUS_TIMEOUT_MS): Promise<readonly EndpointStatus[]> {
@@ -270,9 +218,7 @@ class WireClient implements KvClient {
   }
 
   close(): void {
-    this.#requests.close();
-    this.#watches.close();
-    this.#session.close();
+    this.#channel.close();
   }
 
   /** Twice is as good as once, so what became of a lost one is found out by asking again. */
@@ -295,13 +241,13 @@ class WireClient implements KvClient {
   #follow({ members }: MemberList): void {
     if (this.#options.followsMembers !== true) return;
     const voters = members.filter(({ role, address }) => role === 'voter' && address !== '');
-    this.#session.setMembers(voters.map(({ address }) => address));
+    this.#channel.session.setMembers(voters.map(({ address }) => address));
   }
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {
     if (!serializable) return { revision, serializable, seenRevision: 0 as Revision };
     // As of when it is sent: it may wait, or go to another replica after all.
-    const seen = (): Revision => this.#seenRevision;
+    const seen = (): Revision => this.#channel.seenRevision;
     return {
       revision,
       serializable,
@@ -316,64 +262,16 @@ class WireClient implements KvClient {
     kind: Kind,
     signal?: AbortSignal,
   ): Promise<Answer<Kind>> {
-    return expectAnswer(await this.#requests.request(body, false, signal), kind);
+    return expectAnswer(await this.#channel.requests.request(body, 'read', signal), kind);
   }
 
   async #write<Kind extends ServerBody['kind']>(
     body: ClientBody,
     kind: Kind,
   ): Promise<Answer<Kind>> {
-    const response = await this.#requests.request(body, true);
+    const response = await this.#channel.requests.request(body, 'write');
     if (this.#options.prefersLeader === true) this.#affinity.noteWrite();
     return expectAnswer(response, kind);
-  }
-
-  #onCurrent(connection: ClientConnection): void {
-    // Watches first: what this client writes next must reach those that it opened before.
-    this.#watches.moveTo(connection);
-    this.#requests.sendWaiting();
-    this.#learnMembers();
-  }
-
-  #onLost(connection: ClientConnection, reason: string): void {
-    this.#watches.lost(connection);
-    this.#requests.lost(connection, reason);
-  }
-
-  #onMessage(connection: ClientConnection, { id, body }: ServerMessage): void {
-    this.#see(body);
-    switch (body.kind) {
-      case 'watchStarted':
-      case 'events':
-      case 'progress':
-      case 'watchEnded': {
-        this.#watches.receive(connection, id, body);
-        return;
-      }
-      case 'failure': {
-        const error = fromWireFailure(body.failure);
-        if (!this.#requests.fail(connection, id, error)) this.#watches.unanswered(id);
-        return;
-      }
-      case 'pong':
-        return;
-      case 'members':
-        this.#follow(body.list);
-        this.#requests.answer(connection, id, body);
-        return;
-      default: {
-        this.#requests.answer(connection, id, body);
-        return;
-      }
-    }
-  }
-
-  #see(body: ServerBody): void {
-    if ('revision' in body && body.revision > this.#seenRevision) {
-      this.#seenRevision = body.revision;
-    } else if (body.kind === 'txn' && body.result.revision > this.#seenRevision) {
-      this.#seenRevision = body.result.revision;
-    }
   }
 }
 

@@ -1,7 +1,6 @@
 /**
  * Moves a client that writes a lot to the leader, which saves two hops per write. A client that
- * writes little stays where it is: a follower retries its writes across a leader crash, whereas
- * those in flight at the leader end with an unknown outcome.
+ * writes little stays where it is, so that clients remain spread over the replicas.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { isStoreError } from '../../errors';

@@ -19,6 +19,7 @@ export interface RemoteSnapshotOptions {
   readonly address: string;
   /** See `SnapshotSource`. */
   readonly serializable: boolean;
+  readonly withSessions?: boolean;
   /** How long the replica may take for an answer. */
   readonly silenceMs: number;
 }
@@ -26,8 +27,9 @@ export interface RemoteSnapshotOptions {
 /** Begins to read; fails with what the replica said, or with `STORE_UNREACHABLE`. */
 export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promise<SnapshotReading> {
   const questions = new Questions(options);
-  const { serializable } = options;
-  const { revision, bytes } = await questions.ask({ kind: 'openSnapshot', serializable });
+  const { serializable, withSessions = false } = options;
+  const request = { kind: 'openSnapshot', serializable, withSessions } as const;
+  const { revision, bytes } = await questions.ask(request);
   return new RemoteSnapshot(questions, revision, bytes);
 }
 

@@ -2,6 +2,7 @@
 import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { DecodeOptions, Given, MessageBuffer } from '../../../base/protobuf';
 import type { KeyRange, Revision } from '../../kv';
+import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ClientMessage, WireRead } from '../messages';
 import * as proto from './generated/kv-wire';
 import { optionalId } from './member-codec';
@@ -20,15 +21,23 @@ const LATEST: WireRead = {
 const DECODING: DecodeOptions = { rejectsUnknownFields: (type) => type === proto.Selection };
 
 /** Appends one message to a frame. An invalid one throws a `RangeError` and appends nothing. */
-export function writeClientMessage(frame: MessageBuffer, id: number, body: ClientBody): void {
-  proto.ClientFrame.write(frame, { messages: [{ id, body: bodyToProto(body) }] });
+export function writeClientMessage(
+  frame: MessageBuffer,
+  id: number,
+  body: ClientBody,
+  attempt?: WriteAttempt,
+): void {
+  const { writeId, isRepeat } = attempt ?? {};
+  proto.ClientFrame.write(frame, {
+    messages: [{ id, body: bodyToProto(body), writeId, isRepeat }],
+  });
 }
 
 /** Reads a frame; throws a `RangeError` if it is malformed. The frame may be used again. */
 export function readClientFrame(frame: Uint8Array): ClientMessage[] {
   // One copy for all its keys and values: requests are soon encoded again and dropped.
   const { messages } = proto.ClientFrame.decode(copyBytes(frame), DECODING);
-  return messages.map(({ id, body }) => ({ id, body: bodyFromProto(body) }));
+  return messages.map((message) => ({ ...message, body: bodyFromProto(message.body) }));
 }
 
 function bodyToProto(body: ClientBody): Given<ProtoBody> {

@@ -1,6 +1,7 @@
 /** Serves a store on links of the protocol `kv`: any number of clients, each with many watches. */
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
+import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
 import type { ServedStore } from './watch-source';
@@ -12,12 +13,22 @@ export interface LeaderHealth {
   onChange(tell: (hasLeader: boolean) => void): () => void;
 }
 
+/** What lets clients tell a deposed or partitioned replica from a slow one (S58). */
+export interface Elections {
+  readonly timeoutMs: number;
+  view(): LeaderView;
+  /** Tells each change of term or leader; returns the way to stop. */
+  onChange(tell: () => void): () => void;
+}
+
 /** What a server is made of. */
 export interface KvServerOptions {
   readonly store: ServedStore;
   readonly clusterId: string;
   readonly memberId: string;
   readonly health: LeaderHealth;
+  /** Absent for a store without elections. */
+  readonly elections?: Elections;
   readonly logger: Logger;
 }
 
@@ -33,9 +44,12 @@ export class KvServer {
 
   constructor(options: KvServerOptions) {
     this.#options = options;
-    this.#stopHealth = options.health.onChange((hasLeader) => {
-      for (const connection of this.#connections) connection.tellHealth(hasLeader);
-    });
+    const tell = (): void => {
+      const health = { kind: 'health', ...this.#health() } as const;
+      for (const connection of this.#connections) connection.write(0, health);
+    };
+    const stops = [options.health.onChange(tell), options.elections?.onChange(tell)];
+    this.#stopHealth = () => stops.forEach((stop) => stop?.());
   }
 
   /** The requests that were answered since the start. */
@@ -51,12 +65,10 @@ export class KvServer {
   /** Takes over an accepted link; undefined while the server stops. */
   accept(link: Link): LinkHandler | undefined {
     if (this.#isStopping) return undefined;
-    const { store, clusterId, memberId, health, logger } = this.#options;
+    const { store, logger } = this.#options;
     const connection = new ServerConnection(link, {
       store,
-      clusterId,
-      memberId,
-      hasLeader: () => health.hasLeader(),
+      hello: () => this.#hello(),
       isStopping: () => this.#isStopping,
       onGone: (gone) => {
         this.#connections.delete(gone);
@@ -108,6 +120,24 @@ export class KvServer {
     this.#stopHealth();
     for (const connection of [...this.#connections]) connection.close();
     this.#connections.clear();
+  }
+
+  #hello(): ServerBody {
+    const { clusterId, memberId, elections } = this.#options;
+    return {
+      kind: 'hello',
+      protocolVersion: PROTOCOL_VERSION,
+      clusterId,
+      memberId,
+      hasSessions: true,
+      ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
+      ...this.#health(),
+    };
+  }
+
+  #health(): { readonly hasLeader: boolean; readonly leaderView?: LeaderView } {
+    const { health, elections } = this.#options;
+    return { hasLeader: health.hasLeader(), ...(elections && { leaderView: elections.view() }) };
   }
 
   #checkDrained(): void {

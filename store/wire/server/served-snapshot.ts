@@ -19,10 +19,17 @@ export interface SnapshotReading {
   close(): void;
 }
 
+/** Which state to read. */
+export interface SnapshotRequest {
+  /** Otherwise the state includes every write that was acknowledged before the call. */
+  readonly serializable: boolean;
+  /** For a member of the cluster. A backup leaves the client sessions out. */
+  readonly withSessions?: boolean;
+}
+
 /** A store that gives its state away. */
 export interface SnapshotSource {
-  /** Without `serializable` the state includes every write that was answered before the call. */
-  openSnapshot(options: { readonly serializable: boolean }): Promise<SnapshotReading>;
+  openSnapshot(request: SnapshotRequest): Promise<SnapshotReading>;
 }
 
 type Answer = Extract<ServerBody, { readonly kind: 'snapshot' }>;
@@ -39,11 +46,11 @@ export class ServedSnapshot {
   }
 
   /** Begins, and ends what was read before. */
-  open(serializable: boolean): Promise<Answer> {
+  open(request: SnapshotRequest): Promise<Answer> {
     return this.#alone(async () => {
       this.#reading?.close();
       this.#reading = undefined;
-      const reading = await this.#source.openSnapshot({ serializable });
+      const reading = await this.#source.openSnapshot(request);
       if (this.#isClosed) reading.close();
       this.#reading = reading;
       return { kind: 'snapshot', revision: reading.revision, bytes: reading.header };

@@ -7,28 +7,28 @@ import { assertNever } from '../../../base/assert';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { txnAnswerBytes } from '../../answer-size';
 import { isStoreError, storeError, type StoreError } from '../../errors';
-import type { ReadOptions, Revision, TxnKv, TxnResult } from '../../kv';
+import type { ReadOptions, Revision, TxnResult } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { OnPart } from '../../mvcc';
+import type { WriteAttempt } from '../../write-id';
 import { readClientFrame } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
-import { PROTOCOL_VERSION } from '../messages';
 import { writeServerMessage } from '../codec/server-codec';
 import { ServedSnapshot } from './served-snapshot';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
 import type { ServedStore } from './watch-source';
+import { callWrite, type WriteBody } from './write-calls';
 import { toWireFailure } from '../wire-failure';
 
 /** What a connection needs of its server. */
 export interface ServerContext {
   readonly store: ServedStore;
-  readonly clusterId: string;
-  readonly memberId: string;
-  hasLeader(): boolean;
+  /** The first message of each connection. */
+  hello(): ServerBody;
   isStopping(): boolean;
   /** The connection is gone. */
   onGone(connection: ServerConnection): void;
@@ -58,10 +58,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#snapshot = new ServedSnapshot(context.store);
     this.#cork = new FrameCork(() => this.#link, { beforeFlush: () => this.#outbox.flush() });
     this.#outbox = new WatchOutbox(this.#cork.writer);
-    const { clusterId, memberId } = context;
-    const hasLeader = context.hasLeader();
-    const protocolVersion = PROTOCOL_VERSION;
-    this.write(0, { kind: 'hello', protocolVersion, clusterId, memberId, hasLeader });
+    this.write(0, context.hello());
   }
 
   /** Requests that wait for their answer. */
@@ -79,7 +76,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.#link.close(1002, 'malformed frame');
       return;
     }
-    for (const { id, body } of messages) this.#receive(id, body);
+    for (const message of messages) this.#receive(message);
     this.#steer();
   }
 
@@ -96,11 +93,6 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#steer();
     if (this.isCongested()) return;
     for (const watch of [...this.#watches.values()]) watch.unblock();
-  }
-
-  /** Tells the client whether this member follows or is a leader. */
-  tellHealth(hasLeader: boolean): void {
-    this.write(0, { kind: 'health', hasLeader });
   }
 
   /** Tells the client who the members are now. */
@@ -154,7 +146,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#watches.delete(watchId);
   }
 
-  #receive(id: number, body: ClientBody): void {
+  #receive(message: ClientMessage): void {
+    const { id, body } = message;
     switch (body.kind) {
       case 'ping': {
         this.write(id, { kind: 'pong' });
@@ -176,13 +169,13 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         return;
       }
       default: {
-        this.#request(id, body);
+        this.#request(id, body, message);
         return;
       }
     }
   }
 
-  #request(id: number, body: RequestBody): void {
+  #request(id: number, body: RequestBody, attempt: WriteAttempt): void {
     if (this.#context.isStopping()) {
       this.#answer(
         id,
@@ -193,7 +186,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     }
     this.#requests += 1;
     // The rejection of a bug is passed on by settle(): it must end the process (R95).
-    void this.#call(id, body).then(
+    void this.#call(id, body, attempt).then(
       (answer) => this.#settle(id, body.kind, answer),
       (error: unknown) => this.#settle(id, body.kind, expectStoreError(error)),
     );
@@ -212,7 +205,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.write(id, isFailure ? { kind: 'failure', failure: toWireFailure(answer) } : answer);
   }
 
-  #call(id: number, body: RequestBody): Promise<ServerBody> {
+  #call(id: number, body: RequestBody, attempt: WriteAttempt): Promise<ServerBody> {
     const { store } = this.#context;
     switch (body.kind) {
       case 'get':
@@ -243,7 +236,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
           .transferLeadership(body.targetId)
           .then((result) => ({ kind: 'transfer', result }));
       case 'openSnapshot':
-        return this.#snapshot.open(body.serializable);
+        return this.#snapshot.open(body);
       case 'readSnapshot':
         return this.#snapshot.read();
       case 'memberList':
@@ -252,14 +245,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'memberRemove':
       case 'memberMove':
         return this.#callMembership(body).then((list) => ({ kind: 'members', list }));
-      case 'grantLease':
-      case 'revokeLease':
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
         return callLease(store, body);
       default:
-        return this.#callWrite(body);
+        return callWrite(store, body, attempt);
     }
   }
 
@@ -276,28 +267,6 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         return membership.memberRemove(body.memberId);
       case 'memberMove':
         return membership.memberMove(body.memberId, body.address);
-      default:
-        return assertNever(body);
-    }
-  }
-
-  #callWrite(body: WriteBody): Promise<ServerBody> {
-    const { store } = this.#context;
-    switch (body.kind) {
-      case 'optimisticPut': {
-        const { key, value, expectedModRevision, leaseId } = body;
-        return store
-          .optimisticPut(key, value, expectedModRevision, { leaseId })
-          .then(optimisticAnswer);
-      }
-      case 'optimisticDelete':
-        return store.optimisticDelete(body.key, body.expectedModRevision).then(optimisticAnswer);
-      case 'txn':
-        return store.txn(body.txn).then((result) => ({ kind: 'txn', result }));
-      case 'compact':
-        return store
-          .compact(body.revision)
-          .then(({ revision }) => ({ kind: 'revision', revision }));
       default:
         return assertNever(body);
     }
@@ -363,13 +332,6 @@ type MemberBody = Extract<
   ClientBody,
   { readonly kind: 'memberList' | 'memberAdd' | 'memberPromote' | 'memberRemove' | 'memberMove' }
 >;
-type WriteBody = Exclude<
-  ClientBody,
-  | ReadBody
-  | MemberBody
-  | LeaseBody
-  | { readonly kind: 'ping' | 'watch' | 'cancelWatch' | 'credit' | 'progress' }
->;
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
 
 /**
@@ -379,14 +341,6 @@ type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
 function isCertainlyTooLarge(result: TxnResult): boolean {
   const bytes = 8 * WIRE_LIMITS.answerBytesMax;
   return txnAnswerBytes(result, bytes) > bytes;
-}
-
-function optimisticAnswer(
-  result: Awaited<ReturnType<TxnKv['optimisticPut']>>,
-): Extract<ServerBody, { readonly kind: 'optimistic' }> {
-  const { revision, succeeded } = result;
-  const keyValue = result.succeeded ? result.previous : result.keyValue;
-  return { kind: 'optimistic', revision, succeeded, keyValue };
 }
 
 /** Anything but a failure of the table is a bug, and nobody but `bin` catches those. */

@@ -31,7 +31,9 @@ export function serveStatusOnly(link: Link, clock: Clock, status: MemberStatus):
   };
   const { clusterId, memberId } = status;
   const protocolVersion = PROTOCOL_VERSION;
-  write(0, { kind: 'hello', protocolVersion, clusterId, memberId, hasLeader: false });
+  // It applies nothing, so a repeated write is safe here, and is sent on like any other.
+  const hello = { protocolVersion, clusterId, memberId, hasLeader: false, hasSessions: true };
+  write(0, { kind: 'hello', ...hello });
   return {
     onFrame: (frame) => {
       for (const message of readFrame(link, frame)) {

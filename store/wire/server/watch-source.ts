@@ -11,16 +11,21 @@ import type {
   HistoryHash,
   KeyRange,
   LeaseClocks,
+  LeaseGrant,
   ListOptions,
   ListResult,
+  OptimisticResult,
   Revision,
   TransferResult,
+  Txn,
   TxnKv,
+  TxnResult,
   WatchBatch,
   WatchFilter,
 } from '../../kv';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';
+import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotSource } from './served-snapshot';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
@@ -59,8 +64,28 @@ export interface WatchSource {
   ): WatchHandle;
 }
 
-/** What a replica offers to its server. */
+/** The options of a write that names a lease. */
+export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
+
+/** What a replica offers to its server. A write with an id is applied at most once (S54). */
 export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
+  /** Resolves with undefined while some member is not known to support sessions (S57). */
+  openSession(): Promise<Session | undefined>;
+  optimisticPut(
+    key: Uint8Array,
+    value: Uint8Array,
+    expectedModRevision: Revision,
+    options?: LeasedAttempt,
+  ): Promise<OptimisticResult>;
+  optimisticDelete(
+    key: Uint8Array,
+    expectedModRevision: Revision,
+    attempt?: WriteAttempt,
+  ): Promise<OptimisticResult>;
+  txn(txn: Txn, attempt?: WriteAttempt): Promise<TxnResult>;
+  compact(revision: Revision, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
+  grantLease(ttlSeconds: number, options?: LeasedAttempt): Promise<LeaseGrant>;
+  revokeLease(leaseId: string, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
   /** With `onPart`, a read that is retried starts its parts again at offset 0. */
   list(
     range: KeyRange,

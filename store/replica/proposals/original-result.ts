@@ -1,0 +1,49 @@
+/** Gives a repeated write the result of its first application (S54). */
+import { hasCode } from '../../../base/error';
+import { sessionExpired, type CommandBody, type CommandResult } from '../../command';
+import { storeError } from '../../errors';
+import type { OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import type { WriteOutcome } from '../../mvcc';
+import { replayTxn, type ReplayState } from '../../state';
+
+const PLAIN_PUT: OperationResult = { kind: 'put', previous: undefined };
+
+/** Resolves or rejects as the first application of `body` did. */
+export async function originalResult(
+  body: CommandBody,
+  outcome: WriteOutcome,
+  state: ReplayState,
+): Promise<CommandResult> {
+  const { kind, revision } = outcome;
+  if (outcome.kind === 'failed') {
+    const message = `Write rejected with ${outcome.code} at revision ${revision}, on an earlier attempt`;
+    const details = { currentRevision: revision, compactRevision: state.compactRevision() };
+    throw storeError(outcome.code, message, { details });
+  }
+  if (body.kind === 'txn' && kind === 'replay') {
+    return { kind: 'txn', result: await replay(body.txn, revision, state) };
+  }
+  if (body.kind === 'txn' && (kind === 'successPuts' || kind === 'failurePuts')) {
+    const succeeded = kind === 'successPuts';
+    const results = (succeeded ? body.txn.success : body.txn.failure).map(() => PLAIN_PUT);
+    return { kind: 'txn', result: { revision, succeeded, results } };
+  }
+  if (body.kind === 'leaseGrant' && outcome.kind === 'leaseGrant') return outcome;
+  if (body.kind === 'compact' && kind === 'done') return { kind: 'compact', revision };
+  if (body.kind === 'leaseRevoke' && kind === 'done') {
+    return { kind: 'leaseRevoke', revision, deleted: 0 };
+  }
+  throw storeError(
+    'STORE_INVALID',
+    'Invalid repeat: the session used its sequence for another write',
+  );
+}
+
+async function replay(txn: Txn, revision: Revision, state: ReplayState): Promise<TxnResult> {
+  try {
+    return await replayTxn(txn, revision, state);
+  } catch (error) {
+    if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+    throw sessionExpired(`it was evaluated at revision ${revision}, which has been compacted`);
+  }
+}

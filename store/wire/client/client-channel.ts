@@ -1,0 +1,192 @@
+/**
+ * Joins the parts of a client below its API: the connections, the requests and watches that travel
+ * on them, the write session, and the stall timer. It routes each message of a replica to its part.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import { nullLogger, type Logger } from '../../../base/ports/logger';
+import type { Network } from '../../../base/ports/network';
+import type { Random } from '../../../base/ports/random';
+import type { Revision } from '../../kv';
+import type { MemberList } from '../../membership';
+import type { Session } from '../../write-id';
+import type { ServerBody, ServerMessage } from '../messages';
+import { fromWireFailure } from '../wire-failure';
+import type { ClientConnection } from './client-connection';
+import { ClientRequests } from './client-requests';
+import { ClientSession } from './client-session';
+import { WatchTable } from './client-watch-table';
+import { StallTimer } from './stall-timer';
+import { WriteSessions } from './write-sessions';
+
+/** More than a replica's own deadline for writes: its answer is better than our guess. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/** For a replica that does not report its own: that of the default profile. */
+const ELECTION_TIMEOUT_MS = 500;
+
+/** Where a client connects, and with what. */
+export interface ChannelOptions {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Addresses of replicas, any of them will do; `host:port`. */
+  readonly endpoints: readonly string[];
+  readonly logger?: Logger;
+  /** How long a request may take, fail-over included. Default 10 s. */
+  readonly requestTimeoutMs?: number;
+}
+
+/** What a channel tells its client. */
+export interface ChannelOwner {
+  /** Requests go to another replica from now on. */
+  onCurrent(): void;
+  /** A replica has sent the members, asked or not. */
+  onMembers(list: MemberList): void;
+}
+
+/** Carries requests and watches to whichever replica is current. */
+export class ClientChannel {
+  readonly session: ClientSession;
+  readonly requests: ClientRequests;
+  readonly watches: WatchTable;
+  readonly #owner: ChannelOwner;
+  readonly #stalls: StallTimer;
+  #lastId = 0;
+  #seenRevision = 0 as Revision;
+
+  constructor(options: ChannelOptions, owner: ChannelOwner) {
+    this.#owner = owner;
+    const { clock, random, requestTimeoutMs: timeoutMs = REQUEST_TIMEOUT_MS } = options;
+    this.session = this.#createSession(options);
+    this.#stalls = new StallTimer({
+      clock,
+      intervalMs: () => (this.session.current?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2,
+      lastId: () => this.#lastId,
+      oldestId: () => this.#oldestId(),
+      onCheck: (stalledChecks) => this.session.onStallCheck(stalledChecks),
+    });
+    const common = {
+      current: (): ClientConnection | undefined => this.session.current,
+      nextId: (): number => this.#nextId(),
+      want: (): void => this.session.want(),
+    };
+    this.watches = new WatchTable({
+      ...common,
+      deadlineMs: () => {
+        this.requests.sweepLater();
+        return clock.monotonicMs() + timeoutMs;
+      },
+      onStarted: () => this.requests.sendWaiting(),
+    });
+    this.requests = new ClientRequests({
+      ...common,
+      clock,
+      random: random.fork('retry'),
+      timeoutMs,
+      sessions: new WriteSessions({
+        clock,
+        open: () => this.#openSession(),
+        onOpened: () => this.requests.sendWaiting(),
+      }),
+      watches: this.watches,
+      leave: (connection, reason) => this.session.leave(connection, reason),
+      settle: (connection) => this.session.settle(connection),
+      reason: () => this.session.reason,
+      expire: (nowMs) => this.watches.expire(nowMs),
+    });
+  }
+
+  /** The newest revision in any response so far (S50). */
+  get seenRevision(): Revision {
+    return this.#seenRevision;
+  }
+
+  close(): void {
+    this.#stalls.close();
+    this.requests.close();
+    this.watches.close();
+    this.session.close();
+  }
+
+  #createSession(options: ChannelOptions): ClientSession {
+    const { network, clock, random, endpoints, logger = nullLogger } = options;
+    return new ClientSession(
+      { network, clock, random: random.fork('session'), endpoints, logger },
+      {
+        onCurrent: (connection) => this.#onCurrent(connection),
+        onMessage: (connection, message) => this.#onMessage(connection, message),
+        beforeFlush: (connection) => this.watches.writeDue(connection),
+        onLost: (connection, reason) => {
+          this.watches.lost(connection);
+          this.requests.lost(connection, reason);
+        },
+        onAbandoned: (connection) => this.requests.reclaim(connection),
+        onPing: () => this.#stalls.start(),
+        isWaiting: () => this.requests.isWaiting || this.watches.size > 0,
+        isUsing: (connection) => this.requests.isUsing(connection),
+      },
+    );
+  }
+
+  /** Every message with an id awaits a response. */
+  #nextId(): number {
+    this.#lastId += 1;
+    this.#stalls.start();
+    return this.#lastId;
+  }
+
+  #oldestId(): number | undefined {
+    if ((this.session.current?.silentChecks ?? 0) > 0) return 0;
+    const ids = [this.requests.oldestId, this.watches.oldestId].filter((id) => id !== undefined);
+    return ids.length === 0 ? undefined : Math.min(...ids);
+  }
+
+  /** Opening twice only leaves an unused session, so it is retried like a read. */
+  async #openSession(): Promise<Session | undefined> {
+    const response = await this.requests.request({ kind: 'openSession' }, 'read');
+    return response.kind === 'session' ? response.session : undefined;
+  }
+
+  #onCurrent(connection: ClientConnection): void {
+    // Watches first: what this client writes next must reach those that it opened before.
+    this.watches.moveTo(connection);
+    this.requests.sendWaiting();
+    this.#stalls.restart();
+    this.#owner.onCurrent();
+  }
+
+  #onMessage(connection: ClientConnection, { id, body }: ServerMessage): void {
+    this.#see(body);
+    switch (body.kind) {
+      case 'watchStarted':
+      case 'events':
+      case 'progress':
+      case 'watchEnded': {
+        this.watches.receive(connection, id, body);
+        return;
+      }
+      case 'failure': {
+        const error = fromWireFailure(body.failure);
+        if (!this.requests.fail(connection, id, error)) this.watches.unanswered(id);
+        return;
+      }
+      case 'pong':
+        return;
+      case 'members':
+        this.#owner.onMembers(body.list);
+        this.requests.answer(connection, id, body);
+        return;
+      default: {
+        this.requests.answer(connection, id, body);
+        return;
+      }
+    }
+  }
+
+  #see(body: ServerBody): void {
+    if ('revision' in body && body.revision > this.#seenRevision) {
+      this.#seenRevision = body.revision;
+    } else if (body.kind === 'txn' && body.result.revision > this.#seenRevision) {
+      this.#seenRevision = body.result.revision;
+    }
+  }
+}

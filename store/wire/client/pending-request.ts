@@ -1,0 +1,154 @@
+/**
+ * One request of a client, and the rules for sending it again (S26, S54). A write that may have
+ * been applied is *in doubt*. It is repeated only under its write id, and if it then fails for
+ * any reason but its own recorded result, its outcome is unknown.
+ */
+import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
+import type { WriteAttempt } from '../../write-id';
+import type { ClientBody, ServerBody } from '../messages';
+import type { ClientConnection } from './client-connection';
+import type { OpenSession } from './write-sessions';
+
+/**
+ * - `read`: harmless to repeat.
+ * - `write`: repeated under a write id, if the cluster has sessions.
+ * - `once`: never repeated after it may have taken effect.
+ */
+export type RequestKind = 'read' | 'write' | 'once';
+
+/** This attempt certainly did nothing, and another replica may succeed. */
+const NOT_SERVED: ReadonlySet<StoreErrorCode> = new Set([
+  'STORE_STOPPED',
+  'RAFT_NO_LEADER',
+  'RAFT_NOT_LEADER',
+  'RAFT_PROPOSAL_DROPPED',
+  'RAFT_NO_SPACE',
+]);
+/** This attempt may have taken effect, and another one may succeed. */
+const UNDECIDED: ReadonlySet<StoreErrorCode> = new Set(['RAFT_LEADER_CHANGED', 'STORE_TIMEOUT']);
+
+/** A table so busy that it evicts each new session before its first write must not block writes. */
+const SESSIONS_PER_WRITE_MAX = 2;
+
+/** Whether a replica that fails with `code` should be left. */
+export function isReplicaUnusable(code: StoreErrorCode): boolean {
+  // One that is far behind the others knows of a leader, and serves nothing in time.
+  return NOT_SERVED.has(code) || code === 'STORE_TIMEOUT';
+}
+
+/** How a request began. */
+export interface RequestStart {
+  readonly body: ClientBody;
+  readonly kind: RequestKind;
+  readonly deadlineMs: number;
+  /** The number of watches that the client had opened by then. */
+  readonly watchesBefore: number;
+  readonly resolve: (response: ServerBody) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** A request from its start to its end. */
+export class PendingRequest {
+  readonly start: RequestStart;
+  /** Where its current attempt went. */
+  connection: ClientConnection | undefined;
+  /** The frame of its current attempt has left. */
+  isSent = false;
+  /** What the last attempt failed with. */
+  lastError: StoreError | undefined;
+  #isInDoubt = false;
+  #session: OpenSession | undefined;
+  #sequence = 0;
+  #sessions = 0;
+
+  constructor(start: RequestStart) {
+    this.start = start;
+  }
+
+  /** The session that identifies it. */
+  get session(): OpenSession | undefined {
+    return this.#session;
+  }
+
+  get isInDoubt(): boolean {
+    return this.#isInDoubt;
+  }
+
+  /** Whether it may be sent again although an earlier attempt can still take effect. */
+  get isRepeatable(): boolean {
+    return this.start.kind === 'read' || this.#session !== undefined;
+  }
+
+  /** Whether it should get a write id before it is sent. */
+  get needsSession(): boolean {
+    const isUnidentified = this.start.kind === 'write' && this.#session === undefined;
+    return isUnidentified && this.#sessions < SESSIONS_PER_WRITE_MAX;
+  }
+
+  /** Makes it the next write of `session`. */
+  identify(session: OpenSession): void {
+    this.#session = session;
+    this.#sequence = session.begin();
+    this.#sessions += 1;
+  }
+
+  /** Gives up its write id: at its end, or when no attempt under that id can be applied. */
+  release(): void {
+    this.#session?.end(this.#sequence);
+    this.#session = undefined;
+  }
+
+  /** What the next attempt carries besides the body. */
+  attempt(): WriteAttempt | undefined {
+    const writeId = this.#session?.writeId(this.#sequence);
+    return writeId && (this.#isInDoubt ? { writeId, isRepeat: true } : { writeId });
+  }
+
+  /** Its current attempt will get no response. `mayTakeEffect` unless it never left. */
+  abandon(mayTakeEffect: boolean): void {
+    this.connection = undefined;
+    this.isSent = false;
+    if (mayTakeEffect && this.start.kind !== 'read') this.#isInDoubt = true;
+  }
+
+  /** Its current attempt has failed. Returns whether another may succeed. */
+  failed(error: StoreError): boolean {
+    this.lastError = error;
+    this.abandon(UNDECIDED.has(error.code));
+    if (NOT_SERVED.has(error.code)) return true;
+    if (UNDECIDED.has(error.code)) return this.isRepeatable;
+    if (error.code === 'STORE_OVERLOADED') return this.#isInDoubt;
+    if (error.code !== 'STORE_SESSION_EXPIRED' || this.#isInDoubt) return false;
+    // The only attempt that could be applied was rejected, so a new session may take the write.
+    this.release();
+    this.lastError = undefined;
+    return true;
+  }
+
+  resolve(response: ServerBody): void {
+    this.release();
+    this.start.resolve(response);
+  }
+
+  /** Ends it with the failure of an attempt, which may be the write's recorded result. */
+  reject(error: StoreError): void {
+    const isOfAttempt = NOT_SERVED.has(error.code) || error.code === 'STORE_OVERLOADED';
+    if (isOfAttempt) this.giveUp(error);
+    else this.#end(error);
+  }
+
+  /** Ends it without a result. `error` says why, and keeps its outcome unless it is in doubt. */
+  giveUp(error: StoreError, code: StoreErrorCode = 'STORE_TIMEOUT'): void {
+    if (!this.#isInDoubt || error.outcome === 'unknown') {
+      this.#end(error);
+      return;
+    }
+    const message = `Outcome of ${this.start.body.kind} unknown: it could not be repeated`;
+    this.#end(storeError(code, `${message}: ${error.message}`, { cause: error }));
+  }
+
+  #end(error: StoreError): void {
+    this.release();
+    this.start.reject(error);
+  }
+}

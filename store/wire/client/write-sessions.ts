@@ -1,0 +1,99 @@
+/**
+ * The client's side of exactly-once writes (Raft §6.3; S54): it opens a session with its first
+ * write, and numbers the writes.
+ *
+ *   none --a write--> opening --> open --expired--> none
+ *                             --> unsupported (for a while; writes go without an id) --> none
+ */
+import type { Clock } from '../../../base/ports/clock';
+import { isStoreError } from '../../errors';
+import type { Session, WriteId } from '../../write-id';
+
+/**
+ * The client asks again this often while a member is not known to support sessions. In a new
+ * cluster that only lasts until the last member has connected.
+ */
+const RETRY_MS = 100;
+
+/** The writes of one session that have not ended. */
+export class OpenSession {
+  readonly #session: Session;
+  readonly #pending = new Set<number>();
+  #lastSequence = 0;
+  #firstPending = 1;
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  /** Numbers a write. */
+  begin(): number {
+    this.#pending.add(++this.#lastSequence);
+    return this.#lastSequence;
+  }
+
+  /** What an attempt that is sent now carries. */
+  writeId(sequence: number): WriteId {
+    const { sessionId, token } = this.#session;
+    return { sessionId, token, sequence, firstPending: this.#firstPending };
+  }
+
+  /** The write will not be sent again, so the cluster may drop its outcome. */
+  end(sequence: number): void {
+    this.#pending.delete(sequence);
+    while (this.#firstPending <= this.#lastSequence && !this.#pending.has(this.#firstPending)) {
+      this.#firstPending += 1;
+    }
+  }
+}
+
+/** What the sessions need of their client. */
+export interface WriteSessionsHost {
+  readonly clock: Clock;
+  /** Resolves with undefined if the cluster has no sessions yet. */
+  open(): Promise<Session | undefined>;
+  /** Writes that waited for a session may go on. */
+  onOpened(): void;
+}
+
+/** The session that new writes use. */
+export class WriteSessions {
+  readonly #host: WriteSessionsHost;
+  #current: OpenSession | undefined;
+  #isOpening = false;
+  #unsupportedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: WriteSessionsHost) {
+    this.#host = host;
+  }
+
+  /** The session for a new write. After `opening`, ask again at `onOpened`. */
+  take(): OpenSession | 'opening' | 'unsupported' {
+    if (this.#current !== undefined) return this.#current;
+    if (this.#host.clock.monotonicMs() < this.#unsupportedUntilMs) return 'unsupported';
+    if (!this.#isOpening) void this.#open();
+    return 'opening';
+  }
+
+  /** The cluster has rejected a write of `session`: later writes open another. */
+  expired(session: OpenSession): void {
+    if (this.#current === session) this.#current = undefined;
+  }
+
+  async #open(): Promise<void> {
+    this.#isOpening = true;
+    let isUnsupported: boolean;
+    try {
+      const session = await this.#host.open();
+      if (session !== undefined) this.#current = new OpenSession(session);
+      isUnsupported = session === undefined;
+    } catch (error) {
+      if (!isStoreError(error)) throw error;
+      // After an outage the next write asks again. A rejection is for the writes to report.
+      isUnsupported = !error.retriable || error.code === 'STORE_OVERLOADED';
+    }
+    if (isUnsupported) this.#unsupportedUntilMs = this.#host.clock.monotonicMs() + RETRY_MS;
+    this.#isOpening = false;
+    this.#host.onOpened();
+  }
+}

@@ -1,0 +1,58 @@
+/** The requests that go through the log, as calls of the store. */
+import type { OptimisticResult } from '../../kv';
+import type { WriteAttempt } from '../../write-id';
+import type { ClientBody, ServerBody } from '../messages';
+import type { ServedStore } from './watch-source';
+
+/** A request that writes, or that opens the session for writes. */
+export type WriteBody = Extract<
+  ClientBody,
+  {
+    readonly kind:
+      | ('optimisticPut' | 'optimisticDelete' | 'txn' | 'compact')
+      | ('grantLease' | 'revokeLease' | 'openSession');
+  }
+>;
+
+/** Serves one of them. */
+export function callWrite(
+  store: ServedStore,
+  body: WriteBody,
+  attempt: WriteAttempt,
+): Promise<ServerBody> {
+  const { writeId, isRepeat } = attempt;
+  switch (body.kind) {
+    case 'optimisticPut': {
+      const { key, value, expectedModRevision, leaseId } = body;
+      return store
+        .optimisticPut(key, value, expectedModRevision, { leaseId, writeId, isRepeat })
+        .then(optimisticResponse);
+    }
+    case 'optimisticDelete':
+      return store
+        .optimisticDelete(body.key, body.expectedModRevision, attempt)
+        .then(optimisticResponse);
+    case 'txn':
+      return store.txn(body.txn, attempt).then((result) => ({ kind: 'txn', result }));
+    case 'compact':
+      return store
+        .compact(body.revision, attempt)
+        .then(({ revision }) => ({ kind: 'revision', revision }));
+    case 'grantLease':
+      return store
+        .grantLease(body.ttlSeconds, { leaseId: body.leaseId, writeId, isRepeat })
+        .then((grant) => ({ kind: 'lease', ...grant }));
+    case 'revokeLease':
+      return store
+        .revokeLease(body.leaseId, attempt)
+        .then(({ revision }) => ({ kind: 'revision', revision }));
+    case 'openSession':
+      return store.openSession().then((session) => ({ kind: 'session', session }));
+  }
+}
+
+function optimisticResponse(result: OptimisticResult): ServerBody {
+  const { revision, succeeded } = result;
+  const keyValue = result.succeeded ? result.previous : result.keyValue;
+  return { kind: 'optimistic', revision, succeeded, keyValue };
+}

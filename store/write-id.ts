@@ -1,0 +1,25 @@
+/** How a client identifies a write, so that it can send it again (Raft §6.3; S54). */
+
+/** A client's entry in the replicated session table. */
+export interface Session {
+  /** The index of the log entry that opened it, so no other session of the cluster has it. */
+  readonly sessionId: number;
+  /** 32 random bits. Indexes recur after a restore, and the token tells those sessions apart. */
+  readonly token: number;
+}
+
+/** One write of a session. */
+export interface WriteId extends Session {
+  /** Counts the session's writes from 1. */
+  readonly sequence: number;
+  /** The client waits for no write below this sequence, so their outcomes can be dropped. */
+  readonly firstPending: number;
+}
+
+/** One attempt to send a write. */
+export interface WriteAttempt {
+  /** Absent for a client without a session, which must not repeat the write. */
+  readonly writeId?: WriteId | undefined;
+  /** An earlier attempt may have been applied, so only the log can reject this one. */
+  readonly isRepeat?: boolean | undefined;
+}
