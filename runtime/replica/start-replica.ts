@@ -29,6 +29,7 @@ import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
 import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
 import { observeCluster } from './observe-cluster';
@@ -97,10 +98,10 @@ async function assemble(
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const etcd = new EtcdFace();
-  const network = openNetwork(membership, certificates, {
-    web: withLoadedFiles(etcd, () => certificates.loadedFrom(dataPaths(options.dataDir).pki)),
-    listenAddress: options.listen,
-  });
+  const backups = new BackupReport();
+  const { pki } = dataPaths(options.dataDir);
+  const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
+  const network = openNetwork(membership, certificates, { web, listenAddress: options.listen });
   const replica = await openReplica({
     config: {
       ...config,
@@ -131,10 +132,9 @@ async function assemble(
     traffic: () => network.traffic,
     residentBytes: () => process.memoryUsage.rss(),
   });
-  const shown = { figures: () => replica.figures(), scrape };
+  const shown = { figures: () => replica.figures(), scrape: backups.extendScrape(scrape) };
   const scheme = tls === undefined ? 'http' : 'https';
-  const pages = replicaPages(shown);
-  etcd.begin({ replica, config, scheme, pages, clock, random });
+  etcd.begin({ replica, config, scheme, pages: replicaPages(shown), clock, random });
   const listener =
     options.metricsListen === undefined
       ? undefined
@@ -145,6 +145,7 @@ async function assemble(
     ...(listener && { metrics: listener.address }),
     ended: replica.run(),
     renewCertificates: () => certificates.check(),
+    reportBackups: backups.update,
   };
 }
 

@@ -1,0 +1,62 @@
+/** Scheduled backups of a real cluster: a failure, the recovery, and a restore. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { eventually, keelson, ProcessCluster } from './process-cluster';
+
+t.test('a failing backup is visible and harmless, and a later one restores', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'keelson-backups-'));
+  t.teardown(() => rmSync(root, { recursive: true, force: true }));
+  const directory = join(root, 'backups');
+  writeFileSync(directory, 'a file in the way');
+  const small = ['--replicas=1', '--apiservers=0'];
+  const flags = [`--backup-dir=${directory}`, '--backup-interval=1s', '--backup-keep=2'];
+  const cluster = await ProcessCluster.start([...small, ...flags]);
+  t.teardown(() => cluster.destroy());
+  const run = (...args: string[]) => keelson([...args, '--data-dir', cluster.dataDir]);
+  const metricsWith = (sample: string) =>
+    eventually(sample, async () => {
+      const address = cluster.replicas()[0]?.metrics;
+      if (address === undefined) return undefined;
+      const text = await fetch(`http://${address}/metrics`).then((each) => each.text(), String);
+      return text.includes(`\n${sample}\n`) ? text : undefined;
+    });
+
+  const failing = await metricsWith('keelson_backup_is_failing 1');
+  t.match(failing, /^keelson_backup_failures_total [1-9]/m);
+  t.match(failing, /^keelson_backup_last_success_timestamp_seconds 0$/m);
+  t.match(await run('status'), { exitCode: 0, stdout: /Backups of replica-1: FAILED .*ENOTDIR/ });
+  t.match(cluster.output, /backup to .*backups failed: ENOTDIR/);
+  t.equal((await cluster.kv('put', '/a', 'backed up')).exitCode, 0);
+
+  rmSync(directory);
+  await eventually('three backups', () => cluster.output.split('backup saved').length > 3);
+  t.match(await metricsWith('keelson_backup_is_failing 0'), /timestamp_seconds \d{10}$/m);
+  const [row] = JSON.parse((await run('status', '-o', 'json')).stdout) as { backups: unknown }[];
+  t.match(row?.backups, { directory, keep: 2, latest: { file: directory } });
+
+  await t.test('snapshot save replaces only a snapshot or an empty file', async (t) => {
+    const file = join(root, 'notes.txt');
+    writeFileSync(file, 'my notes');
+    const save = (...args: string[]) => run('snapshot', 'save', ...args);
+    t.match(await save(file), { exitCode: 1, stderr: /not a keelson snapshot.*--force/ });
+    t.equal(readFileSync(file, 'utf8'), 'my notes');
+    t.equal((await save(file, '--force')).exitCode, 0);
+    t.equal((await save(file)).exitCode, 0, 'an earlier backup');
+    writeFileSync(file, '');
+    t.equal((await save(file)).exitCode, 0, 'as from mktemp');
+    t.match((await save(root, '--force')).stderr, /not a regular file/);
+  });
+
+  t.equal(await cluster.stop(), 0);
+  const names = readdirSync(directory).sort();
+  t.match(names, [/^keelson-[0-9a-f]{16}-\d{8}T\d{6}Z\.snapshot$/, /\.snapshot$/]);
+  t.equal(names.length, 2);
+
+  const dataDir = join(root, 'restored');
+  const restore = ['snapshot', 'restore', join(directory, names[1]!), '--replicas=1'];
+  t.equal((await keelson([...restore, '--data-dir', dataDir])).exitCode, 0);
+  const restored = await ProcessCluster.start(small, { dataDir });
+  t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'backed up');
+});
