@@ -3,6 +3,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { isLongRun } from '../../base/testing/run-size';
+import { freePorts } from '../harness/processes';
+import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from './process-cluster';
 
 t.test('a failing backup is visible and harmless, and a later one restores', async (t) => {
@@ -59,4 +62,28 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
   t.equal((await keelson([...restore, '--data-dir', dataDir])).exitCode, 0);
   const restored = await ProcessCluster.start(small, { dataDir });
   t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'backed up');
+});
+
+const skip =
+  (!isLongRun && 'long run only') || (process.platform !== 'linux' && 'needs 127.0.0.0/8');
+
+t.test('each machine takes its own backups, and status shows them all', { skip }, async (t) => {
+  const [replica, api] = (await freePorts(2)) as [number, number];
+  const root = mkdtempSync(join(tmpdir(), 'keelson-backups-'));
+  const hosts = new ManualHosts(root, { replica, api });
+  t.teardown(() => hosts.close().then(() => rmSync(root, { recursive: true })));
+  await hosts.run(
+    'admin',
+    'keelson init --data-dir prod --members a=10.0.0.1:2379,b=10.0.0.2:2379 --api-port 6443',
+  );
+  const serve = (name: string, directory: string) =>
+    `keelson serve --data-dir ../admin/prod/bundles/${name} --backup-dir ${directory}`;
+  writeFileSync(join(root, 'blocked'), '');
+  hosts.start('10.0.0.1', serve('a', 'backups'));
+  hosts.start('10.0.0.2', serve('b', '../blocked'));
+  await hosts.logged('10.0.0.1', /backup saved/);
+  await hosts.logged('10.0.0.2', /ERROR .*backup to .* failed/);
+  const status = await hosts.run('admin', 'keelson status --data-dir prod');
+  t.match(status, /^Backups of a: latest is .*keelson-[0-9a-f]{16}-a-\d{8}T/m);
+  t.match(status, /^Backups of b: FAILED .*ENOTDIR/m);
 });

@@ -69,6 +69,7 @@ async function assemble(
     addresses: await Promise.all([startMember(), start(machineApiServer(machine, member))]),
     ended: removed,
     renewCertificates: () => supervisor.renewCertificates(),
+    reportBackups: (status) => supervisor.reportBackups(status),
   };
 }
 
