@@ -159,9 +159,9 @@ t.test(
     const api = await start(t);
     const crd = widgetDefinition([versionWithSpec({ properties: { known: TEXT } })]);
     await store(api, 'apiextensions.k8s.io/customresourcedefinitions/widgets.example.com', {
-      metadata: { ...crd.metadata, uid: 'u' },
-      apiVersion: 'apiextensions.k8s.io/v1beta1',
       kind: crd.kind,
+      apiVersion: 'apiextensions.k8s.io/v1beta1',
+      metadata: crd.metadata,
       spec: crd['spec'],
     });
     await untilCondition(api, CRD, 'NonStructuralSchema', 'Violations');

@@ -11,6 +11,8 @@ import { crdFromV1beta1 } from './crd-v1beta1';
 import { droppedFields } from './dropped-fields';
 import { upgradeAutoscaler } from './workloads/autoscaling/stored-v1-forms';
 
+const CRD_V1BETA1 = 'apiextensions.k8s.io/v1beta1';
+
 /** A resource in its storage version. */
 interface StoredResource extends GroupVersionKind {
   readonly resource: string;
@@ -23,14 +25,18 @@ export function storedFormat(
   strategy: Strategy,
 ): ValueFormat {
   const isAutoscaler = stored.kind === 'HorizontalPodAutoscaler';
-  const upgrade = (object: KubernetesObject): KubernetesObject =>
-    isAutoscaler ? upgradeAutoscaler(object) : object;
+  // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
+  const adopted = (object: KubernetesObject): KubernetesObject =>
+    strategy.applyDefaults(codec.normalize(toStorageVersion(stored, codec, object)));
+  // Without kube-apiserver's final newline, the JSON of a v1beta1 CRD looks like keelson's own.
+  const upgrade = (object: KubernetesObject): KubernetesObject => {
+    if (object.apiVersion === CRD_V1BETA1) return adopted(object);
+    return isAutoscaler ? upgradeAutoscaler(object) : object;
+  };
   return {
     persist: (object) => codec.persist(upgrade(object)),
     normalize: (object) => codec.normalize(object),
-    // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
-    parseForeign: (value) =>
-      strategy.applyDefaults(codec.normalize(toStorageVersion(stored, codec, parse(codec, value)))),
+    parseForeign: (value) => adopted(parse(codec, value)),
     droppedFields: (value) => {
       // Protobuf cannot hold a value of the wrong type.
       if (isProtobuf(value)) return [];
@@ -67,7 +73,7 @@ function convert(
   apiVersion: string,
   object: KubernetesObject,
 ): KubernetesObject | undefined {
-  if (apiVersion === 'apiextensions.k8s.io/v1beta1') return crdFromV1beta1(object);
+  if (apiVersion === CRD_V1BETA1) return crdFromV1beta1(object);
   if (apiVersion === 'apiregistration.k8s.io/v1beta1') return object;
   const [group = '', version = ''] = apiVersion.split('/');
   return conversionOf({ group, version, resource })?.toStored(object);
