@@ -12,6 +12,7 @@ import {
   STRINGS,
   type Rule,
 } from '../base/arguments/check-fields';
+import { isManifestText } from '../runtime/manifests/manifest';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {
@@ -23,7 +24,7 @@ export interface WebhookOptions {
 
 /** Options of `startKeelson`. Most are named after the flags of `keelson up`. */
 export interface KeelsonOptions {
-  /** Files, folders and Kubernetes objects to install. A reset keeps them. */
+  /** Files, folders, YAML or JSON text and Kubernetes objects to install. A reset keeps them. */
   readonly manifests?: readonly (string | URL | object)[];
   /** Points the manifests' webhooks at a local port, and provides a certificate for it. */
   readonly webhooks?: boolean | WebhookOptions;
@@ -70,7 +71,7 @@ export const API_OPTION_RULES = {
 export function encodeOptions(options: KeelsonOptions): string {
   checkFields('startKeelson', options, {
     manifests: {
-      expected: 'an array of paths and objects',
+      expected: 'an array of paths, YAML strings and objects',
       accepts: (value) =>
         Array.isArray(value) &&
         value.every((each) => STRING.accepts(each) || each instanceof URL || isOptions(each)),
@@ -103,6 +104,6 @@ export function controllerTerms({
 }
 
 function pathOrObject(source: string | URL | object): string | object {
-  if (typeof source === 'string') return resolve(source);
+  if (typeof source === 'string') return isManifestText(source) ? source : resolve(source);
   return source instanceof URL ? fileURLToPath(source.href) : source;
 }

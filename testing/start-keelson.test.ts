@@ -228,3 +228,12 @@ t.test('a fork that is never stopped works, but does not keep the process alive'
   t.strictSame(result, { stdout: 'ok', stderr: '', exitCode: 0 });
   t.strictSame(readdirSync(env.TMPDIR), []);
 });
+
+t.test('manifests can be text', async (t) => {
+  const k = await startKeelson({ manifests: [CONFIG_MAP] });
+  t.teardown(() => k.stop());
+  const response = await k.fetch(
+    '/api/v1/namespaces/default/configmaps?fieldSelector=metadata.name!=kube-root-ca.crt',
+  );
+  t.match(await response.json(), { items: { length: 1 } });
+});

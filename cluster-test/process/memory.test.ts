@@ -1,7 +1,9 @@
 /** `keelson up --memory` and `keelson reset`, as a shell script uses them. */
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { builtPath } from '../../base/node/package-info';
 import { runKeelson } from '../harness/command';
 import { Kubectl } from './kubectl';
 
@@ -11,18 +13,24 @@ t.test('a server is started, reset and stopped from the command line', async (t)
   });
   const dataDir = join(folder, 'data');
   const keelson = (...args: string[]) => runKeelson([...args, '--data-dir', dataDir]);
-  const banner = await keelson(
-    'up',
-    '--memory',
-    '-d',
-    '--port=0',
-    '--manifests',
-    join(folder, 'seed.yaml'),
+  const up = ['up', '--memory', '-d', '--port=0', '--data-dir', dataDir];
+  const banner = execFileSync(
+    process.execPath,
+    [
+      builtPath('bin/keelson.ts'),
+      ...up,
+      '--manifests',
+      join(folder, 'seed.yaml'),
+      '--manifests',
+      '-',
+    ],
+    { input: '{apiVersion: v1, kind: ConfigMap, metadata: {name: piped}}', encoding: 'utf8' },
   );
   const kubeconfig = join(dataDir, 'kubeconfig');
   try {
     t.match(banner, `export KUBECONFIG=${kubeconfig}`);
     const kubectl = new Kubectl(kubeconfig);
+    await kubectl.ok(['get', 'configmap', 'piped']);
     await kubectl.ok(['create', 'secret', 'generic', 'a']);
     const id = (await keelson('reset', '--save')).trim();
     await keelson('reset');

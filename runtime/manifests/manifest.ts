@@ -15,3 +15,20 @@ export interface Manifest {
 export function manifestError(locate: Locate, field: string, problem: string): CommandError {
   return new CommandError(`Invalid manifest ${locate(field)}: ${problem}`);
 }
+
+/** YAML or JSON that is in no file. */
+export class ManifestText {
+  /** Stands for the file in errors. */
+  readonly name: string;
+  readonly text: string;
+
+  constructor(name: string, text: string) {
+    this.name = name;
+    this.text = text;
+  }
+}
+
+/** Whether a string is the text of manifests, and not a path. */
+export function isManifestText(source: string): boolean {
+  return /[\r\n]|^\s*(\{|$)/.test(source);
+}

@@ -11,15 +11,15 @@ import { UpFileWriter } from '../cluster/up-file';
 import { dataPaths, makePrivateDirectory } from '../data-dir/data-directory';
 import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
-import { readManifests } from '../manifests/read-manifests';
+import { readManifests, type ManifestSource } from '../manifests/read-manifests';
 import { startService, type RunningService, type ServiceContext } from '../service';
 import { createMemoryPki } from './credentials';
 import { startMemoryServer } from './start-memory-server';
 
 /** The options of `keelson up`. Those of replicas have no effect. */
 export interface MemoryClusterOptions extends ClusterOptions {
-  /** Files and folders to install at start. */
-  readonly manifests?: readonly string[];
+  /** What to install at start. */
+  readonly manifests?: readonly ManifestSource[];
 }
 
 /** A server that is ready. */

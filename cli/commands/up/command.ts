@@ -90,7 +90,7 @@ function memoryOptions(): readonly Option[] {
     ).conflicts(['replicas', 'apiservers', 'restart', ...durable]),
     new Option(
       '--manifests <path>',
-      'with --memory: file or folder to install at start, which resets keep; repeatable',
+      'with --memory: file, folder or - (stdin) to install at start, which resets keep; repeatable',
     ).argParser(fileList),
   ];
 }

@@ -7,6 +7,7 @@ import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-
 import { print } from '../../output/print';
 
 const DETACHED_VARIABLE = 'KEELSON_DETACHED';
+const STANDARD_INPUT = /^(--manifests=)?(-|\/dev\/stdin)$/;
 
 type StartEvent =
   | { readonly kind: 'line'; readonly line: string }
@@ -29,9 +30,10 @@ export function startDetached(dataDir: string): Promise<void> {
   makePrivateDirectory(logs);
   const logFile = join(logs, 'up.log');
   const log = openSync(logFile, 'a', 0o600);
+  const readsInput = process.argv.some((argument) => STANDARD_INPUT.test(argument));
   const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
     detached: true,
-    stdio: ['ignore', log, log, 'ipc'],
+    stdio: [readsInput ? 'inherit' : 'ignore', log, log, 'ipc'],
     env: { ...process.env, [DETACHED_VARIABLE]: '1' },
   });
   closeSync(log);

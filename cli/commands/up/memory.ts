@@ -1,6 +1,11 @@
 /** `keelson up --memory`: serves from this process until a signal stops it. */
+import { buffer } from 'node:stream/consumers';
+import { decodeTextFile } from '../../../base/encoding/text-file';
+import { CommandError } from '../../../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
+import { ManifestText } from '../../../runtime/manifests/manifest';
+import type { ManifestSource } from '../../../runtime/manifests/read-manifests';
 import {
   startMemoryCluster,
   type MemoryClusterOptions,
@@ -13,6 +18,7 @@ const FLUSH_TIMEOUT_MS = 1_000;
 
 /** Prints the banner on standard output, and logs to standard error. */
 export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void> {
+  const manifests = await withStandardInput(flags.manifests ?? []);
   const clock = new RealClock();
   const { logLevel: level, logFormat: format } = flags;
   const describeDropped = (count: number): string => droppedLine(format, count);
@@ -23,7 +29,10 @@ export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void
   const stopRequested = new Promise<void>((resolve) =>
     onStopRequest(resolve, () => outlivesParent),
   );
-  const server = await startMemoryCluster(flags, { clock, logger, random: systemRandom().random });
+  const server = await startMemoryCluster(
+    { ...flags, manifests },
+    { clock, logger, random: systemRandom().random },
+  );
   try {
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
@@ -41,5 +50,20 @@ export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void
     await server.close();
     out.write('stopped');
     await Promise.all([out.flush(FLUSH_TIMEOUT_MS), writer.flush(FLUSH_TIMEOUT_MS)]);
+  }
+}
+
+/** Replaces `-` with the text of standard input. */
+async function withStandardInput(
+  sources: readonly ManifestSource[],
+): Promise<readonly ManifestSource[]> {
+  if (!sources.includes('-')) return sources;
+  try {
+    const input = new ManifestText('standard input', decodeTextFile(await buffer(process.stdin)));
+    return [...new Set(sources)].map((source) => (source === '-' ? input : source));
+  } catch (cause) {
+    throw new CommandError(
+      `Cannot read manifests from standard input: ${(cause as Error).message}`,
+    );
   }
 }
