@@ -218,6 +218,9 @@ export class ApiHttpServer {
     request.on('error', abort);
     const disconnect = (): void => void request.socket.destroy();
     try {
+      // A pipelined request waits for the response before it, or unread ones would pile up (K20).
+      if (response.socket === null) await settled(response, 'socket', controller.signal);
+      if (isAborted(controller.signal)) return;
       const peer = peerOf(request.socket as Socket & CertifiedSocket)(clock.wallMs());
       const reset = (): void => this.#resets.reset(request.socket);
       const apiRequest = requestOf(request, peer, controller.signal, reset);
@@ -368,7 +371,7 @@ function writeHead(
 
 function settled(
   response: ServerResponse,
-  event: 'drain' | 'finish',
+  event: 'drain' | 'finish' | 'socket',
   signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve) => {

@@ -190,3 +190,17 @@ t.test('HTTP/2: a burst of requests cannot hold more than the bound (K20)', asyn
     session.destroy();
   }
 });
+
+t.test('HTTP/1.1: pipelined requests are handled one at a time (K20)', async (t) => {
+  const events: string[] = [];
+  const target = await startServer(t, async ({ path }) => {
+    events.push(`begin ${path}`);
+    await new Promise(setImmediate);
+    events.push(`end ${path}`);
+    return { status: 200, headers: {}, body: Buffer.from(path) };
+  });
+  const requests = 'GET /1 HTTP/1.1\r\nHost: a\r\n\r\nGET /2 HTTP/1.1\r\nHost: a\r\n';
+  const text = await talk(target, (socket) => socket.write(`${requests}Connection: close\r\n\r\n`));
+  t.match(text, /\/1HTTP\/1.1 200 [^]*\/2$/);
+  t.same(events, ['begin /1', 'end /1', 'begin /2', 'end /2']);
+});
