@@ -16,7 +16,7 @@ import {
   type KeptObject,
   type ResourceDefinition,
 } from './registry';
-import { isTolerated } from './undecodable';
+import { isTolerated, type UndecodablePolicy } from './undecodable';
 
 /** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
 export type BootstrapStep = 'defaults' | 'keptObjects';
@@ -26,7 +26,7 @@ export interface BootstrapParts {
   /** All by default. */
   readonly steps?: readonly BootstrapStep[] | undefined;
   /** Defaults that depend on an undecodable object are skipped if this tolerates it. */
-  readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
+  readonly undecodable?: UndecodablePolicy;
   readonly loopback: Loopback;
   readonly keptObjects: readonly KeptObject[];
   /** All that is built in. */

@@ -1,5 +1,5 @@
 /** What stored objects that cannot be decoded mean for the start and the health (K81). */
-import type { ApiServerOptions } from './api-server-options';
+import type { Logger } from '../base/ports/logger';
 import { groupResourceName } from './machinery/object';
 import type { Storages } from './served-resources';
 import { isDecodeFailure, isDecryptFailure } from './storage';
@@ -7,10 +7,13 @@ import { isDecodeFailure, isDecryptFailure } from './storage';
 /** A start was rejected; the message counts the objects and names the first. */
 export class UndecodableObjectsError extends Error {}
 
+/** The option `undecodable` of an API server. */
+export type UndecodablePolicy = 'reject' | 'report' | 'allow' | undefined;
+
 const NAMED_MAX = 5;
 
 /** Whether a failure is an undecodable object with which the server is still ready. */
-export function isTolerated(message: string, policy: ApiServerOptions['undecodable']): boolean {
+export function isTolerated(message: string, policy: UndecodablePolicy): boolean {
   if (!isDecodeFailure(message)) return false;
   return policy === 'allow' || (policy === 'report' && !isDecryptFailure(message));
 }
@@ -18,7 +21,7 @@ export function isTolerated(message: string, policy: ApiServerOptions['undecodab
 /** Throws or logs, as the options say. Call it once the caches are filled, before any write. */
 export function checkDecodable(
   storages: Storages,
-  { undecodable, logger }: Pick<ApiServerOptions, 'undecodable' | 'logger'>,
+  { undecodable, logger }: { readonly undecodable?: UndecodablePolicy; readonly logger: Logger },
 ): void {
   // Storage itself logs the values for which no key is missing.
   const affected = storages
