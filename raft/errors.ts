@@ -7,15 +7,15 @@ export const RAFT_ERRORS = {
   RAFT_NO_LEADER: { retriable: true, outcome: 'none' },
   /** Another member leads and forwarding is off. */
   RAFT_NOT_LEADER: { retriable: true, outcome: 'none' },
-  /** Refused before it reached a log: over the cap of uncommitted bytes (R30), or handing over. */
+  /** Dropped before it reached a log: too many uncommitted bytes (R30), or a transfer. */
   RAFT_PROPOSAL_DROPPED: { retriable: true, outcome: 'none' },
-  /** The leader's disk has no space for its log: nothing was appended; it goes on later (R67). */
+  /** The leader's disk is full: nothing was appended. Writes resume once there is space (R67). */
   RAFT_NO_SPACE: { retriable: true, outcome: 'none' },
-  /** A change of the membership has to wait for what is under way: nothing was appended (R51). */
+  /** A membership change must wait for earlier entries to apply: nothing was appended (R51). */
   RAFT_CONF_CHANGE_BUSY: { retriable: true, outcome: 'none' },
-  /** A rule speaks against a change of the membership: `details.reason` names it. */
+  /** A membership change was rejected; `details.reason` says why. */
   RAFT_CONF_CHANGE_REFUSED: { retriable: false, outcome: 'none' },
-  /** The leader changed while an answer was awaited: a proposal may be in the log or not (R83). */
+  /** The leader changed during the request: a proposal may or may not be in the log (R83). */
   RAFT_LEADER_CHANGED: { retriable: true, outcome: 'unknown' },
   /** A write timed out or its member stopped. It may have taken effect, or may still. */
   RAFT_OUTCOME_UNKNOWN: { retriable: false, outcome: 'unknown' },
@@ -49,7 +49,7 @@ export type RaftErrorCode = keyof typeof RAFT_ERRORS;
 /** A failure of Raft. */
 export type RaftError = KeelsonError<RaftErrorCode>;
 
-/** Makes a failure; retriable and outcome come from the table. */
+/** Creates an error whose `retriable` and `outcome` come from the table. */
 export function raftError(
   code: RaftErrorCode,
   message: string,

@@ -1,18 +1,18 @@
-/** Raft's limits (spec: raft 6). The ones that a configuration may change are in core/config.ts. */
+/** Raft's fixed limits. The configurable ones are in core/config.ts. */
 export const RAFT_LIMITS = {
   /** Voters of one configuration; beyond it every commit waits for too many disks. */
   votersMax: 9,
-  /** Learners of one configuration, whatever the settings say. */
+  /** Learners of one configuration, regardless of `maxLearners`. */
   learnersMax: 9,
   /** Members that one change names. */
   memberChangesMax: 32,
-  /** A later one would take longer than any cluster lives; and a term is counted up. */
+  /** No real cluster reaches it, and it leaves room to increment a term safely. */
   termMax: 2 ** 48,
   /** Entries of one append; bounds the work of one step whatever the size of the entries. */
   entriesPerMessageMax: 4_096,
   /** Appends to one follower in one Ready: the rest follows with the next. */
   appendsPerReadyMax: 16,
-  /** Reads waiting on one member for an answer of the leader, and on the leader for a round. */
+  /** Reads waiting on one member for the leader's response, and on the leader for a round. */
   pendingReadsMax: 65_536,
   /** Command of one entry; a request of the store with its header is below it. */
   entryBytesMax: 2 * 1024 * 1024,
@@ -20,7 +20,7 @@ export const RAFT_LIMITS = {
   frameBytesMax: 16 * 1024 * 1024,
   /** Messages of one frame. */
   messagesPerFrameMax: 4_096,
-  /** What waits for one peer: beyond it appends are dropped, newest first (T5). */
+  /** The send queue of one peer. Beyond it appends are dropped, newest first (T5). */
   peerQueueBytesMax: 32 * 1024 * 1024,
   peerQueueMessagesMax: 4_096,
   /** One batch of the log on disk; one larger entry forms its own batch. */

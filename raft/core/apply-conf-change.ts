@@ -1,6 +1,4 @@
-/**
- * A change of the membership takes effect on this member: now, when it is applied (R52).
- */
+/** Applies a membership change. A change takes effect on a member when it applies it (R52). */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import { maybeLeaveJoint } from './membership';
@@ -11,22 +9,22 @@ import type { RaftState } from './state';
 import { abortTransfer } from './transfer';
 import type { ConfState, Index } from './types';
 
-/** Sets the configuration as of `index`, which is applied with it in one step. */
+/** Sets the configuration and advances the applied index to `index` in the same step. */
 export function applyConfChange(state: RaftState, confState: ConfState, index: Index): void {
   const { log, tracker } = state;
   if (log.pendingSnapshot !== undefined) {
-    // An entry handed out before it came: the configuration is the snapshot's already (R42).
+    // The entry was handed out before the snapshot arrived, whose configuration wins (R42).
     assert(index <= log.pendingSnapshot.index, 'what follows a snapshot is applied after it');
     log.appliedTo(index);
     return;
   }
   assert(index > log.appliedIndex, 'a change is applied once (R32)', { index });
-  // Whoever campaigns knows of no committed change that it has not applied (R10).
+  // A member never campaigns while it knows of a committed, unapplied change (R10).
   assert(state.role === 'follower' || state.role === 'leader', 'no campaign meets a change (R10)', {
     role: state.role,
   });
-  // To the members of the configuration that ends: those that leave hear that they did, and the
-  // others that this is committed, before a leader that leaves itself falls silent (R54).
+  // Send the commit index to the old configuration first: removed members learn of their removal,
+  // and the rest learn of the commit before a removed leader steps down (R54).
   if (state.role === 'leader') sendAppends(state);
   log.appliedTo(index);
   tracker.restore(confState, (log.lastIndex + 1) as Index);
@@ -44,7 +42,7 @@ function leadOn(state: RaftState): void {
   if (targetId !== undefined && !state.tracker.voters.incoming.includes(targetId)) {
     abortTransfer(state);
   }
-  // Another quorum decides now: what waited may be decided. New members are to hear something.
+  // The new quorum may already commit entries or confirm reads, and new members need appends.
   maybeCommit(state);
   confirmRounds(state);
   state.isAppendDue = true;

@@ -1,7 +1,6 @@
 /**
- * Takes a turn's work out of the state (ready.ts). Here, and not when it came up, the leader sends
- * its appends and begins its read round: so one Ready carries one append and one round for
- * everything of the turn (Raft §10.2.2).
+ * Collects pending work into a Ready (ready.ts). The leader defers its appends and its read round
+ * to this point, so that one append and one round cover the whole turn (Raft §10.2.2).
  */
 import { assert } from '../../base/assert';
 import { sendHeartbeats } from './heartbeat';
@@ -28,7 +27,7 @@ export function hasWork(state: RaftState): boolean {
   );
 }
 
-/** Takes the work: what is in the result is not given again. */
+/** Returns the pending work and clears it, so that nothing is handed out twice. */
 export function collect(state: RaftState): Ready {
   if (state.role === 'leader') {
     if (isRoundDue(state) && beginRound(state)) sendHeartbeats(state);

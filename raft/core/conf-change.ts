@@ -1,19 +1,19 @@
 /**
- * A change of the membership, and what it makes of a configuration (Raft §4.1 single changes, §4.3
- * joint consensus). Pure: every member computes the same from the same log, and a change that is
- * refused here is an entry without effect.
+ * Membership changes and the configurations they produce (Raft §4.1 single changes, §4.3 joint
+ * consensus). Pure: every member computes the same result from the same log, and a change rejected
+ * here is a no-op entry.
  *
  *     simple:  C ──change──> C'                           at most one voter differs
  *     joint:   C ──enter──> (C', C) ──leave──> C'         any number of voters differs
  *
  * While joint, decisions need a majority of both halves (R53), and nothing but leaving is allowed.
- * Whether a change may be proposed *now* is another question, see `membership.ts`.
+ * `membership.ts` decides whether a change may be proposed *now*.
  */
 import { assertNever } from '../../base/assert';
 import { RAFT_LIMITS } from '../limits';
 import type { ConfState, MemberId } from './types';
 
-/** What is to become of one member. */
+/** The operation that a change performs on one member. */
 export type ConfChangeKind =
   /** A voter: new, or promoted from learner. */
   | 'addVoter'
@@ -21,19 +21,19 @@ export type ConfChangeKind =
   | 'addLearner'
   | 'remove';
 
-/** One member's part in a change. */
+/** One operation on one member, within a {@link ConfChange}. */
 export interface MemberChange {
   readonly kind: ConfChangeKind;
   readonly memberId: MemberId;
 }
 
-/** How the change is made. */
+/** Whether a change goes through joint consensus, and how it leaves it. */
 export type ConfChangeTransition =
   /** Simple if at most one voter differs, else joint and left automatically. */
   | 'auto'
   /** Joint, left automatically as soon as it is applied. */
   | 'implicit'
-  /** Joint, left by a change of its own. */
+  /** Joint, left by a separate change. */
   | 'explicit';
 
 /** The content of an entry of kind `confChange`. Without `changes` it leaves joint consensus. */
@@ -51,9 +51,9 @@ export const LEAVE_JOINT: ConfChange = {
   context: new Uint8Array(0),
 };
 
-/** Why a change does not fit the configuration. */
+/** Why a change is invalid for the current configuration. */
 export type ConfStateRefusal =
-  /** Joint consensus is to be left before anything else changes. */
+  /** The configuration is joint; the only valid change is to leave it. */
   | 'joint'
   /** There is no joint configuration to leave. */
   | 'notJoint'
@@ -62,17 +62,17 @@ export type ConfStateRefusal =
   | 'alreadyVoter'
   | 'alreadyLearner'
   | 'notMember'
-  /** Nobody would be left to decide anything. */
+  /** The change would remove the last voter. */
   | 'noVoters'
   | 'tooManyVoters'
   | 'tooManyLearners';
 
-/** What a change makes of a configuration. */
+/** The configuration that results from a change, or the reason for rejecting it. */
 export type NextConfState =
   | { readonly kind: 'changed'; readonly confState: ConfState }
   | { readonly kind: 'refused'; readonly reason: ConfStateRefusal };
 
-/** Whether two majorities decide (Raft §4.3). */
+/** Whether the configuration is joint, so that decisions need two majorities (Raft §4.3). */
 export function isJoint(confState: ConfState): boolean {
   return confState.votersOutgoing.length > 0;
 }
@@ -83,7 +83,7 @@ export function membersOf(confState: ConfState): readonly MemberId[] {
   return [...new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext])];
 }
 
-/** The configuration after `change`; the order of members in it is that of their coming. */
+/** The configuration after `change`. Members stay in the order in which they were added. */
 export function nextConfState(confState: ConfState, change: ConfChange): NextConfState {
   if (change.changes.length === 0) return leaveJoint(confState);
   if (isJoint(confState)) return refuse('joint');
@@ -107,7 +107,7 @@ export function nextConfState(confState: ConfState, change: ConfChange): NextCon
     : enterJoint(confState, next, change.transition !== 'explicit');
 }
 
-/** Changes the sets; returns why it may not. */
+/** Applies one operation to the sets in place, or returns why it is invalid. */
 function applyOne(
   voters: Set<MemberId>,
   learners: Set<MemberId>,
@@ -131,7 +131,7 @@ function applyOne(
   }
 }
 
-/** A voter that is to be a learner still votes in the outgoing half: it waits for the leave. */
+/** A demoted voter still votes in the outgoing half, so it waits in `learnersNext`. */
 function enterJoint(
   confState: ConfState,
   next: Pick<ConfState, 'voters' | 'learners'>,
@@ -159,7 +159,7 @@ function leaveJoint(confState: ConfState): NextConfState {
   });
 }
 
-/** How many are a voter in one of two configurations only. */
+/** The number of members that are voters in exactly one of the two configurations. */
 function differingVoters(before: readonly MemberId[], after: readonly MemberId[]): number {
   const gone = before.filter((id) => !after.includes(id)).length;
   return gone + after.filter((id) => !before.includes(id)).length;

@@ -1,8 +1,8 @@
-/** Settings of the core: each with its unit, its default (spec: raft 6) and its bounds. */
+/** Settings of the core, with their units, defaults and bounds. */
 import { raftError } from '../errors';
 import type { MemberId } from './types';
 
-/** How time passes. A tick is `tickMs` of the driver's monotonic clock (R11). */
+/** Timing settings. A tick is `tickMs` on the driver's monotonic clock (R11). */
 export interface RaftTiming {
   readonly tickMs: number;
   readonly heartbeatTicks: number;
@@ -10,10 +10,10 @@ export interface RaftTiming {
   readonly electionTimeoutTicks: number;
 }
 
-/** What one member's core is given at its start; see {@link RAFT_DEFAULTS}. */
+/** The configuration of one member's core; see {@link RAFT_DEFAULTS}. */
 export interface RaftConfig extends RaftTiming {
   readonly id: MemberId;
-  /** Starts of this member so far, this one included: makes its read keys unique (R82). */
+  /** How often this member has started, including now. Makes read keys unique (R82). */
   readonly incarnation: number;
   /**
    * The heartbeat interval while the log is idle (R15); no effect unless above `heartbeatTicks`.
@@ -21,37 +21,37 @@ export interface RaftConfig extends RaftTiming {
    * 250 ms if its transport reports disconnects.
    */
   readonly quietHeartbeatTicks?: number;
-  /** Ask before campaigning (Raft §9.6). Off only in tests. */
+  /** Enables PreVote (Raft §9.6). Off only in tests. */
   readonly isPreVoteOn: boolean;
-  /** A leader without a quorum steps down; members that hear a leader refuse votes (R6). */
+  /** A leader without a quorum steps down; members with a live leader ignore vote requests (R6). */
   readonly isCheckQuorumOn: boolean;
-  /** Changes after which a quorum is out of reach, or lacks the log, are refused (R57, R58). */
+  /** Rejects changes that would leave the quorum unreachable or far behind the log (R57, R58). */
   readonly isStrictReconfigOn: boolean;
-  /** Share of the leader's log that a learner has when it may be promoted (R58). */
+  /** How much of the leader's log a learner needs before it can be promoted (R58). */
   readonly learnerReadyPercent: number;
   /** Learners that may be in the configuration at once. */
   readonly maxLearners: number;
-  /** A follower passes proposals on to the leader; else it refuses them. */
+  /** Whether a follower forwards proposals to the leader or drops them. */
   readonly isForwardingOn: boolean;
-  /** A member that just started does not wait for a whole timeout before it asks for votes. */
+  /** A member that just started campaigns without waiting for a full election timeout. */
   readonly isFirstCampaignAtOnce: boolean;
-  /** Entry data of one append; at least one entry always. */
+  /** Limit on the entry data of one append. A larger entry is sent alone. */
   readonly maxMessageBytes: number;
-  /** Appends without an answer, per follower. */
+  /** Limit on unacknowledged appends per follower. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
-  /** Beyond it a leader refuses proposals (R30). */
+  /** A leader drops proposals while this much is uncommitted (R30). */
   readonly maxUncommittedBytes: number;
-  /** Bounds what one Ready hands to apply, and what apply may owe before it gets more. */
+  /** Limits the committed entries of one Ready, and the backlog of the apply pipeline. */
   readonly maxCommittedBytesPerReady: number;
   /**
-   * After this long a member that needs a snapshot, and says that it is still behind, is named to
-   * the driver again: the report of how its snapshot ended may be lost (R45).
+   * How long the leader waits before it requests another snapshot for a member that is still
+   * behind, in case the report on the previous transfer was lost (R45).
    */
   readonly snapshotRetryTicks: number;
   /**
-   * 'safe': each read is confirmed by a quorum. 'lease': a leader may answer reads of its own for
-   * as long as no other can be elected, see `lease.ts` (R84). All members must have the same.
+   * 'safe': a quorum confirms each read. 'lease': the leader serves local reads while no other
+   * leader can be elected, see `lease.ts` (R84). All members must use the same mode.
    */
   readonly readMode: ReadMode;
 }
@@ -83,7 +83,7 @@ export const RAFT_DEFAULTS: RaftSettings = {
   maxInflightBytes: 8 * MIB,
   maxUncommittedBytes: 64 * MIB,
   maxCommittedBytesPerReady: 4 * MIB,
-  // Ten election timeouts: a second snapshot for a lost word is the dearest way to repeat it.
+  // Ten election timeouts, because resending a snapshot is expensive.
   snapshotRetryTicks: 500,
   readMode: 'safe',
 };
@@ -105,7 +105,7 @@ export const RAFT_FAST: RaftSettings = {
 /** The profiles by name. */
 export const RAFT_PROFILES = { up: RAFT_UP, default: RAFT_DEFAULTS, fast: RAFT_FAST } as const;
 
-/** Checks a configuration; throws `RAFT_CONFIG_INVALID` naming the first setting that is wrong. */
+/** Throws `RAFT_CONFIG_INVALID` naming the first invalid setting. */
 export function checkConfig(config: RaftConfig): void {
   const counts = {
     tickMs: config.tickMs,
@@ -126,14 +126,14 @@ export function checkConfig(config: RaftConfig): void {
     if (!Number.isSafeInteger(value) || value < 1)
       refuse(`${name} must be a positive integer`, value);
   }
-  // Equal, a single late heartbeat would start an election (Raft §3.9).
+  // If they were equal, a single late heartbeat would start an election (Raft §3.9).
   if (config.electionTimeoutTicks <= config.heartbeatTicks) {
     refuse('electionTimeoutTicks must exceed heartbeatTicks', config.electionTimeoutTicks);
   }
   if (!READ_MODES.includes(config.readMode)) {
     refuse('readMode must be safe or lease', config.readMode);
   }
-  // Without the check nobody refuses a vote, so nothing keeps a lease (Raft §6.4.1).
+  // Leases rely on followers ignoring vote requests, which needs CheckQuorum (Raft §6.4.1).
   if (config.readMode === 'lease' && !config.isCheckQuorumOn) {
     refuse('readMode lease requires isCheckQuorumOn', 'false');
   }
@@ -142,14 +142,14 @@ export function checkConfig(config: RaftConfig): void {
   }
 }
 
-/** The clock of a leader may run slower than that of a follower by so much (R84). */
+/** The fraction by which a leader's clock may run slower than a follower's (R84). */
 const CLOCK_DRIFT_MAX = 0.1;
 
 /**
- * How long a lease lasts, in ticks of the leader since the heartbeat that won it was sent (R84).
- * Followers refuse votes for an election timeout of *their* ticks after they heard it. That may be
- * shorter than it seems: the first tick may come at once, a late one is followed early by the next,
- * and their clock may be faster. Half of it is left for drivers that make up late ticks.
+ * The lease duration, in leader ticks since the confirmed heartbeat was sent (R84). Followers
+ * withhold votes for an election timeout of *their* ticks after receiving it. That can be shorter
+ * in real time: the first tick may fire at once, a late tick shortens the next, and their clocks
+ * may run faster. Half the timeout is a margin for drivers that catch up on late ticks.
  */
 export function leaseTicks(timing: Pick<RaftTiming, 'electionTimeoutTicks'>): number {
   const { electionTimeoutTicks } = timing;

@@ -1,6 +1,6 @@
 /**
- * Elections (Raft §3.4, §3.6.1) with PreVote (§9.6) and the refusal of votes while a leader is
- * heard (§4.2.3). The term gate has been passed, see `step.ts`.
+ * Elections (Raft §3.4, §3.6.1) with PreVote (§9.6) and protection from disruptive servers
+ * (§4.2.3). Messages reach these handlers after the term check in `step.ts`.
  */
 import { assert, assertNever } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -17,14 +17,14 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import { send, type RaftState } from './state';
 import type { Index, MemberId, Term } from './types';
 
-/** Entries looked at in one piece when searching for unapplied changes. */
+/** Batch size for scanning the log for unapplied membership changes. */
 const SCAN_BYTES = 1024 * 1024;
 
-/** Begins an election if this member may stand (R10). */
+/** Starts an election if this member is eligible (R10). */
 export function campaign(state: RaftState): void {
   if (state.role === 'leader') return;
   if (!mayCampaign(state)) {
-    // Its vote may be needed all the same: it must not refuse it for a leader that fell silent.
+    // Forget the silent leader, so that this member can still vote for another candidate.
     if (state.leaderId !== undefined) becomeFollower(state, state.term, undefined);
     return;
   }
@@ -34,8 +34,8 @@ export function campaign(state: RaftState): void {
 
 /**
  * The connection from `id` is lost. If that is the leader, it has probably crashed: campaigns
- * without waiting for the timeout (R14). If it has not, the others still hear it and ignore the
- * pre-vote (R6). A promise not to vote binds this member's own vote too (R84).
+ * without waiting for the timeout (R14). If it has not, the others still receive its heartbeats and
+ * ignore the pre-vote (R6). A promise not to vote binds this member's own vote too (R84).
  */
 export function handleDisconnect(state: RaftState, id: MemberId): void {
   if (state.role !== 'follower' || state.leaderId !== id) return;
@@ -64,8 +64,8 @@ function outranks({ log, config }: RaftState, { from, lastIndex, lastTerm }: Pre
 }
 
 /**
- * Begins an election on the wish of the leader (Raft §3.10): nobody has to be asked first whether
- * one is due. The caller has checked {@link mayCampaign}.
+ * Starts an election at the leader's request, skipping PreVote (Raft §3.10). The caller has checked
+ * {@link mayCampaign}.
  */
 export function campaignForTransfer(state: RaftState): void {
   assert(state.role === 'follower', 'the leader asks a follower', { role: state.role });
@@ -73,34 +73,34 @@ export function campaignForTransfer(state: RaftState): void {
 }
 
 /**
- * Whether this candidate's own vote is not durable yet (R2). On a disk that takes longer for it
- * than an election timeout, beginning anew would only put one more write before the one that the
- * campaign waits for, for ever.
+ * Whether this candidate's own vote is not durable yet (R2). If a sync takes longer than an
+ * election timeout, restarting the campaign would only queue another write, and no campaign would
+ * ever finish.
  */
 export function waitsForOwnVote(state: RaftState): boolean {
   return state.role === 'candidate' && !state.tracker.hasVoteOf(state.config.id);
 }
 
-/** Whether this member may stand at all (R10). */
+/** Whether this member is eligible to campaign (R10). */
 export function mayCampaign(state: RaftState): boolean {
   if (!state.tracker.isVoter(state.config.id)) {
     mark('nonmember does not campaign');
     return false;
   }
   if (state.log.pendingSnapshot !== undefined) {
-    // Its log and configuration are not there yet, as far as a crash is concerned.
+    // Its log and configuration are not durable until the snapshot is installed.
     mark('campaign waits for a snapshot');
     return false;
   }
   if (hasUnappliedConfChange(state)) {
-    // It would ask the members of a configuration that is over.
+    // It would request votes from an outdated configuration.
     mark('campaign waits for apply of a configuration change');
     return false;
   }
   return true;
 }
 
-/** Whether a lease of the present leader forbids to vote: heard within the minimum timeout (R6). */
+/** Whether the leader made contact within the minimum election timeout, which bars voting (R6). */
 export function hearsLeader(state: RaftState): boolean {
   return (
     state.config.isCheckQuorumOn &&
@@ -109,7 +109,7 @@ export function hearsLeader(state: RaftState): boolean {
   );
 }
 
-/** Answers whether it would vote; changes nothing durable (R4). Learners answer too (R9). */
+/** Replies whether it would vote, without changing durable state (R4). Learners reply too (R9). */
 export function handlePreVote(state: RaftState, message: PreVote): void {
   learnCommit(state, message);
   if (state.isAfterDisconnect && message.term === state.term + 1) {
@@ -133,7 +133,9 @@ export function handlePreVote(state: RaftState, message: PreVote): void {
   });
 }
 
-/** Answers a pre-vote for a term that is over: if it were dropped, two could ask for ever (R4). */
+/**
+ * Rejects a pre-vote for a past term. Dropping it could leave two members retrying forever (R4).
+ */
 export function refusePreVote(state: RaftState, { from: to }: PreVote): void {
   const { config, term } = state;
   const isGranted = false;
@@ -141,7 +143,7 @@ export function refusePreVote(state: RaftState, { from: to }: PreVote): void {
   send(state, { kind: 'preVoteResponse', from: config.id, to, term, isGranted, ...commit });
 }
 
-/** Votes at most once a term, and only for a log that has all this one has (R3). */
+/** Votes at most once per term, and only for a log at least as up to date as its own (R3). */
 export function handleRequestVote(state: RaftState, message: RequestVote): void {
   assert(message.term === state.term, 'a vote is asked in the own term', { term: message.term });
   learnCommit(state, message);
@@ -149,11 +151,11 @@ export function handleRequestVote(state: RaftState, message: RequestVote): void 
     mayVoteFor(state, message.from) &&
     state.log.isUpToDate({ index: message.lastIndex, term: message.lastTerm });
   if (isGranted) {
-    // What it was asking itself is settled: somebody else was first.
+    // Another member became a candidate first, so abandon the pre-vote.
     if (state.role === 'preCandidate') becomeFollower(state, state.term, undefined);
     assert(state.role === 'follower', 'followers vote for others', { role: state.role });
     state.vote = message.from;
-    // A voter lets the one it voted for begin.
+    // Give the candidate a full timeout to win.
     state.electionElapsed = 0;
   }
   send(state, {
@@ -166,11 +168,11 @@ export function handleRequestVote(state: RaftState, message: RequestVote): void 
   });
 }
 
-/** Counts an answer to the pre-vote; a majority opens the election proper. */
+/** Counts a pre-vote response; a majority starts the real election. */
 export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse): void {
   learnCommit(state, message);
   if (state.role !== 'preCandidate') return;
-  // A grant carries the term asked for: one of an earlier campaign counts no more.
+  // A grant carries the requested term. Ignore grants from earlier campaigns.
   if (message.isGranted && message.term !== state.term + 1) return;
   countPreVote(state, message.from, message.isGranted);
 }
@@ -180,7 +182,7 @@ export function handleRequestVoteResponse(state: RaftState, message: RequestVote
   learnCommit(state, message);
   if (state.role !== 'candidate') return;
   assert(message.term === state.term, 'a vote is of the own term', { term: message.term });
-  // Only now could anybody else hear of the campaign (R1): their answers have a whole timeout.
+  // The vote requests leave only now (R1), so give their responses a full timeout.
   if (message.from === state.config.id) state.electionElapsed = 0;
   const result = state.tracker.recordVote(message.from, message.isGranted);
   switch (result) {
@@ -199,7 +201,7 @@ export function handleRequestVoteResponse(state: RaftState, message: RequestVote
 
 function askPreVotes(state: RaftState): void {
   becomePreCandidate(state);
-  // Its own answer changes nothing durable, so it counts at once.
+  // Its own pre-vote needs no disk write, so it counts at once.
   countPreVote(state, state.config.id, true);
   if (state.role !== 'preCandidate') return;
   for (const to of otherVoters(state)) sendPreVote(state, to);
@@ -218,7 +220,7 @@ function askVotes(state: RaftState, { isTransfer }: { readonly isTransfer: boole
   const { term } = state;
   const from = state.config.id;
   const commit = knownCommit(state);
-  // To itself, after the write: the own vote counts when it is durable (R2).
+  // Sent to itself after the write, so that its own vote counts only once durable (R2).
   send(state, { kind: 'requestVoteResponse', from, to: from, term, isGranted: true, ...commit });
   for (const to of otherVoters(state)) {
     const last = { lastIndex, lastTerm };
@@ -242,7 +244,7 @@ function countPreVote(state: RaftState, id: MemberId, isGranted: boolean): void 
   }
 }
 
-/** Whether the vote of this term is free for, or given to, `candidateId`. */
+/** Whether this term's vote is still available or already went to `candidateId`. */
 function mayVoteFor(state: RaftState, candidateId: MemberId): boolean {
   if (state.vote !== undefined) return state.vote === candidateId;
   return state.leaderId === undefined;
@@ -261,12 +263,12 @@ function knownCommit({ log }: RaftState): KnownCommit {
 }
 
 /**
- * Takes over what another member knows to be committed, if this log has it: then both agree up to
- * there (Raft §3.5). A campaign ends by it if a change of the membership is among it (R10).
+ * Adopts the sender's commit index if this log has that entry, in which case the logs match up to
+ * it (Raft §3.5). Ends a campaign if this commits a membership change (R10).
  */
 function learnCommit(state: RaftState, { commitIndex, commitTerm }: KnownCommit): void {
   const { log } = state;
-  // A leader commits by counting; what it knows is the newest anyway, as soon as it may act on it.
+  // A leader advances its commit index only by counting replicas.
   if (state.role === 'leader' || commitIndex <= log.commitIndex) return;
   if (!log.holds({ index: commitIndex, term: commitTerm })) return;
   mark('commit learnt in an election');
@@ -278,8 +280,8 @@ function learnCommit(state: RaftState, { commitIndex, commitTerm }: KnownCommit)
 }
 
 /**
- * Whether there are committed changes that are not applied: they take effect when applied (R52).
- * What was searched is not searched again, since nothing committed ever changes (R24).
+ * Whether a membership change is committed but not applied, and so not in effect (R52). Entries are
+ * scanned only once, since committed entries never change (R24).
  */
 function hasUnappliedConfChange(state: RaftState): boolean {
   const { log } = state;

@@ -1,9 +1,8 @@
 /**
- * The leader's regular signs of life: they keep the others from campaigning, tell a safe
- * commitIndex and carry the newest read batch (Raft §3.4, §6.4). Their answers feed the quorum
- * check: a leader that a quorum does not answer for an election timeout steps down (§6.2). That
- * check, with the refusal of votes while a leader is heard, is also what a lease for reads needs
- * (§6.4.1, lease.ts).
+ * Heartbeats keep followers from campaigning, and carry a safe commitIndex and the latest read
+ * batch (Raft §3.4, §6.4). Their responses feed CheckQuorum: a leader steps down if a quorum has
+ * not responded for an election timeout (§6.2). Lease reads depend on that check, and on followers
+ * ignoring vote requests while they have a live leader (§6.4.1, lease.ts).
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -31,7 +30,7 @@ export function sendHeartbeats(
       from: state.config.id,
       to,
       term: state.term,
-      // Never beyond what the member surely shares with this log (R23).
+      // Never beyond the index up to which the member's log is known to match (R23).
       commitIndex: Math.min(progress.match, state.log.commitIndex) as Index,
       readBatch: state.leaderReads.lastBatch,
       ...(state.pacing.phase !== 'active' && { isQuiet: true }),
@@ -39,7 +38,7 @@ export function sendHeartbeats(
   }
 }
 
-/** Follows; the sender leads in this member's term, see `step.ts`. */
+/** Handles a heartbeat from the current term's leader; `step.ts` has checked the term. */
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   if (message.commitIndex <= state.log.lastIndex) state.log.commitTo(message.commitIndex);
   else noteBeyondLog(state, message);
@@ -56,9 +55,9 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
 }
 
 /**
- * The leader thinks that this member acknowledged more than it has. If it entered this term in this
- * life, it surely has not, and the leader counts nonsense (R93). But what it acknowledged in an
- * earlier life may be lost, and then it must not go on to vote as if it never had it (R65).
+ * The leader believes that this member acknowledged more than its log holds. If the member entered
+ * this term after it started, the leader is wrong and the index is ignored (R93). Otherwise it may
+ * have lost entries acknowledged before a restart, and must stop rather than vote (R65).
  */
 function noteBeyondLog(state: RaftState, { commitIndex }: Heartbeat): void {
   const { term, startTerm, log } = state;
@@ -70,7 +69,7 @@ function noteBeyondLog(state: RaftState, { commitIndex }: Heartbeat): void {
   mark('heartbeat beyond the log ignored');
 }
 
-/** A member lives: confirms reads, and gets a probe if appends or their answers may be lost. */
+/** Marks the member active, confirms reads, and probes it if appends or responses may be lost. */
 export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResponse): void {
   const progress = state.tracker.progressOf(message.from);
   if (state.role !== 'leader' || progress === undefined) return;
@@ -85,10 +84,10 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
   }
 }
 
-/** Steps down if no quorum, of both halves while joint (R53), answered since the last check. */
+/** Steps down unless a quorum (of both halves if joint, R53) responded since the last check. */
 export function checkQuorum(state: RaftState): void {
   assert(state.role === 'leader', 'a leader checks its quorum', { role: state.role });
-  // Who is active is counted in any case: R57 asks for it.
+  // Track activity even with CheckQuorum off: membership changes depend on it (R57).
   const isActive = state.tracker.takeQuorumActive(state.config.id);
   if (isActive || !state.config.isCheckQuorumOn) return;
   mark('leader without a quorum steps down');

@@ -1,11 +1,11 @@
 /**
- * A window over things under way, in order of their index, limited by count and by bytes: appends
- * to one follower without an answer (R29), and the leader's proposals without a commit (R30).
+ * A window of in-flight items in index order, limited by count and by bytes. Tracks unacknowledged
+ * appends to one follower (R29) and the leader's uncommitted proposals (R30).
  */
 import { assert } from '../../base/assert';
 import type { Index } from './types';
 
-/** How much may be under way. */
+/** The capacity of an {@link Inflights} window. */
 export interface InflightLimits {
   readonly countMax: number;
   readonly bytesMax: number;
@@ -14,7 +14,7 @@ export interface InflightLimits {
 /** A sliding window by count and bytes. */
 export class Inflights {
   readonly #limits: InflightLimits;
-  /** Two columns of one queue that begins at #head: last index of each thing, and its bytes. */
+  /** Parallel arrays that form a queue starting at #head: each item's last index and size. */
   #indexes: Index[] = [];
   #sizes: number[] = [];
   #head = 0;
@@ -25,22 +25,22 @@ export class Inflights {
     this.#limits = limits;
   }
 
-  /** How many things are under way. */
+  /** The number of items in flight. */
   get count(): number {
     return this.#indexes.length - this.#head;
   }
 
-  /** Bytes under way. */
+  /** The total size of the items in flight. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Whether nothing more fits. A thing larger than the whole window passes when it is empty. */
+  /** Whether a limit is reached. An empty window admits an item of any size. */
   get isFull(): boolean {
     return this.count >= this.#limits.countMax || this.#bytes >= this.#limits.bytesMax;
   }
 
-  /** Adds a thing that ends with `index`; the window must not be full. */
+  /** Adds an item whose last entry is `index`. The window must not be full. */
   add(index: Index, bytes: number): void {
     assert(!this.isFull, 'nothing is added to a full window', { count: this.count });
     assert((this.#indexes.at(-1) ?? -1) < index || this.count === 0, 'the window is in order', {
@@ -51,7 +51,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Frees what ends at or below `index`. */
+  /** Frees the items that end at or below `index`. */
   freeTo(index: Index): void {
     while (this.count > 0 && (this.#indexes[this.#head] as Index) <= index) {
       this.#bytes -= this.#sizes[this.#head] as number;
@@ -68,7 +68,6 @@ export class Inflights {
     }
   }
 
-  /** Frees everything. */
   clear(): void {
     this.#indexes = [];
     this.#sizes = [];

@@ -1,13 +1,12 @@
 /**
- * What is true of every state, and of every step from one state to the next: the one list. The
- * cheap checks run after every call of `raw-node.ts`; `verifyState` reads the whole log and is for
- * tests and the simulator.
+ * All invariants of the core's states and transitions. The cheap checks run after every call in
+ * `raw-node.ts`; `verifyState` reads the whole log and is for tests and the simulator.
  */
 import { assert, InvariantError } from '../../base/assert';
 import type { RaftState } from './state';
 import type { Index, MemberId, Role, Term } from './types';
 
-/** What is remembered of a state to compare the next one with. */
+/** The fields of a state that are compared with the next state. */
 export interface StateMemory {
   readonly term: Term;
   readonly vote: MemberId | undefined;
@@ -18,14 +17,14 @@ export interface StateMemory {
   readonly lastIndex: Index;
 }
 
-/** Takes what {@link checkDelta} compares. */
+/** Copies the fields that {@link checkDelta} compares. */
 export function remember(state: RaftState): StateMemory {
   const { term, vote, role, leaderId, log } = state;
   const { commitIndex, appliedIndex, lastIndex } = log;
   return { term, vote, role, leaderId, commitIndex, appliedIndex, lastIndex };
 }
 
-/** Checks one state; constant work but for a leader's members. Builds no values unless it fails. */
+/** Checks one state, in constant time plus a leader's members. Builds details only on failure. */
 export function checkState(state: RaftState): void {
   const { log, role, term, leaderId } = state;
   const { id } = state.config;
@@ -72,7 +71,7 @@ export function checkState(state: RaftState): void {
   );
 }
 
-/** Checks the way from one state of a running member to the next. */
+/** Checks the transition between two consecutive states of a running member. */
 export function checkDelta(before: StateMemory, after: StateMemory): void {
   const follows = (isTrue: boolean, what: string): void => {
     if (!isTrue) throw new InvariantError(what, { ...after, before: JSON.stringify(before) });
@@ -99,7 +98,9 @@ export function checkDelta(before: StateMemory, after: StateMemory): void {
   );
 }
 
-/** Checks the whole log: contiguous, terms not falling (Raft figure 3.2). Linear in its length. */
+/**
+ * Checks the whole log: contiguous, terms never decreasing (Raft figure 3.2). Linear in its length.
+ */
 export function verifyState(state: RaftState): void {
   checkState(state);
   const { log } = state;

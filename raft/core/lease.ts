@@ -1,17 +1,17 @@
 /**
- * Reads without asking anybody, for as long as nobody else can have been elected (Raft §6.4.1).
+ * Lease reads: the leader skips the quorum round while no other can be elected (Raft §6.4.1).
  *
- *     heartbeat sent at tick s ── a quorum answers ──> no other leader before s + leaseTicks
+ *     heartbeat sent at tick s ── a quorum responds ──> no other leader before s + leaseTicks
  *
- * A member that heard a leader refuses votes for an election timeout, whatever term it is in by
- * then, and after a restart as if it had heard one just now: it may have promised in its earlier
- * life. The one way around that promise is the leader's own wish (R12), so a leader that has told
- * somebody to campaign has no lease for the rest of its term, not even if the transfer fails: the
- * votes it asked for may be on their way for long.
+ * After a message from a leader, a member withholds its vote for an election timeout, in any term.
+ * It does the same after a restart, since it may have made that promise just before. Only a
+ * leadership transfer overrides the promise (R12). So a leader that has sent `timeoutNow` has no
+ * lease for the rest of its term, even if the transfer fails: the vote requests may be delayed.
  *
- * The core has no clock. Ticks come late when the process was stopped, just when it matters, so a
- * lease is named by the tick it began with, and who serves reads compares the *time* of that tick
- * with the time now: once after it received the read, and again after the answer is produced (R84).
+ * The core has no clock, and ticks arrive late when the process was paused, which is when it
+ * matters. So a lease is identified by its starting tick, and the caller compares the *time* of
+ * that tick with the current time: after receiving the read, and again after producing the result
+ * (R84).
  */
 import { assert } from '../../base/assert';
 import { leaseTicks } from './config';
@@ -20,19 +20,19 @@ import { hasCommittedInTerm } from './read-index';
 import type { RaftState } from './state';
 import type { Index } from './types';
 
-/** What a leader may answer without a round, if the time allows. */
+/** Lets the leader serve reads without a ReadIndex round, subject to the caller's clock check. */
 export interface Lease {
-  /** A read sees everything acknowledged before it, once this is applied. */
+  /** Once this index is applied, a read sees every write acknowledged before it. */
   readonly index: Index;
   /** The count of ticks at which the lease began, see `RawNode.tickCount`. */
   readonly sinceTick: number;
 }
 
-/** The lease of this leader, as far as ticks tell; undefined without one. */
+/** The leader's lease, judged by ticks alone; undefined if it has none. */
 export function leaseOf(state: RaftState): Lease | undefined {
   const { config, role, lease } = state;
   if (config.readMode !== 'lease' || role !== 'leader') return undefined;
-  // R80: commitIndex may be behind what an earlier leader acknowledged.
+  // Before the first commit of the term, commitIndex may lag an earlier leader's (R80).
   if (lease.isGivenUp || lease.sinceTick === undefined || !hasCommittedInTerm(state)) {
     return undefined;
   }
@@ -40,7 +40,7 @@ export function leaseOf(state: RaftState): Lease | undefined {
   return { index: state.log.commitIndex, sinceTick: lease.sinceTick };
 }
 
-/** Numbers the heartbeats that are about to leave, so that their answers tell when they left. */
+/** Numbers the outgoing heartbeats, so that a response identifies the tick they were sent at. */
 export function beginLeaseRound(state: RaftState): void {
   if (state.config.readMode !== 'lease') return;
   assert(state.role === 'leader', 'a leader asks for a lease', { role: state.role });
@@ -48,14 +48,14 @@ export function beginLeaseRound(state: RaftState): void {
   leaderReads.lastBatch += 1;
   leaderReads.acknowledged.set(state.config.id, leaderReads.lastBatch);
   lease.rounds.push({ number: leaderReads.lastBatch, sentTick: tickCount });
-  // Without answers the old ones are of no use any more.
+  // Drop unconfirmed rounds whose lease would have expired by now.
   while (tickCount - (lease.rounds[0]?.sentTick ?? tickCount) >= leaseTicks(state.config)) {
     lease.rounds.shift();
   }
   noteLeaseConfirmed(state);
 }
 
-/** An answer came: a quorum may have confirmed a round, and with it its lease. */
+/** Renews the lease from the latest heartbeat round that a quorum has acknowledged. */
 export function noteLeaseConfirmed(state: RaftState): void {
   const { leaderReads, lease, tracker } = state;
   if (lease.rounds.length === 0) return;
@@ -68,12 +68,12 @@ export function noteLeaseConfirmed(state: RaftState): void {
   }
 }
 
-/** Somebody is about to be told to campaign: no lease any more in this term (R12). */
+/** Gives up the lease for the rest of the term, before `timeoutNow` is sent (R12). */
 export function giveUpLease(state: RaftState): void {
   state.lease.isGivenUp = true;
 }
 
-/** A leader was heard: no vote for another one before an election timeout has passed. */
+/** In lease mode, withholds votes for an election timeout after a message from the leader. */
 export function promiseNoVote(state: RaftState): void {
   if (state.config.readMode === 'lease') {
     state.noVoteTicks = state.config.electionTimeoutTicks;

@@ -1,16 +1,15 @@
 /**
- * When a change of the membership may be proposed. It takes effect when it is *applied* (R52), on
- * each member at its own time. What keeps two quorums from missing each other is that the log
- * never holds two changes of which the first is not known to be committed:
+ * Decides when a membership change may be proposed. A change takes effect when it is *applied*
+ * (R52), at a different time on each member. Quorums still overlap, because the log never holds a
+ * second change until the first is known to be committed:
  *
- *   - a leader proposes a change only when the one before is applied here (R51), and nothing that
- *     it inherited is unapplied (R50): so the append that brings a change to a member also tells it
- *     that the change before is committed;
- *   - and a member does not campaign while it knows a committed change that it has not applied
- *     (R10). So whoever campaigns is at most one step behind the newest configuration in use.
+ *   - A leader proposes a change only after applying the previous one (R51) and all inherited
+ *     entries (R50). So the append that carries a change also commits the previous one.
+ *   - A member does not campaign while it knows of a committed, unapplied change (R10). So a
+ *     candidate is at most one step behind the newest configuration in use.
  *
- * The other guards are about staying alive: R57, R58. All are the leader's; a forwarded change that
- * does not pass becomes an empty entry, since nobody could answer it.
+ * The other guards protect availability (R57, R58). The leader runs all of them. A forwarded change
+ * that fails one becomes an empty entry, since forwarded proposals get no response.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -29,15 +28,15 @@ import { appendProposals } from './replication';
 import type { RaftState } from './state';
 import type { ConfState, MemberId } from './types';
 
-/** Why a change was not proposed. The first two pass by themselves; the others say what to do. */
+/** Why a change was not proposed. The first two reasons are transient. */
 export type ConfChangeRefusal =
-  /** This leader has not applied all it inherited and committed an entry of its own (R50). */
+  /** The leader has yet to apply its inherited entries or to commit one of its own (R50). */
   | 'inheritedEntries'
-  /** A change before it is not applied (R51). */
+  /** The previous change is not applied yet (R51). */
   | 'unappliedChange'
-  /** A member that was removed does not come back under its id (R56). */
+  /** The id of a removed member cannot be reused (R56). */
   | 'memberIdUsed'
-  /** With the voters heard of lately it could not be decided, or nothing after it (R57). */
+  /** The recently active voters are no quorum of the old or of the new configuration (R57). */
   | 'quorumUnreachable'
   /** A new voter lacks too much of the log (R58): add it as a learner first, then wait. */
   | 'notCaughtUp'
@@ -55,7 +54,7 @@ export function confChangeRefusal(
   const next = nextConfState(confState, change);
   if (next.kind === 'refused') return next.reason;
   if (learnersOf(next.confState) > state.config.maxLearners) {
-    // A setting that was lowered must not stand in the way of anything else.
+    // A lowered `maxLearners` must not block changes that add no learner.
     if (learnersOf(next.confState) > learnersOf(confState)) return 'tooManyLearners';
   }
   for (const { kind, memberId } of change.changes) {
@@ -68,7 +67,7 @@ export function confChangeRefusal(
   return reason;
 }
 
-/** R57, R58: whether the cluster would go on with the change. */
+/** Checks that the cluster would stay available after the change (R57, R58). */
 function strictRefusal(
   state: RaftState,
   change: ConfChange,
@@ -88,7 +87,7 @@ function markPromotion(state: RaftState, change: ConfChange): void {
   if (state.tracker.confState.voters.some(isSilent)) mark('promote while partitioned');
 }
 
-/** Forwarded proposals as they may be appended: a change that does not pass becomes empty (R51). */
+/** Replaces each forwarded membership change that is not allowed with an empty entry (R51). */
 export function admitForwarded(
   state: RaftState,
   proposals: readonly Proposal[],
@@ -106,25 +105,26 @@ export function admitForwarded(
 }
 
 /**
- * Leaves a joint configuration that is to be left automatically, whoever entered it (R52, etcd
- * issue 12136). It is always admitted (R30): it may be what lets the cluster commit again.
+ * Proposes leaving a joint configuration with `autoLeave`, even if an earlier leader entered it
+ * (R52, etcd issue 12136). Exempt from the uncommitted limit (R30), since the cluster may need this
+ * entry to commit again.
  */
 export function maybeLeaveJoint(state: RaftState): void {
   const { confState } = state.tracker;
   if (state.role !== 'leader' || !confState.autoLeave || !isJoint(confState)) return;
-  // The target of a transfer would have to wait for this entry, and can write it itself.
+  // The entry would delay the transfer, and the next leader can append it.
   if (state.transfer !== undefined) return;
   if (!hasAppliedInherited(state) || hasUnappliedChange(state)) return;
   if (state.confChangeIndex === 0) mark('automatic leave after leader change');
   appendProposals(state, [{ kind: 'confChange', data: encodeConfChange(LEAVE_JOINT) }]);
 }
 
-/** R50: Ongaro's finding of 2015 on single changes, in the form that effect at apply needs. */
+/** Guards against the single-server change bug (Ongaro, 2015), adapted to apply time (R50). */
 function hasAppliedInherited(state: RaftState): boolean {
   return state.log.appliedIndex >= state.termStartIndex - 1 && hasCommittedInTerm(state);
 }
 
-/** R51, judged by what is applied here. */
+/** Whether the leader has yet to apply the last change that it appended (R51). */
 function hasUnappliedChange(state: RaftState): boolean {
   return state.confChangeIndex > state.log.appliedIndex;
 }
@@ -145,13 +145,13 @@ function learnersOf({ learners, learnersNext }: ConfState): number {
   return learners.length + learnersNext.length;
 }
 
-/** R58: the quorum must not come to depend on a member that first has to fetch the log. */
+/** Whether `id` has enough of the log to vote without stalling the quorum (R58). */
 function isCaughtUp(state: RaftState, id: MemberId): boolean {
   const match = state.tracker.progressOf(id)?.match ?? 0;
   return match * 100 >= state.log.lastIndex * state.config.learnerReadyPercent;
 }
 
-/** Whether the voters heard of within the last two quorum checks are a quorum (R57). */
+/** Whether the voters active within the last two quorum checks form a quorum (R57). */
 function isReachable(state: RaftState, confState: ConfState): boolean {
   const voters: VoterSets = { incoming: confState.voters, outgoing: confState.votersOutgoing };
   return isQuorum(voters, (id) => isHeard(state, id));

@@ -1,13 +1,13 @@
 /**
  * The stable log as an array: for tests, the simulator, and the tail that the log on disk keeps in
- * memory. Everything given to it counts as durable at once; losing what is not is its owner's part.
+ * memory. Every write counts as durable at once; the owner must discard writes that are not.
  */
 import { assert } from '../../base/assert';
 import type { LogReader } from './log-reader';
 import { simpleConfState } from './types';
 import type { ConfState, Entry, HardState, Index, SnapshotMeta, Term } from './types';
 
-/** A {@link LogReader} over an array that also takes writes. */
+/** An array-backed {@link LogReader} that also accepts writes. */
 export class MemoryLog implements LogReader {
   #hardState: HardState | undefined;
   #confState: ConfState;
@@ -49,12 +49,12 @@ export class MemoryLog implements LogReader {
     return cutToBytes(this.#entries.slice(start, to - this.#base.index - 1), bytesMax);
   }
 
-  /** Stores what must not be forgotten. */
+  /** Sets the hard state that `initialState` returns. */
   setHardState(hardState: HardState): void {
     this.#hardState = hardState;
   }
 
-  /** Sets the membership that a restart finds. */
+  /** Sets the configuration that `initialState` returns. */
   setConfState(confState: ConfState): void {
     this.#confState = confState;
   }
@@ -78,8 +78,8 @@ export class MemoryLog implements LogReader {
   }
 
   /**
-   * Begins after a snapshot: what follows an entry with its index and term stays, else nothing does
-   * (R41).
+   * Restarts the log after a snapshot. Later entries are kept only if the log has an entry with the
+   * snapshot's index and term (R41).
    */
   installSnapshot(meta: SnapshotMeta): void {
     const { index, term, confState } = meta;
@@ -89,7 +89,7 @@ export class MemoryLog implements LogReader {
     this.#confState = confState;
   }
 
-  /** Drops entries up to and with `index`. */
+  /** Drops entries up to and including `index`. */
   release(index: Index): void {
     if (index <= this.#base.index) return;
     const term = this.termAt(index);
@@ -109,7 +109,7 @@ export function cutToBytes(entries: readonly Entry[], bytesMax: number): readonl
   return entries;
 }
 
-/** The data bytes of entries. */
+/** The total size of the entries' data, in bytes. */
 export function bytesOf(entries: readonly { readonly data: Uint8Array }[]): number {
   let bytes = 0;
   for (const entry of entries) bytes += entry.data.length;

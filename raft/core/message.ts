@@ -1,10 +1,9 @@
 /**
- * Messages between members: one union by `kind` (spec: raft 2). All kinds but one travel between
- * peers; what the driver tells the core (ticks, acknowledgements of storage, reports of the
- * transport) are calls of `raw-node.ts`, not messages.
+ * Messages between members, as a union discriminated by `kind`. Input from the driver (ticks,
+ * storage acknowledgements, transport reports) arrives as calls on `raw-node.ts` instead.
  *
- * The core never sends `installSnapshot`: it is what the trailer of a snapshot's own stream becomes
- * at the receiver (T11), and passes the same gates as an append then.
+ * The core never sends `installSnapshot`. The receiver builds it from the trailer of a snapshot
+ * stream (T11), and it then passes the same checks as an append.
  */
 import type { Entry, EntryKind, Index, MemberId, SnapshotMeta, Term } from './types';
 
@@ -18,12 +17,12 @@ interface MessageHeader {
   readonly term: Term;
 }
 
-/** Names a linearizable read of one member (R82): no key is ever used twice. */
+/** Identifies one member's linearizable read. Keys are never reused (R82). */
 export interface ReadKey {
   readonly memberId: MemberId;
-  /** How often the asking member has started: rises by 1 with each start. */
+  /** How often the requesting member has started. */
   readonly incarnation: number;
-  /** Rises by 1 with each read of one incarnation. */
+  /** Increases by 1 with each read of one incarnation. */
   readonly counter: number;
 }
 
@@ -34,9 +33,9 @@ export interface Proposal {
 }
 
 /**
- * What the sender of an election message knows to be committed. Who holds that entry knows it too
- * from then on: a member may have become a voter by a change that it has, but does not know to be
- * committed, and without its campaign nobody might be electable (R52, etcd issue 12359).
+ * The sender's commit position, carried by election messages. A receiver that has the entry commits
+ * it too. Otherwise a member promoted by a change that it does not know to be committed would never
+ * campaign, and it may be the only electable one (R52, etcd issue 12359).
  */
 export interface KnownCommit {
   readonly commitIndex: Index;
@@ -50,7 +49,7 @@ export interface PreVote extends MessageHeader, KnownCommit {
   readonly lastTerm: Term;
 }
 
-/** A grant carries the term asked for, a refusal the refuser's own (R4). */
+/** A grant carries the requested term, a rejection the responder's own (R4). */
 export interface PreVoteResponse extends MessageHeader, KnownCommit {
   readonly kind: 'preVoteResponse';
   readonly isGranted: boolean;
@@ -61,11 +60,11 @@ export interface RequestVote extends MessageHeader, KnownCommit {
   readonly kind: 'requestVote';
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** The leader itself asked for this election, so a heard leader is no reason to refuse (R6). */
+  /** The leader requested this election, so voters must not ignore it for a live leader (R6). */
   readonly isTransfer: boolean;
 }
 
-/** Leaves only after term and vote are durable (R1). */
+/** Sent only after term and vote are durable (R1). */
 export interface RequestVoteResponse extends MessageHeader, KnownCommit {
   readonly kind: 'requestVoteResponse';
   readonly isGranted: boolean;
@@ -80,7 +79,7 @@ export interface AppendEntries extends MessageHeader {
   readonly commitIndex: Index;
 }
 
-/** What became of an append. */
+/** A follower's result for an append. */
 export type AppendResult =
   /** The sender's log agrees with the leader's up to `matchIndex`, durably. */
   | { readonly kind: 'accepted'; readonly matchIndex: Index }
@@ -97,7 +96,7 @@ export type AppendResult =
   /** The message was of an earlier term; only the header's term counts (R7). */
   | { readonly kind: 'stale' };
 
-/** Leaves only after the entries it accepts are durable. */
+/** Sent only after the accepted entries are durable. */
 export interface AppendEntriesResponse extends MessageHeader {
   readonly kind: 'appendEntriesResponse';
   readonly result: AppendResult;
@@ -108,15 +107,15 @@ export interface AppendEntriesResponse extends MessageHeader {
 /** Keeps followers from campaigning, and carries the newest read batch (R81). */
 export interface Heartbeat extends MessageHeader {
   readonly kind: 'heartbeat';
-  /** min(match of the receiver, commitIndex): never beyond what the receiver surely has (R23). */
+  /** min(receiver's match, commitIndex): never beyond what the receiver is known to have (R23). */
   readonly commitIndex: Index;
-  /** The newest batch of reads that asks for confirmation; 0 if there was none in this term. */
+  /** The latest read batch to confirm; 0 if there was none in this term. */
   readonly readBatch: number;
   /** The log is idle, and the leader wants to send fewer heartbeats (R15). */
   readonly isQuiet?: boolean;
 }
 
-/** Repeats the number of the heartbeat, and so confirms all batches up to it (R81). */
+/** Echoes the heartbeat's `readBatch`, which confirms all batches up to it (R81). */
 export interface HeartbeatResponse extends MessageHeader {
   readonly kind: 'heartbeatResponse';
   readonly readBatch: number;
@@ -124,15 +123,15 @@ export interface HeartbeatResponse extends MessageHeader {
   readonly isQuiet?: boolean;
 }
 
-/** A snapshot of the leader has arrived on its own connection, whole (Raft §5; T11). */
+/** A complete snapshot from the leader has arrived on a separate connection (Raft §5; T11). */
 export interface InstallSnapshot extends MessageHeader {
   readonly kind: 'installSnapshot';
   readonly meta: SnapshotMeta;
 }
 
 /**
- * Up to `index` the sender has what is committed, durably: by this snapshot or without it. If
- * `isInstalled` is not set it could not take the snapshot, and may need another.
+ * The sender durably has the committed log up to `index`, with or without this snapshot. If
+ * `isInstalled` is false, it could not install the snapshot and may need another.
  */
 export interface InstallSnapshotResponse extends MessageHeader {
   readonly kind: 'installSnapshotResponse';
@@ -151,7 +150,7 @@ export interface TimeoutNowResponse extends MessageHeader {
   readonly isCampaigning: boolean;
 }
 
-/** A linearizable read asked of the leader by another member (Raft §6.4). */
+/** A member's request to the leader for a read index (Raft §6.4). */
 export interface ReadIndex extends MessageHeader {
   readonly kind: 'readIndex';
   readonly key: ReadKey;
@@ -164,13 +163,13 @@ export interface ReadIndexResponse extends MessageHeader {
   readonly index: Index;
 }
 
-/** Proposals forwarded to the leader. Nobody answers: what is committed comes back by the log. */
+/** Proposals forwarded to the leader. There is no response; the sender sees them commit. */
 export interface Propose extends MessageHeader {
   readonly kind: 'propose';
   readonly proposals: readonly Proposal[];
 }
 
-/** What members say to each other, and to themselves after a write (R2). */
+/** Any message to a peer, or from a member to itself after a write (R2). */
 export type Message =
   | PreVote
   | PreVoteResponse
@@ -191,7 +190,7 @@ export type Message =
 /** The kinds of {@link Message}. */
 export type MessageKind = Message['kind'];
 
-/** Which kinds pass the term gate. Requests to whoever leads do not depend on a term. */
+/** Which kinds are subject to the term check. Requests to the leader are valid in any term. */
 const CARRIES_TERM = {
   preVote: true,
   preVoteResponse: true,

@@ -1,5 +1,5 @@
 /**
- * Fewer heartbeats where they tell nothing (R15). Only timing depends on this file, never safety.
+ * Suppresses redundant heartbeats (R15). Only timing depends on this file, never safety.
  *
  * Under load, appends stand in for heartbeats. When the log is idle, the group goes quiet:
  *
@@ -60,7 +60,7 @@ export function beginInterval(state: RaftState): readonly MemberId[] {
   return receivers;
 }
 
-/** A follower takes the offer, if it can; returns whether it did. */
+/** Accepts the leader's quiet offer if this follower has pacing on; returns whether it did. */
 export function acceptQuiet({ config, pacing }: RaftState): boolean {
   pacing.graceTicks = GRACE_HEARTBEATS * (quietTicksOf(config) ?? 0);
   return pacing.graceTicks > 0;

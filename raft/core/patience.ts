@@ -1,40 +1,39 @@
 /**
- * Election timeouts that fit the cluster as it is. Raft elects nobody unless messages take far less
- * than an election timeout (Raft §3.9), and between members that others keep from the processor
- * they may take longer than the one that is configured. Then each candidate is overtaken by the
- * next, and each leader gives up before the first answer can have come, for as long as that lasts.
+ * Election timeout backoff. Raft elects a leader only if messages take far less than an election
+ * timeout (Raft §3.9), and on CPU-starved members they can take longer. Then each candidate is
+ * preempted by the next, and each leader steps down before the first response arrives.
  *
- * So a member that hears others, and finds no leader all the same, doubles its timeout with each
- * further election. Members that hear nobody keep theirs: joined again, they are to elect at once.
- * One election may fail by chance alone (two stood at once) and changes nothing yet.
+ * So a member that receives messages but still finds no leader doubles its timeout with each
+ * further election. An isolated member keeps its timeout, so that it can elect promptly once
+ * reconnected. The first failure changes nothing, since it may be a chance split vote.
  */
 import { mark } from '../../base/mark';
 import type { RaftConfig } from './config';
 import type { MemberId } from './types';
 
-/** What a member's state has for it. */
+/** The fields of a member's state that the backoff uses. */
 export interface Patience {
   readonly config: Pick<RaftConfig, 'electionTimeoutTicks'>;
   readonly leaderId: MemberId | undefined;
-  /** In a row, though others were heard. */
+  /** Consecutive elections that failed although peers were reachable. */
   failedElections: number;
-  /** Since the last election began. */
+  /** Whether a peer's message has arrived since the last election began. */
   isAnybodyHeard: boolean;
-  /** Ticks with a leader since the last failed election, or since one was taken back. */
+  /** Consecutive ticks with a leader since `failedElections` last decreased. */
   calmTicks: number;
 }
 
-/** Elections that count: the timeout becomes eight times the configured one at most. */
+/** Caps the timeout at eight times the configured one. */
 const FAILURES_MAX = 4;
-/** A leader that lasts for so many timeouts takes one failure back. */
+/** `failedElections` drops by one each time a leader lasts this many election timeouts. */
 const CALM_TIMEOUTS = 10;
 
-/** The least time without a leader before an election, in ticks; the most is twice that. */
+/** The minimum election timeout in ticks, including backoff. The maximum is twice that. */
 export function electionTimeoutOf(state: Patience): number {
   return state.config.electionTimeoutTicks * 2 ** Math.max(0, state.failedElections - 1);
 }
 
-/** Begins an election for want of a leader; the one before has failed if others were heard. */
+/** Records an election timeout. The previous election counts as failed if peers were reachable. */
 export function noteElection(state: Patience): void {
   const hasFailed = state.leaderId === undefined && state.isAnybodyHeard;
   if (hasFailed && state.failedElections < FAILURES_MAX) {
@@ -44,7 +43,7 @@ export function noteElection(state: Patience): void {
   state.isAnybodyHeard = false;
 }
 
-/** A tick has passed, with or without a leader; whether the timeout is shorter from now on. */
+/** Decays the backoff while there is a leader; returns whether it dropped a step. */
 export function noteTick(state: Patience): boolean {
   if (state.failedElections === 0) return false;
   state.calmTicks = state.leaderId === undefined ? 0 : state.calmTicks + 1;

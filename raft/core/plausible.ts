@@ -1,13 +1,12 @@
 /**
- * What no correct member ever sends, told apart before a message touches anything (R93): whoever
- * speaks for this member itself, for another one's reads, or of entries later than its own term.
- * Such a message is dropped. It tells nothing about this member, so it must not stop it.
+ * Detects messages that no correct member sends, before they affect any state (R93): those that
+ * claim to come from the receiver, request another member's read, or carry entries from after their
+ * own term. They say nothing about the receiver's state, so it drops them and keeps running.
  *
- * This is not a defence against members that lie; Raft has none. What a *leader* says of the log is
- * believed, and if it contradicts what is committed here (R24), or another leader of the same term
- * (R13), or if it remembers more of this member's earlier life than the disk does (R23, R65), then
- * either of the two has lost what it had promised to keep. Nobody can tell which, so those remain
- * assertions.
+ * This is no defence against Byzantine members; Raft has none. A *leader's* claims about the log
+ * are trusted. If they contradict a committed entry (R24), another leader of the same term (R13) or
+ * what this member's disk kept across a restart (R23, R65), one of the two has lost durable state.
+ * It is impossible to know which, so those cases remain assertions.
  */
 import { RAFT_LIMITS } from '../limits';
 import type { AppendEntries, InstallSnapshot, Message } from './message';
@@ -15,9 +14,9 @@ import type { AppendEntries, InstallSnapshot, Message } from './message';
 /** Whether a correct member could have sent this. */
 export function isPlausible(message: Message): boolean {
   const { from, to, term } = message;
-  // The own vote alone comes back to its sender, see `send` of `state.ts`.
+  // A member sends only its own vote to itself; see `send` in `state.ts`.
   if (from === to && message.kind !== 'requestVoteResponse') return false;
-  // A term is entered by an election each: beyond this somebody counts nonsense.
+  // Each term takes an election, so no real cluster gets this far.
   if (term > RAFT_LIMITS.termMax) return false;
   switch (message.kind) {
     case 'preVote':
@@ -31,14 +30,14 @@ export function isPlausible(message: Message): boolean {
     case 'installSnapshot':
       return isPlausibleSnapshot(message);
     case 'readIndex':
-      // The answer goes to whom the key names (R82).
+      // The response goes to the member named in the key (R82).
       return message.key.memberId === from;
     default:
       return true;
   }
 }
 
-/** Terms do not fall along a log, and none is later than its leader's (Raft figure 3.2). */
+/** Terms never decrease along a log, and none exceeds the leader's (Raft figure 3.2). */
 function arePlausible({ term, prevIndex, prevTerm, entries }: AppendEntries): boolean {
   if ((prevIndex === 0) !== (prevTerm === 0)) return false;
   let before: number = prevTerm;

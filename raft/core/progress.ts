@@ -1,5 +1,5 @@
 /**
- * How a leader sees the log of one member, and all transitions between the three ways of sending:
+ * The leader's view of one member's log, and the transitions between the three flow states:
  *
  *              accepted                     entries released
  *     probe  ----------->  replicate      probe, replicate ---> snapshotting
@@ -9,33 +9,33 @@
  *                         failed (R45)
  *     replicate <--- snapshotting: installed, or found to have it
  *
- * probe: agreement is being searched; one append, then a pause until an answer or a heartbeat
- * response. replicate: `next` runs ahead of the answers, limited by a window. snapshotting: the log
- * cannot help; nothing is sent but heartbeats, and appends without entries after `pendingIndex`
- * that find out whether the member has got so far (R45).
+ * In probe the leader searches for the match index: one append, then a pause until an append or
+ * heartbeat response. In replicate `next` runs ahead of the responses, limited by a window. In
+ * snapshotting it sends only heartbeats, and empty appends after `pendingIndex` that detect whether
+ * the member has caught up (R45).
  */
 import { assert, assertNever } from '../../base/assert';
 import { Inflights, type InflightLimits } from './inflights';
 import type { Index } from './types';
 
-/** Searching for agreement: at most one append under way. */
+/** Searching for the match index, with at most one append in flight. */
 export interface Probe {
   readonly kind: 'probe';
   isPaused: boolean;
 }
 
-/** Agreement is known; appends are pipelined (Raft §10.2.2). */
+/** The match index is known; appends are pipelined (Raft §10.2.2). */
 export interface Replicate {
   readonly kind: 'replicate';
   readonly inflights: Inflights;
 }
 
-/** The entries needed are released: only a snapshot helps (Raft §5). */
+/** The entries that the member needs are released, so it needs a snapshot (Raft §5). */
 export interface Snapshotting {
   readonly kind: 'snapshotting';
-  /** The snapshot has at least this. */
+  /** The snapshot covers at least this index. */
   readonly pendingIndex: Index;
-  /** The leader's count of ticks when the driver was told. */
+  /** The leader's tick count when it requested the snapshot from the driver. */
   readonly sinceTick: number;
 }
 
@@ -47,20 +47,20 @@ export interface Progress {
   match: Index;
   /** The first index of the next append. */
   next: Index;
-  /** The last index that an append of this term covered: answers count no further (R26). */
+  /** The last index covered by an append of this term. Caps `match` (R26). */
   sentIndex: Index;
-  /** The commitIndex that the member knows if nothing got lost; heartbeats repair the rest. */
+  /** The commitIndex that the member knows if no message was lost; heartbeats repair losses. */
   sentCommit: Index;
-  /** Answered anything since the last quorum check. */
+  /** Whether the member has responded since the last quorum check. */
   isRecentlyActive: boolean;
-  /** Answered anything between the last two quorum checks. */
+  /** Whether it responded between the last two quorum checks. */
   wasRecentlyActive: boolean;
   /** As of its last response to an append (R16). */
   isPassive: boolean;
   flow: Probe | Replicate | Snapshotting;
 }
 
-/** A member at the start of a term: nothing is known, the search begins at the log's end. */
+/** The progress at the start of a term: nothing matched, probing from `next`. */
 export function newProgress(next: Index): Progress {
   assert(next > 0, 'indexes begin at 1', { next });
   return {
@@ -75,21 +75,21 @@ export function newProgress(next: Index): Progress {
   };
 }
 
-/** Goes (back) to the search; what was sent beyond `match` may be lost (R34). */
+/** Returns to probing, since appends beyond `match` may be lost (R34). */
 export function becomeProbe(progress: Progress): void {
   progress.next = (progress.match + 1) as Index;
   progress.sentCommit = Math.min(progress.sentCommit, progress.match) as Index;
   progress.flow = { kind: 'probe', isPaused: false };
 }
 
-/** Agreement is found at `match`. */
+/** Starts pipelining from `match`. */
 export function becomeReplicate(progress: Progress, limits: InflightLimits): void {
   assert(progress.flow.kind !== 'replicate', 'the window is made once');
   progress.next = (progress.match + 1) as Index;
   progress.flow = { kind: 'replicate', inflights: new Inflights(limits) };
 }
 
-/** The log does not reach back far enough, or has done so even less since. */
+/** Waits for a snapshot. Called again if the log is released beyond `pendingIndex`. */
 export function becomeSnapshotting(
   progress: Progress,
   pendingIndex: Index,
@@ -100,7 +100,7 @@ export function becomeSnapshotting(
   progress.flow = { kind: 'snapshotting', pendingIndex, sinceTick };
 }
 
-/** The member has what is committed up to `match`, durably; whatever it got that from. */
+/** Records that the member durably has the committed log up to `match`, by any route. */
 export function finishSnapshot(progress: Progress, match: Index, limits: InflightLimits): void {
   if (match > progress.match) progress.match = match;
   progress.sentIndex = Math.max(progress.sentIndex, match) as Index;
@@ -112,7 +112,7 @@ export function finishSnapshot(progress: Progress, match: Index, limits: Infligh
   becomeReplicate(progress, limits);
 }
 
-/** No snapshot arrived: what the member has is searched when it answers, not before (R45). */
+/** The snapshot did not arrive. Probing resumes only when the member responds (R45). */
 export function failSnapshot(progress: Progress): void {
   if (progress.flow.kind !== 'snapshotting') return;
   becomeProbe(progress);
@@ -162,8 +162,8 @@ export function noteSent(progress: Progress, sent: SentAppend): void {
 }
 
 /**
- * Takes an acceptance up to `index`; returns whether it says anything new. Beyond what this leader
- * sent in this term nothing is believed (R26).
+ * Records an acceptance up to `index`; returns whether it made progress. The index is capped at
+ * what this leader has sent in this term (R26).
  */
 export function accept(progress: Progress, index: Index, limits: InflightLimits): boolean {
   const match = Math.min(index, progress.sentIndex) as Index;
@@ -173,7 +173,7 @@ export function accept(progress: Progress, index: Index, limits: InflightLimits)
   const { flow } = progress;
   switch (flow.kind) {
     case 'probe':
-      // An answer to an append without entries finds agreement just as well.
+      // A response to an empty append also establishes the match index.
       if (match < progress.match) return false;
       becomeReplicate(progress, limits);
       return true;
@@ -190,8 +190,8 @@ export function accept(progress: Progress, index: Index, limits: InflightLimits)
 }
 
 /**
- * Takes a rejection of an append at `prevIndex`; `hint` is the largest index that may agree.
- * Returns whether it is about the present state and not about an append that was settled since.
+ * Records a rejection of the append at `prevIndex`; `hint` is the largest index that may match.
+ * Returns false if the rejection is stale.
  */
 export function reject(progress: Progress, prevIndex: Index, hint: Index): boolean {
   const { flow } = progress;
@@ -213,7 +213,7 @@ export function reject(progress: Progress, prevIndex: Index, hint: Index): boole
   }
 }
 
-/** The transport could not deliver: what ran ahead is searched again (R34). */
+/** After a delivery failure, returns from pipelining to probing (R34). */
 export function noteUnreachable(progress: Progress): void {
   if (progress.flow.kind === 'replicate') becomeProbe(progress);
 }

@@ -12,7 +12,7 @@ export interface VoterSets {
   readonly outgoing: readonly MemberId[];
 }
 
-/** What a set of votes decides. */
+/** The outcome of an election so far. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
 /** How many of `count` members are a majority. */
@@ -34,7 +34,7 @@ export function quorumReached(
   return Math.min(incoming, majorityReached(voters.outgoing, reached));
 }
 
-/** Decides an election; a voter without an entry in `votes` has not answered. */
+/** Decides an election; a voter without an entry in `votes` has not responded. */
 export function voteResult(voters: VoterSets, votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   const incoming = majorityVote(voters.incoming, votes);
   if (voters.outgoing.length === 0) return incoming;
@@ -53,7 +53,7 @@ function majorityReached(
   reached: (id: MemberId) => number | undefined,
 ): number {
   const values = voters.map((id) => reached(id) ?? 0).sort((a, b) => b - a);
-  // Descending: as many as a majority have reached at least the value at this place.
+  // In descending order, a majority has reached at least the value at this position.
   return values[majorityOf(voters.length) - 1] as number;
 }
 

@@ -1,12 +1,12 @@
 /**
- * The log of one member as the rules see it: the stable part and the unstable end as one sequence,
- * with the three positions that move along it.
+ * One member's log: the stable part and the unstable tail as one sequence, with the three positions
+ * that move along it.
  *
  *     appliedIndex <= applyingIndex <= min(commitIndex, stableIndex)
  *     commitIndex <= lastIndex,  stableIndex <= lastIndex
  *
- * A committed entry may not be durable here yet (Raft §10.2.1); it is handed to apply only when it
- * is (R28). What is at or below commitIndex is never replaced (R24).
+ * A committed entry may not be durable here yet (Raft §10.2.1); it is applied only once it is
+ * (R28). What is at or below commitIndex is never replaced (R24).
  *
  * A snapshot to be installed replaces the whole log at once (Raft §5.1), while the stable part
  * still shows the old one: until it is installed the log begins after it here, and nothing is read
@@ -26,7 +26,7 @@ export interface Position {
   readonly term: Term;
 }
 
-/** What a log is opened with. */
+/** The stable log and the positions that a {@link RaftLog} starts from. */
 export interface RaftLogOptions {
   readonly reader: LogReader;
   /** From the hard state. */
@@ -41,12 +41,12 @@ export class RaftLog {
   readonly #unstable: UnstableLog;
   #commitIndex: Index;
   #appliedIndex: Index;
-  /** Handed to apply. */
+  /** The last index handed to the apply pipeline. */
   #applyingIndex: Index;
-  /** What apply owes: hand-overs by last index and bytes. */
+  /** Batches handed out but not applied yet, by last index and size. */
   #applying: { readonly index: Index; readonly bytes: number }[] = [];
   #applyingBytes = 0;
-  /** To be installed; nothing of the stable part counts meanwhile. */
+  /** The pending snapshot. While it is set, the stable part is ignored. */
   #snapshot: SnapshotMeta | undefined;
   #isSnapshotHanded = false;
 
@@ -55,7 +55,7 @@ export class RaftLog {
     this.#reader = reader;
     const lastIndex = reader.lastIndex();
     this.#unstable = new UnstableLog((lastIndex + 1) as Index);
-    // What was released was applied.
+    // Only applied entries are ever released.
     this.#appliedIndex = Math.max(appliedIndex, reader.firstIndex() - 1) as Index;
     this.#applyingIndex = this.#appliedIndex;
     // The store syncs on its own, so it may have applied more than the last stored commitIndex.
@@ -81,7 +81,7 @@ export class RaftLog {
     return this.#unstable.lastIndex;
   }
 
-  /** The last index durable in the own log. */
+  /** The last index that is durable locally. */
   get stableIndex(): Index {
     return (this.#unstable.offset - 1) as Index;
   }
@@ -118,13 +118,13 @@ export class RaftLog {
     return this.termAt(position.index) === position.term;
   }
 
-  /** Raft §3.6.1: whether a log that ends at `last` has at least what this one has (R3). */
+  /** Whether a log that ends at `last` is at least as up to date as this one (Raft §3.6.1, R3). */
   isUpToDate(last: Position): boolean {
     const own = this.lastPosition;
     return last.term > own.term || (last.term === own.term && last.index >= own.index);
   }
 
-  /** Entries of [from, to), cut by bytes, but at least one. */
+  /** Entries in [from, to), limited to `bytesMax` but at least one. */
   entries(from: Index, to: Index, bytesMax: number): readonly Entry[] {
     assert(
       from >= this.firstIndex && from <= to && to <= this.lastIndex + 1,
@@ -142,8 +142,8 @@ export class RaftLog {
   }
 
   /**
-   * Raft §3.5: takes entries that follow `prev`, and returns the last index that surely agrees
-   * with the sender's log; undefined if `prev` is not in this log (R22).
+   * Appends entries that follow `prev` (Raft §3.5). Returns the last index known to match the
+   * sender's log, or undefined if `prev` is not in this log (R22).
    */
   maybeAppend(prev: Position, entries: readonly Entry[]): Index | undefined {
     if (!this.holds(prev)) return undefined;
@@ -170,7 +170,7 @@ export class RaftLog {
       assert(own !== undefined, 'terms inside of the log are known', { hint });
       if (own <= term) return { index: hint, term: own };
     }
-    // What was released is committed, so it agrees; and before the first entry nothing differs.
+    // Released entries are committed, so they match; so does the empty prefix.
     hint = (this.firstIndex - 1) as Index;
     return { index: hint, term: this.termAt(hint) ?? (0 as Term) };
   }
@@ -198,7 +198,7 @@ export class RaftLog {
     return true;
   }
 
-  /** Replaces the log by a snapshot of more than is committed here (R41): to be installed. */
+  /** Replaces the log with a pending snapshot that is ahead of commitIndex (R41). */
   restore(meta: SnapshotMeta): void {
     assert(meta.index > this.#commitIndex, 'a snapshot takes nothing back', {
       index: meta.index,
@@ -208,16 +208,16 @@ export class RaftLog {
     this.#snapshot = meta;
     this.#isSnapshotHanded = false;
     this.#commitIndex = meta.index;
-    // What apply has of the old log it may finish or drop; it gets no more of it.
+    // The apply pipeline may finish or drop old entries that it has, but gets no more of them.
     this.#applyingIndex = meta.index;
   }
 
-  /** Whether the driver lacks the snapshot to be installed. */
+  /** Whether the pending snapshot has yet to be handed to the driver. */
   get hasUnhandedSnapshot(): boolean {
     return this.#snapshot !== undefined && !this.#isSnapshotHanded;
   }
 
-  /** The snapshot to be installed, once. */
+  /** Returns the pending snapshot, only once. */
   handSnapshot(): SnapshotMeta | undefined {
     if (!this.hasUnhandedSnapshot) return undefined;
     this.#isSnapshotHanded = true;
@@ -232,7 +232,7 @@ export class RaftLog {
       'only what was handed out is installed',
       { index: meta.index, pendingIndex: pending?.index },
     );
-    // Another one may have come since, and is still to be installed.
+    // A newer snapshot may have arrived since, and stays pending.
     if (meta.index === pending.index) {
       assert(
         this.#reader.firstIndex() === meta.index + 1 &&
@@ -250,12 +250,12 @@ export class RaftLog {
     return this.#isSnapshotHanded && meta.term === pending.term;
   }
 
-  /** Whether the writer lacks entries. */
+  /** Whether some entries have yet to be handed to the writer. */
   get hasUnhanded(): boolean {
     return this.#unstable.hasUnhanded;
   }
 
-  /** What the writer lacks; see `UnstableLog.hand`. */
+  /** Takes the entries to write; see `UnstableLog.hand`. */
   handToWriter():
     { readonly entries: readonly Entry[]; readonly ack: StorageAppendAck } | undefined {
     return this.#unstable.hand();
@@ -280,12 +280,12 @@ export class RaftLog {
     return isMoved;
   }
 
-  /** Whether there is something for apply, and apply does not owe too much. */
+  /** Whether there are entries to apply and the apply backlog is below `bytesMax`. */
   hasAppliable(bytesMax: number): boolean {
     return this.#applyingIndex < this.#appliableIndex && this.#applyingBytes < bytesMax;
   }
 
-  /** Committed and durable entries that apply does not have (R28, R32). */
+  /** Takes the next committed, durable entries for the apply pipeline (R28, R32). */
   handToApply(bytesMax: number): readonly Entry[] {
     if (!this.hasAppliable(bytesMax)) return [];
     const from = (this.#applyingIndex + 1) as Index;
@@ -301,7 +301,7 @@ export class RaftLog {
     return entries;
   }
 
-  /** Apply is done up to `index`. */
+  /** Records that entries up to `index` are applied. */
   appliedTo(index: Index): void {
     assert(index <= this.#applyingIndex, 'only what was handed out is applied', {
       index,
@@ -319,7 +319,7 @@ export class RaftLog {
   }
 }
 
-/** Entries of one append follow each other and `prevIndex` (R31). */
+/** Asserts that the entries have consecutive indexes starting after `prevIndex` (R31). */
 export function assertContiguous(prevIndex: Index, entries: readonly Entry[]): void {
   for (let i = 0; i < entries.length; i++) {
     assert(entries[i]?.index === prevIndex + 1 + i, 'entries of an append are contiguous (R31)', {

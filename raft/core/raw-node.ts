@@ -30,22 +30,22 @@ import { missTicks, step, tick } from './step';
 import { beginTransfer, type TransferStart } from './transfer';
 import type { ConfState, Index, MemberId, SnapshotMeta, Term } from './types';
 
-/** What a core is made of. */
+/** The configuration and injected dependencies of a {@link RawNode}. */
 export interface RawNodeOptions {
   readonly config: RaftConfig;
-  /** The stable log; whoever writes it does so before calling `storageAppended`. */
+  /** The stable log. The driver writes to it before calling `storageAppended`. */
   readonly log: LogReader;
   /** Election timeouts are drawn from it and nothing else (R11). */
   readonly random: Random;
   /** What the state machine has applied at start; commitIndex is at least this (R33). Default 0. */
   readonly appliedIndex?: Index;
-  /** Whether a member of this id was removed, by the table that the state machine keeps (R56). */
+  /** Whether this id belongs to a removed member, according to the state machine (R56). */
   readonly isRemovedMember?: (id: MemberId) => boolean;
   /** Whether this member has no clients now, and can wait to learn of commits (R16). */
   readonly isPassive?: () => boolean;
 }
 
-/** What became of a proposal: a value, since every case is expected. */
+/** The outcome of a proposal. Returned rather than thrown, since every case is expected. */
 export type ProposeResult =
   /** In this leader's log at these positions: committed if they keep this term. */
   | {
@@ -54,7 +54,7 @@ export type ProposeResult =
       readonly lastIndex: Index;
       readonly term: Term;
     }
-  /** On its way to `leaderId`, in `term`; it may get lost. */
+  /** Sent to `leaderId` in `term`; it may be lost. */
   | { readonly kind: 'forwarded'; readonly leaderId: MemberId; readonly term: Term }
   /** Nothing was appended or sent; may be tried again. */
   | {
@@ -62,10 +62,10 @@ export type ProposeResult =
       readonly reason: 'noLeader' | 'forwardingOff' | 'uncommittedBytes' | 'transferring';
     };
 
-/** What became of a change of the membership. */
+/** The outcome of proposing a membership change. */
 export type ProposeConfChangeResult =
   | ProposeResult
-  /** A rule speaks against it: this leader judged it, nothing was appended. */
+  /** The leader rejected the change; nothing was appended. */
   | { readonly kind: 'refused'; readonly reason: ConfChangeRefusal };
 
 /** The core's facade. */
@@ -80,15 +80,15 @@ export class RawNode {
     checkState(this.#state);
   }
 
-  /** A tick of the clock has passed (`RaftTiming.tickMs`). */
+  /** Advances the logical clock by one tick (`RaftTiming.tickMs`). */
   tick(): void {
     tick(this.#state);
     this.#check();
   }
 
   /**
-   * So many ticks passed in which this member did nothing, and are not told by `tick`: they count
-   * for the heartbeats that a leader owes, and for nothing that it expects of others (R92).
+   * Reports ticks that passed during a stall and are not delivered through `tick`. They count
+   * towards a leader's next heartbeat, but not towards any timeout (R92).
    */
   ticksMissed(ticks: number): void {
     missTicks(this.#state, ticks);
@@ -96,17 +96,17 @@ export class RawNode {
   }
 
   /**
-   * A message arrived from a peer, or from `messagesAfterAppend` to this member itself. An
-   * `installSnapshot` is stepped by the receiver's driver, when the snapshot is complete, checked
-   * and synced beside the state; it never comes out of a frame. If `pendingSnapshot` is not its
-   * meta afterwards, what was received is of no use.
+   * Processes a message from a peer, or one that `messagesAfterAppend` addresses to this member.
+   * The driver steps `installSnapshot` once the snapshot is fully received, verified and synced; it
+   * never comes from a frame. If `pendingSnapshot` is not its meta afterwards, the driver can
+   * discard the snapshot.
    */
   step(message: Message): void {
     step(this.#state, message);
     this.#check();
   }
 
-  /** Offers data to the log; all of it is appended, in order and contiguous, or nothing. */
+  /** Proposes entries. Either all are appended, contiguously and in order, or none. */
   propose(proposals: readonly Proposal[]): ProposeResult {
     const result = propose(this.#state, proposals);
     this.#check();
@@ -114,8 +114,8 @@ export class RawNode {
   }
 
   /**
-   * Offers a change of the membership (Raft §4). A follower forwards it, and the leader judges it
-   * then: if it does not pass it becomes an empty entry, see `membership.ts`.
+   * Proposes a membership change (Raft §4). A follower forwards it unchecked; if the leader then
+   * rejects it, it becomes an empty entry (see `membership.ts`).
    */
   proposeConfChange(change: ConfChange): ProposeConfChangeResult {
     const result = proposeConfChange(this.#state, change);
@@ -124,10 +124,10 @@ export class RawNode {
   }
 
   /**
-   * The entry of kind `confChange` at `index`, and all before it, are applied; `confState` is the
-   * configuration after it, by `nextConfState`, or as it was if that refuses the change. In place
-   * of `storageApplied(index)`, which may follow and then changes nothing: the effect comes with
-   * the apply, not later (R10, R52).
+   * Reports that the `confChange` entry at `index` and all earlier entries are applied. `confState`
+   * is the result of `nextConfState`, or the old configuration if that rejected the change. Call it
+   * in place of `storageApplied(index)`, which is a no-op afterwards: the change must take effect
+   * in the same step as the apply (R10, R52).
    */
   applyConfChange(confState: ConfState, index: Index): void {
     applyConfChange(this.#state, confState, index);
@@ -151,12 +151,12 @@ export class RawNode {
     return result;
   }
 
-  /** Whom this leader hands over to; undefined if it does not. */
+  /** The target of the leadership transfer in progress, if any. */
   get transferTargetId(): MemberId | undefined {
     return this.#state.transfer?.targetId;
   }
 
-  /** The transport could not deliver to a member, or dropped what waited for it (R34). */
+  /** The transport failed to deliver to a member, or dropped messages queued for it (R34). */
   reportUnreachable(id: MemberId): void {
     handleUnreachable(this.#state, id);
     this.#check();
@@ -169,8 +169,8 @@ export class RawNode {
   }
 
   /**
-   * A snapshot for a member did not arrive, or nobody knows whether it did (R45). Its arrival is
-   * told by the member itself.
+   * Reports that a snapshot transfer failed or its outcome is unknown (R45). The receiving member
+   * reports success itself.
    */
   reportSnapshot(id: MemberId, outcome: SnapshotOutcome): void {
     handleSnapshotReport(this.#state, id, outcome);
@@ -192,11 +192,10 @@ export class RawNode {
   }
 
   /**
-   * What reads of this leader may be answered with, without asking anybody (Raft §6.4.1): with
-   * `readMode: 'lease'` only. To be taken *after* the read arrived, and used only while the clock
-   * shows less than `leaseTicks(config) * tickMs` since the moment at which the call of `tick` that
-   * made `tickCount` equal to `sinceTick` was made; checked once more, both the lease and the
-   * clock, after the answer is produced (R84). Else `readIndex` is the way.
+   * The leader's read lease (Raft §6.4.1), with `readMode: 'lease'` only. Take it *after* the read
+   * arrives. It is valid for less than `leaseTicks(config) * tickMs` from the `tick` call that
+   * brought `tickCount` to `sinceTick`. Check both the lease and the clock again after producing
+   * the result (R84). Without a valid lease, use `readIndex`.
    */
   lease(): Lease | undefined {
     return leaseOf(this.#state);
@@ -271,7 +270,7 @@ export class RawNode {
     if (applied !== undefined) this.storageApplied(applied.index);
   }
 
-  /** A copy of the state worth showing. */
+  /** A copy of the state for status output and metrics. */
   status(): RaftStatus {
     return statusOf(this.#state);
   }
@@ -321,7 +320,7 @@ function offer(state: RaftState, proposals: readonly Proposal[]): ProposeResult 
   if (leaderId === undefined) return { kind: 'dropped', reason: 'noLeader' };
   if (state.role !== 'leader') {
     if (!state.config.isForwardingOn) return { kind: 'dropped', reason: 'forwardingOff' };
-    // To whoever leads: the message carries no term of its own (message.ts).
+    // Addressed to the leader of any term, so it carries term 0 (message.ts).
     const from = state.config.id;
     send(state, { kind: 'propose', from, to: leaderId, term: 0 as Term, proposals });
     return { kind: 'forwarded', leaderId, term };

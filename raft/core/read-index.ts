@@ -1,11 +1,11 @@
 /**
- * Linearizable reads without a log entry (Raft §6.4). The leader notes its commitIndex, asks a
- * quorum whether it still leads, and then answers with the index.
+ * Linearizable reads without a log entry (Raft §6.4). The leader records its commitIndex, confirms
+ * its leadership with a quorum, and then responds with that index.
  *
- * The round is confirmed by a number of our own, never by the caller's bytes (R81): batch n is
- * confirmed by a quorum of acknowledgements of n or more, and numbers rise within a term, so an
- * acknowledgement that was sent before a read arrived cannot confirm it. The key of a read only
- * leads its answer home (R82).
+ * Rounds are identified by a number that the leader assigns, never by caller-supplied bytes (R81).
+ * Batch n is confirmed when a quorum acknowledges n or higher. Numbers increase within a term, so
+ * an acknowledgement sent before a read arrived cannot confirm it. A read's key only routes the
+ * response (R82).
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -15,7 +15,7 @@ import { quorumReached } from './quorum';
 import { send, type RaftState } from './state';
 import type { Index, MemberId } from './types';
 
-/** What became of a read: its end comes in `Ready.readStates`, unless it was dropped at once. */
+/** Whether a read was started. If so, its result arrives in `Ready.readStates`. */
 export type ReadIndexResult =
   | { readonly kind: 'asked'; readonly key: ReadKey }
   | { readonly kind: 'dropped'; readonly reason: 'noLeader' | 'tooManyReads' };
@@ -32,13 +32,13 @@ export function ask(state: RaftState): ReadIndexResult {
   const key: ReadKey = { memberId: id, incarnation, counter: askedReads.lastCounter };
   askedReads.open.push(key.counter);
   if (leaderId === id) take(state, key);
-  // A request to whoever leads: it carries no term (message.ts).
+  // Addressed to the leader of any term, so it carries term 0 (message.ts).
   else
     send(state, { kind: 'readIndex', from: id, to: leaderId, term: 0 as typeof state.term, key });
   return { kind: 'asked', key };
 }
 
-/** A read of another member arrived. Only a leader answers; the others let the asker ask again. */
+/** Queues another member's read. A non-leader drops it, and the sender retries. */
 export function handleReadIndex(state: RaftState, message: ReadIndex): void {
   if (state.role !== 'leader') {
     mark('read asked of a member that does not lead');
@@ -47,11 +47,11 @@ export function handleReadIndex(state: RaftState, message: ReadIndex): void {
   take(state, message.key);
 }
 
-/** The leader's answer to a read of this member. */
+/** Completes a local read with the leader's response. */
 export function handleReadIndexResponse(state: RaftState, message: ReadIndexResponse): void {
   const { id, incarnation } = state.config;
   const { key } = message;
-  // The question was asked in an earlier life, or of a leader that is gone (R82, R83).
+  // The request predates a restart or a leader change (R82, R83).
   if (message.from !== state.leaderId || key.memberId !== id || key.incarnation !== incarnation) {
     mark('read answer to another key');
     return;
@@ -80,7 +80,7 @@ export function beginRound(state: RaftState): boolean {
   return reads.rounds.length > 0;
 }
 
-/** A member says that it still followed when it saw batch n: confirms all batches up to n. */
+/** Records that a member still followed this leader at batch n, which covers all up to n. */
 export function noteReadAcknowledged(state: RaftState, message: HeartbeatResponse): void {
   const reads = state.leaderReads;
   if (message.readBatch > reads.lastBatch) {
@@ -94,8 +94,8 @@ export function noteReadAcknowledged(state: RaftState, message: HeartbeatRespons
 }
 
 /**
- * The leader that was asked leads no more, as far as this member knows: its reads end, also those
- * confirmed in this turn that nobody has taken yet (R83).
+ * Fails this member's reads after a leader change, including those confirmed in this turn but not
+ * yet handed to the driver (R83).
  */
 export function endAskedReads(state: RaftState): void {
   const { id, incarnation } = state.config;
@@ -107,7 +107,7 @@ export function endAskedReads(state: RaftState): void {
   state.askedReads.open = [];
 }
 
-/** R80: until then commitIndex may be behind what earlier leaders acknowledged. */
+/** Whether an entry of this term is committed. Until then commitIndex may be stale (R80). */
 export function hasCommittedInTerm(state: RaftState): boolean {
   return state.log.termAt(state.log.commitIndex) === state.term;
 }
@@ -123,7 +123,7 @@ function take(state: RaftState, key: ReadKey): void {
   waiting.push(key);
 }
 
-/** Answers the rounds that a quorum confirmed: of both halves while joint (R53). */
+/** Completes the rounds that a quorum has confirmed, of both halves while joint (R53). */
 export function confirmRounds(state: RaftState): void {
   const { rounds, acknowledged } = state.leaderReads;
   const confirmed = quorumReached(state.tracker.voters, (id) => acknowledged.get(id));
@@ -150,8 +150,8 @@ function answerPeer(
 }
 
 /**
- * Ends the read named by `counter` and all asked before it: what is fresh enough for the later
- * question is fresh enough for the earlier one, whose own answer may be lost.
+ * Confirms the read `counter` and all earlier ones, whose responses may be lost: an index that is
+ * fresh enough for a later read is fresh enough for an earlier one.
  */
 function confirmAsked(state: RaftState, counter: number, index: Index): void {
   const { open } = state.askedReads;

@@ -1,10 +1,9 @@
 /**
- * Bringing the leader's log to the others (Raft §3.5), pipelined and batched (§10.2.2), and
- * committing it (§3.6.2).
+ * Log replication (Raft §3.5), pipelined and batched (§10.2.2), and commitment (§3.6.2).
  *
- * Nothing is sent at the moment it is proposed or acknowledged: `isAppendDue` says that there may
- * be something to send, and `sendAppends` is called once per Ready. So everything that was
- * proposed in one turn travels in one append, and a window that opens is used at once.
+ * Proposals and acknowledgements send nothing directly. They set `isAppendDue`, and `sendAppends`
+ * runs once per Ready. So the proposals of one turn share an append, and freed window space is used
+ * at once.
  */
 import { assert, assertNever } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -27,7 +26,7 @@ import { needSnapshot, noteStillBehind } from './snapshot';
 import { send, type RaftState } from './state';
 import type { Entry, Index, MemberId, Term } from './types';
 
-/** Whether proposals of `bytes` stay under the cap (R30): when nothing waits anything fits. */
+/** Whether `bytes` more fit under the uncommitted limit (R30). Any size fits an empty backlog. */
 export function hasRoomFor(state: RaftState, bytes: number): boolean {
   const waiting = state.uncommitted.bytes;
   return bytes === 0 || waiting === 0 || waiting + bytes <= state.config.maxUncommittedBytes;
@@ -64,7 +63,7 @@ function noteConfChange(state: RaftState, entries: readonly Entry[]): void {
   }
 }
 
-/** Sends what each member may take now: entries, or a commitIndex that it does not know. */
+/** Sends each member the entries that its window allows, or a newer commitIndex. */
 export function sendAppends(state: RaftState): void {
   assert(state.role === 'leader', 'a leader sends appends', { role: state.role });
   state.isAppendDue = false;
@@ -73,26 +72,26 @@ export function sendAppends(state: RaftState): void {
     if (id === state.config.id || progress === undefined) continue;
     let left: number = RAFT_LIMITS.appendsPerReadyMax;
     while (left > 0 && sendAppend(state, id, progress)) left -= 1;
-    // More than one turn may take: go on with the next one.
+    // The per-turn limit is reached: continue in the next turn.
     if (left === 0) state.isAppendDue = true;
   }
 }
 
 /**
- * An append without entries to a member whose answers are missing: it finds out whether what was
- * sent has arrived, and carries commitIndex past a full window (R29).
+ * Sends an empty append to a member with outstanding responses. It detects whether earlier appends
+ * arrived, and carries commitIndex past a full window (R29).
  */
 export function sendProbe(state: RaftState, id: MemberId): void {
   const progress = state.tracker.progressOf(id);
   if (progress === undefined) return;
   if (progress.flow.kind === 'snapshotting') {
-    // Where the snapshot ends, or where the log begins by now: it has that if it was installed.
+    // Probe at the snapshot's end, or at the log's start if that is later by now.
     const { pendingIndex, sinceTick } = progress.flow;
     const base = (state.log.firstIndex - 1) as Index;
     if (pendingIndex < base) becomeSnapshotting(progress, base, sinceTick);
   }
   if (progress.flow.kind === 'probe') {
-    // The append or its answer may be lost: the search goes on with real entries.
+    // The append or its response may be lost: resume probing with real entries.
     progress.flow.isPaused = false;
     state.isAppendDue = true;
     if (progress.next <= state.log.lastIndex) return;
@@ -101,23 +100,23 @@ export function sendProbe(state: RaftState, id: MemberId): void {
   emitAppend(state, id, progress, []);
 }
 
-/** The transport lost what was under way to a member (R34). */
+/** Handles the loss of in-flight messages to a member (R34). */
 export function handleUnreachable(state: RaftState, id: MemberId): void {
   const progress = state.tracker.progressOf(id);
   if (state.role !== 'leader' || id === state.config.id || progress === undefined) return;
   endQuiet(state);
   noteUnreachable(progress);
-  // No resend now, it would be lost as well: the answer to a heartbeat opens the probe again.
+  // A resend now would be lost too. The next heartbeat response resumes the probe.
   if (progress.flow.kind === 'probe') progress.flow.isPaused = true;
 }
 
-/** Follows the leader's log; the sender leads in this member's term, see `step.ts`. */
+/** Handles an append from the current term's leader; `step.ts` has checked the term. */
 export function handleAppendEntries(state: RaftState, message: AppendEntries): void {
   const { log } = state;
   const { prevIndex, prevTerm, entries } = message;
   assertContiguous(prevIndex, entries);
   if (!state.tracker.hasConfiguration) {
-    // The configuration that the log begins with is not in it: only a snapshot has it (R42).
+    // The initial configuration is not in the log; only a snapshot carries it (R42).
     mark('append refused without a configuration');
     const none = { hintIndex: 0 as Index, hintTerm: 0 as Term };
     respond(state, message.from, { kind: 'rejected', prevIndex, ...none });
@@ -139,14 +138,14 @@ export function handleAppendEntries(state: RaftState, message: AppendEntries): v
   }
   // Beyond what the message covers this log may differ from the leader's (R23).
   log.commitTo(Math.min(message.commitIndex, matchIndex) as Index);
-  // Word of a commit needs no answer that repeats the last one. A leader that misses an answer asks
-  // after the next heartbeat (R29).
+  // A commit notification needs no duplicate response. If the previous response was lost, the
+  // leader probes after the next heartbeat (R29).
   if (entries.length === 0 && matchIndex === state.toldMatch) return;
   state.toldMatch = matchIndex;
   respond(state, message.from, { kind: 'accepted', matchIndex });
 }
 
-/** A member's answer: moves its progress, and perhaps the commitIndex. */
+/** Updates the member's progress from its response, and commitIndex if a quorum allows. */
 export function handleAppendEntriesResponse(
   state: RaftState,
   message: AppendEntriesResponse,
@@ -169,7 +168,7 @@ export function handleAppendEntriesResponse(
       return;
     case 'rejected': {
       if (progress.flow.kind === 'snapshotting') noteStillBehind(state, message.from, progress);
-      // At the very beginning any log agrees, but not a member that has no configuration (R42).
+      // Every log matches at index 0, so this member must lack a configuration (R42).
       else if (result.prevIndex === 0 && progress.next === 1) {
         needSnapshot(state, message.from, progress);
       }
@@ -185,7 +184,7 @@ export function handleAppendEntriesResponse(
   }
 }
 
-/** Commits what a quorum has durably, if it is of the own term (R20); returns whether it moved. */
+/** Commits the quorum's durable index if it is of this term (R20); returns whether it did. */
 export function maybeCommit(state: RaftState): boolean {
   assert(state.role === 'leader', 'a leader commits', { role: state.role });
   const index = state.tracker.quorumMatch();
@@ -201,12 +200,12 @@ export function maybeCommit(state: RaftState): boolean {
   return true;
 }
 
-/** Answers a message of a deposed leader with the own term, so that it steps down (R7). */
+/** Responds to a deposed leader with the current term, so that it steps down (R7). */
 export function respondStale(state: RaftState, to: MemberId): void {
   respond(state, to, { kind: 'stale' });
 }
 
-/** Sends one append if there is something for the member; whether there may be more. */
+/** Sends one append if the member needs one; returns whether more may follow. */
 function sendAppend(state: RaftState, id: MemberId, progress: Progress): boolean {
   if (progress.flow.kind === 'snapshotting') return false;
   const { log } = state;
@@ -230,19 +229,19 @@ function isCommitDue(state: RaftState, { next, sentCommit, isPassive }: Progress
   return false;
 }
 
-/** Takes an acceptance; whether it says anything new. */
+/** Records an acceptance; returns whether it made progress. */
 function acceptAppend(state: RaftState, progress: Progress, matchIndex: Index): boolean {
   const { inflightLimits } = state.tracker;
   const isNew = accept(progress, matchIndex, inflightLimits);
   const { flow, match } = progress;
   if (flow.kind !== 'snapshotting' || match === 0 || match < state.log.firstIndex - 1) return isNew;
-  // An answer that was late, or the snapshot was taken by another way: the log helps after all.
+  // The response was late, or the member caught up another way: appends work after all.
   mark('snapshot overtaken by appends');
   finishSnapshot(progress, match, inflightLimits);
   return true;
 }
 
-/** Whether the log still reaches back to where the member is; if not, it needs a snapshot. */
+/** Whether the log still reaches back to the member's position; if not, requests a snapshot. */
 function isReachable(state: RaftState, id: MemberId, progress: Progress): boolean {
   if (state.log.termAt((progress.next - 1) as Index) !== undefined) return true;
   needSnapshot(state, id, progress);
@@ -281,8 +280,8 @@ function emitAppend(
 }
 
 /**
- * An append that begins below what this log still holds: the released part is committed, so it
- * agrees with every leader's log (R22), and only the rest is looked at.
+ * Handles an append that starts before the first entry held. The released prefix is committed, so
+ * it matches every leader's log (R22), and only the rest is checked.
  */
 function skipReleased(state: RaftState, message: AppendEntries): Index | undefined {
   const { log } = state;

@@ -11,7 +11,7 @@ import { endAskedReads } from './read-index';
 import { drawElectionTimeout, newPacing, type RaftState } from './state';
 import type { Entry, Index, MemberId, Term } from './types';
 
-/** Follows `leaderId` in `term`; undefined while nobody is known to lead. */
+/** Becomes a follower in `term`. `leaderId` is undefined if the leader is unknown. */
 export function becomeFollower(state: RaftState, term: Term, leaderId: MemberId | undefined): void {
   assert(term >= state.term, 'the term never falls', { term, own: state.term });
   assert(
@@ -22,7 +22,7 @@ export function becomeFollower(state: RaftState, term: Term, leaderId: MemberId 
   enterRole(state, 'follower', term, leaderId);
 }
 
-/** Asks whether a campaign could succeed: no new term, no vote, but nobody is followed (R5). */
+/** Enters the PreVote phase: keeps term and vote, but forgets the leader (R5). */
 export function becomePreCandidate(state: RaftState): void {
   assert(state.role !== 'leader', 'a leader does not campaign');
   enterRole(state, 'preCandidate', state.term, undefined);
@@ -36,8 +36,8 @@ export function becomeCandidate(state: RaftState): void {
 }
 
 /**
- * Leads: knows nothing of the others' logs, and appends an empty entry, since it may only commit
- * what is of its own term (R20, R21).
+ * Becomes leader: resets all progress and appends an empty entry, since a leader can directly
+ * commit only entries of its own term (R20, R21).
  */
 export function becomeLeader(state: RaftState): void {
   assert(state.role === 'candidate', 'only a candidate is elected', { role: state.role });

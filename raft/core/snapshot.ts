@@ -1,16 +1,16 @@
 /**
- * Snapshots in the core (Raft §5): who needs one, and what receiving one does to the log. The
- * content travels on connections of its own and never comes near the core (T7, T11):
+ * Snapshots in the core (Raft §5): which members need one, and how receiving one changes the log.
+ * The content travels on separate connections and never passes through the core (T7, T11):
  *
  *     leader: entries needed are released ──> snapshotting, Ready.snapshotsDue ──> driver sends
  *     receiver's driver: all there, checked, synced beside the state ──> step(installSnapshot)
  *     receiver: R41 ──> Ready.snapshot ──> driver installs ──> storageInstalled ──> response
  *     leader: response, or reportSnapshot(failed) ──> replicate, or probe
  *
- * A word that gets lost must not wedge the member (R45). Whether it installed the snapshot shows by
- * itself: each answer to a heartbeat is followed by an append without entries at the place where
- * the snapshot ends, and one that has it accepts. Whether the sender gave up does not show. So a
- * member that says it is still behind after `snapshotRetryTicks` is named to the driver again.
+ * A lost message must not leave the member stuck (R45). The leader detects a successful install by
+ * itself: each heartbeat response triggers an empty append at the snapshot's end, which the member
+ * then accepts. It cannot detect that the sender gave up, so it requests another snapshot for a
+ * member that is still behind after `snapshotRetryTicks`.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -19,12 +19,12 @@ import { becomeSnapshotting, failSnapshot, finishSnapshot, type Progress } from 
 import { send, type RaftState } from './state';
 import type { Index, MemberId } from './types';
 
-/** How the driver's attempt to send a snapshot ended, if the member itself does not say so. */
+/** The driver's report on a snapshot transfer. The receiving member reports success. */
 export type SnapshotOutcome = 'failed';
 
 /**
- * A snapshot is complete beside the state; its sender leads in this member's term, see `step.ts`.
- * The answer leaves when all it says is durable: what is committed is never taken back.
+ * Handles a fully received snapshot from the current term's leader (see `step.ts`). The response is
+ * sent only once the state that it reports is durable.
  */
 export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { log, tracker } = state;
@@ -33,12 +33,12 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
   if (meta.index <= log.commitIndex) {
     mark('old snapshot not installed');
   } else if (log.holds(meta)) {
-    // Up to there the logs agree, so all of it is committed here too; what follows stays (R41).
+    // The logs match up to the snapshot, so commit that far and keep the later entries (R41).
     mark('snapshot of what the log holds');
     log.commitTo(meta.index);
   } else {
     log.restore(meta);
-    // R42: what the log said of the membership after it is gone as well.
+    // The snapshot's configuration replaces the one from the discarded log (R42).
     tracker.restore(meta.confState, (meta.index + 1) as Index);
   }
   send(state, {
@@ -51,7 +51,7 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
   });
 }
 
-/** A member says how far it surely has what is committed: it goes on from there with entries. */
+/** Resumes replication from the commit index that the member reports after a snapshot. */
 export function handleInstallSnapshotResponse(
   state: RaftState,
   message: InstallSnapshotResponse,
@@ -65,12 +65,12 @@ export function handleInstallSnapshotResponse(
     failSnapshot(progress);
     return;
   }
-  // What is committed is the same everywhere; of more than that its answer knows nothing (R26).
+  // Only committed entries are known to match on both sides (R26).
   const match = Math.min(message.index, state.log.commitIndex) as Index;
   finishSnapshot(progress, match, state.tracker.inflightLimits);
 }
 
-/** The driver could not send a snapshot: the member is searched again, when it answers (R45). */
+/** Handles a failed snapshot transfer: probing resumes when the member responds (R45). */
 export function handleSnapshotReport(
   state: RaftState,
   id: MemberId,
@@ -83,7 +83,7 @@ export function handleSnapshotReport(
   failSnapshot(progress);
 }
 
-/** Only a snapshot helps this member: one taken now has all that is applied here. */
+/** Requests a snapshot for the member. One taken now covers everything applied here. */
 export function needSnapshot(state: RaftState, id: MemberId, progress: Progress): void {
   mark('follower needs a snapshot');
   const { firstIndex, appliedIndex } = state.log;
@@ -93,8 +93,8 @@ export function needSnapshot(state: RaftState, id: MemberId, progress: Progress)
 }
 
 /**
- * A member that was sent a snapshot says that it does not hold what the snapshot stands for. That
- * is to be expected while it is on its way, but not for ever.
+ * Handles a rejected probe from a member that awaits a snapshot. That is normal during the
+ * transfer; after `snapshotRetryTicks` another snapshot is requested.
  */
 export function noteStillBehind(state: RaftState, id: MemberId, progress: Progress): void {
   const { flow } = progress;
@@ -104,7 +104,7 @@ export function noteStillBehind(state: RaftState, id: MemberId, progress: Progre
   needSnapshot(state, id, progress);
 }
 
-/** Members to be named in a Ready; those that were helped since are left out. */
+/** Takes the members for `Ready.snapshotsDue`, except those that have caught up since. */
 export function takeSnapshotsDue(state: RaftState): readonly MemberId[] {
   const due = state.snapshotsDue.filter(
     (id) => state.tracker.progressOf(id)?.flow.kind === 'snapshotting',

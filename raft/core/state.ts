@@ -16,7 +16,7 @@ import type { HardState, Index, MemberId, Role, SoftState, Term } from './types'
 
 /** Reads of one round that share an index; confirmed together (Raft §6.4). */
 export interface ReadBatch {
-  /** Rises by 1 with each batch of a leader's term (R81). */
+  /** Increases by 1 with each batch of a leader's term (R81). */
   readonly number: number;
   /** The commitIndex when the round began. */
   readonly index: Index;
@@ -37,11 +37,11 @@ export interface LeaderReads {
 
 /** What a leader knows of its lease (Raft §6.4.1), see `lease.ts`. */
 export interface LeaseState {
-  /** The tick at which the present lease began; it may be over. */
+  /** The tick at which the latest lease began; it may have expired. */
   sinceTick: number | undefined;
-  /** For the rest of the term (R12). */
+  /** Set by a leadership transfer, for the rest of the term (R12). */
   isGivenUp: boolean;
-  /** Heartbeats without a quorum's answer, by the number they carry (R81), in order. */
+  /** Heartbeat rounds that no quorum has acknowledged yet, in order of number (R81). */
   rounds: { readonly number: number; readonly sentTick: number }[];
 }
 
@@ -62,65 +62,63 @@ export function newPacing(): Pacing {
   return { phase: 'active', lastIndex: undefined, echoes: new Set(), graceTicks: 0 };
 }
 
-/** Reads that this member asked for and that have not ended. All were asked of `leaderId`. */
+/** This member's pending reads. All were sent to `leaderId`. */
 export interface AskedReads {
   lastCounter: number;
-  /** Counters, rising. */
+  /** Their counters, ascending. */
   open: number[];
 }
 
-/** A leader that hands over (Raft §3.10), see `transfer.ts`. */
+/** A leadership transfer in progress (Raft §3.10); see `transfer.ts`. */
 export interface Transfer {
   readonly targetId: MemberId;
-  /** Since it began; it has one election timeout. */
+  /** Ticks since it began. It is aborted after one election timeout. */
   ticks: number;
-  /** The target needs entries; it has all and was told to campaign; it said that it does. */
+  /** The target needs entries; it was sent `timeoutNow`; it confirmed that it campaigns. */
   stage: 'catchingUp' | 'told' | 'accepted';
   /** Forwarded proposals that came in the meantime. */
   readonly held: Proposal[];
 }
 
-/**
- * Everything a member's core knows. Invariants are in `invariants.ts`, which is their one list.
- */
+/** The state of one member's core. `invariants.ts` lists its invariants. */
 export interface RaftState extends Patience {
   readonly config: RaftConfig;
   readonly random: Random;
   readonly log: RaftLog;
   readonly tracker: Tracker;
-  /** Whether a member of this id was removed: it is never used again (R56). */
+  /** Whether this id belongs to a removed member, and so cannot be reused (R56). */
   readonly isRemovedMember: (id: MemberId) => boolean;
   /** Whether this member has no clients (R16). */
   readonly isPassive: () => boolean;
 
   term: Term;
-  /** The term of its earlier life, in which it may have said what it does not remember. */
+  /** The term at startup. The member may have sent messages in it before the restart. */
   readonly startTerm: Term;
-  /** Whom this member voted for in `term`. */
+  /** The candidate that this member voted for in `term`. */
   vote: MemberId | undefined;
   role: Role;
-  /** Who leads in `term`, if this member knows; itself for a leader. */
+  /** The leader of `term`, if known; a leader's own id. */
   leaderId: MemberId | undefined;
 
-  /** Ticks in this life. */
+  /** Ticks since startup. */
   tickCount: number;
-  /** Whether it has followed a leader in this life, or entered a term. */
+  /** Whether it has followed a leader or entered a new term since startup. */
   isSettled: boolean;
   /** With leases: ticks for which no vote is given, whatever the term. */
   noVoteTicks: number;
-  /** Ticks since a leader was heard, an election began or, for a leader, the last quorum check. */
+  /** Ticks since the last leader contact, election start or, on a leader, quorum check. */
   electionElapsed: number;
   heartbeatElapsed: number;
-  /** Drawn anew at every change of role or term (R11), in ticks. */
+  /** In ticks; randomized again at every change of role or term (R11). */
   electionTimeout: number;
   pacing: Pacing;
   /** This pre-candidate campaigns because its connection to the leader closed (R14). */
   isAfterDisconnect: boolean;
 
-  /** The last acceptance that the leader was sent since its last heartbeat, if there was one. */
+  /** The last match index sent to the leader since its last heartbeat, if any. */
   toldMatch: Index | undefined;
 
-  /** Committed entries up to here are applied or no changes of the membership (R10). */
+  /** No unapplied membership change exists at or below this index (R10). */
   searchedIndex: Index;
 
   /** Proposals of this leader's term that are not committed (R30). */
@@ -129,25 +127,25 @@ export interface RaftState extends Patience {
   transfer: Transfer | undefined;
   /** Where this leader's own term begins: everything before is inherited (R50). 0 otherwise. */
   termStartIndex: Index;
-  /** The last change of the membership that this leader appended (R51); 0 if it did not. */
+  /** The index of the last membership change that this leader appended (R51), or 0. */
   confChangeIndex: Index;
   leaderReads: LeaderReads;
   lease: LeaseState;
   askedReads: AskedReads;
 
-  /** Members whose progress has become `snapshotting`, not told yet. */
+  /** Members that entered `snapshotting` since the last Ready. */
   snapshotsDue: MemberId[];
-  /** Followers may have something to get: entries, or a new commitIndex. */
+  /** Whether followers may need entries or a new commitIndex. */
   isAppendDue: boolean;
   messages: Message[];
   messagesAfterAppend: Message[];
   readStates: ReadState[];
-  /** As the last Ready told them. */
+  /** The values last handed out in a Ready. */
   handedHardState: HardState;
   handedSoftState: SoftState;
 }
 
-/** What a core starts from. */
+/** The inputs of {@link createState}. */
 export interface StateOptions {
   readonly config: RaftConfig;
   readonly log: LogReader;
@@ -186,7 +184,7 @@ export function createState(options: StateOptions): RaftState {
     leaderId: undefined,
     tickCount: 0,
     isSettled: false,
-    // In its earlier life it may have promised a leader not to vote (R84).
+    // It may have promised a leader not to vote just before the restart (R84).
     noVoteTicks: config.readMode === 'lease' && term > 0 ? config.electionTimeoutTicks : 0,
     electionElapsed: 0,
     heartbeatElapsed: 0,
@@ -218,9 +216,9 @@ export function createState(options: StateOptions): RaftState {
 }
 
 /**
- * The stored term; but a snapshot is installed before the term in which it came is stored, so a
- * crash in between leaves a log that begins in a later one. Entering that term is safe: no vote of
- * it was given, or it would be stored.
+ * The stored term, or the snapshot's if that is later: a snapshot is installed before its term is
+ * stored, and a crash may fall in between. Entering that term is safe, since any vote cast in it
+ * would have been stored.
  */
 function startTerm(hardState: HardState, log: RaftLog): Term {
   const { index, term } = log.lastPosition;
@@ -234,7 +232,7 @@ function startTerm(hardState: HardState, log: RaftLog): Term {
 
 /**
  * Draws from [timeout, twice the timeout), so that members seldom campaign at once (Raft §3.4);
- * shorter where waiting helps nobody.
+ * shorter for a sole voter and just after startup.
  */
 export function drawElectionTimeout(state: RaftState): void {
   const least = electionTimeoutOf(state);
@@ -242,13 +240,13 @@ export function drawElectionTimeout(state: RaftState): void {
   assert(state.electionTimeout >= 1, 'a timeout takes a tick at least');
 }
 
-/** A member that just started asks quickly for so many election timeouts, then as all others do. */
+/** How many election timeouts the fast campaigning after startup lasts. */
 const QUICK_TIMEOUTS = 4;
 
 /**
- * Whether this member has just started and knows of no leader. It then asks for votes soon and
- * often, since its peers may have started with it, and some may not be there yet. Whoever does hear
- * a leader refuses (R4, R6), so no term is opened for nothing.
+ * Whether this member has just started and knows no leader. It then campaigns early and often,
+ * since its peers may be starting too. Peers that have a leader ignore the pre-vote (R4, R6), so
+ * the term does not rise needlessly.
  */
 export function isStarting(state: RaftState): boolean {
   const { config, isSettled, tickCount } = state;
@@ -256,7 +254,7 @@ export function isStarting(state: RaftState): boolean {
   return config.isFirstCampaignAtOnce && !isSettled && tickCount < ticksMax;
 }
 
-/** In ticks; undefined if this member waits for a timeout of the usual length. */
+/** The shortened election timeout in ticks, or undefined if the normal one applies. */
 function quickTimeoutOf(state: RaftState): number | undefined {
   const { config, tracker, tickCount, term, noVoteTicks } = state;
   const { heartbeatTicks, electionTimeoutTicks } = config;
@@ -265,8 +263,8 @@ function quickTimeoutOf(state: RaftState): number | undefined {
   // A promise not to vote binds its own vote too (R84).
   if (rank < 0 || noVoteTicks > 0 || !isStarting(state)) return undefined;
   if (rank === 0 && term === 0 && tickCount === 0) return 1;
-  // A leader that there is has been heard by then; and each voter has a time of its own, or two
-  // would take the votes from each other.
+  // Long enough for an existing leader's heartbeat to arrive, and staggered by rank to avoid split
+  // votes.
   return Math.min(heartbeatTicks * (1 + 2 * rank) + 1, electionTimeoutTicks);
 }
 
@@ -304,7 +302,7 @@ export function send(state: RaftState, message: Message): void {
   }
 }
 
-/** Term, vote and commitIndex of now. */
+/** The current term, vote and commitIndex. */
 export function hardStateOf(state: RaftState): HardState {
   return { term: state.term, vote: state.vote, commitIndex: state.log.commitIndex };
 }

@@ -1,4 +1,4 @@
-/** What a member says about itself: for `keelson status`, metrics and tests. Decides nothing. */
+/** A member's status, for `keelson status`, metrics and tests. The protocol never reads it. */
 import { assert } from '../../base/assert';
 import type { RaftState } from './state';
 import type { ConfState, Index, MemberId, Role, Term } from './types';
@@ -11,13 +11,13 @@ export interface ProgressStatus {
   readonly match: Index;
   readonly next: Index;
   readonly isLearner: boolean;
-  /** Heard from since the last quorum check but one: within one to two election timeouts. */
+  /** Responded since the last quorum check but one: within one to two election timeouts. */
   readonly isRecentlyActive: boolean;
   /** It needs entries that the log has released, so only a snapshot can help it. */
   readonly needsSnapshot: boolean;
 }
 
-/** A copy of the state worth showing. */
+/** A point-in-time copy of a member's Raft state. */
 export interface RaftStatus {
   readonly id: MemberId;
   readonly term: Term;
@@ -28,14 +28,14 @@ export interface RaftStatus {
   /** Handed to apply and acknowledged by it. */
   readonly appliedIndex: Index;
   readonly lastIndex: Index;
-  /** The last index durable in the own log. */
+  /** The last index that is durable locally. */
   readonly stableIndex: Index;
   readonly confState: ConfState;
   /** Empty unless this member leads. */
   readonly progress: readonly ProgressStatus[];
 }
 
-/** Takes the copy. */
+/** Copies the status out of the core's state. */
 export function statusOf(state: RaftState): RaftStatus {
   const { config, log, role, tracker } = state;
   return {

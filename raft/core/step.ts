@@ -1,6 +1,6 @@
 /**
- * The control flow of a message: first the term gate, then the role, then one handler. And of a
- * tick. Every change of the state begins here or in a call of `raw-node.ts`.
+ * Control flow for messages (term check, then role, then one handler) and for ticks. Every state
+ * change starts here or in a call on `raw-node.ts`.
  */
 import { assert, assertNever } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -49,7 +49,7 @@ import {
   tickTransfer,
 } from './transfer';
 
-/** Takes one message. A message that is late or misdirected is no error and changes nothing. */
+/** Processes one message. A late or misdirected message is no error and changes nothing. */
 export function step(state: RaftState, message: Message): void {
   assert(message.to === state.config.id, 'a message is for this member', {
     to: message.to,
@@ -64,25 +64,25 @@ export function step(state: RaftState, message: Message): void {
   dispatch(state, message);
 }
 
-/** A tick of the clock. */
+/** Advances the timers by one tick, and starts any heartbeat or campaign that is due. */
 export function tick(state: RaftState): void {
   state.tickCount += 1;
   if (state.noVoteTicks > 0) state.noVoteTicks -= 1;
   // A quiet leader needs no quorum check: one missing response ends the phase.
   if (state.pacing.graceTicks > 0) state.pacing.graceTicks -= 1;
   else if (state.pacing.phase !== 'quiet') state.electionElapsed += 1;
-  // The one that it has was drawn when it had to be long, perhaps hours ago.
+  // The current timeout was drawn under the longer backoff, perhaps hours ago.
   if (noteTick(state)) drawElectionTimeout(state);
   if (state.role === 'leader') tickLeader(state);
   else if (state.electionElapsed >= state.electionTimeout && !waitsForOwnVote(state)) {
     state.electionElapsed = 0;
-    // The quick ones of a start fail as long as a quorum is missing: that says nothing of messages.
+    // Startup campaigns fail until a quorum is up, which says nothing about message latency.
     if (!isStarting(state)) noteElection(state);
     campaign(state);
   }
 }
 
-/** Ticks that this member slept through: the heartbeats that it owes are due. */
+/** Counts ticks missed during a stall towards the leader's next heartbeat. */
 export function missTicks(state: RaftState, ticks: number): void {
   assert(ticks >= 0, 'time does not go back', { ticks });
   if (state.role === 'leader') heartbeatsAfter(state, ticks);
@@ -106,14 +106,14 @@ function heartbeatsAfter(state: RaftState, ticks: number): void {
   sendHeartbeats(state, beginInterval(state));
 }
 
-/** Brings this member to a later term, answers what is late; whether the message goes on. */
+/** Adopts a later term or responds to a stale message; returns whether to dispatch it. */
 function passesTermGate(state: RaftState, message: Message): boolean {
   if (message.term > state.term) return passesLaterTerm(state, message);
   if (message.term < state.term) {
     answerEarlierTerm(state, message);
     return false;
   }
-  // A member of this term that knows no leader in it may still be bound by one of another (R84).
+  // Even with no leader in this term, a promise to an earlier leader may still bind (R84).
   const asksVote = message.kind === 'preVote' || message.kind === 'requestVote';
   return !asksVote || !isRefusedByPromise(state, message);
 }
@@ -121,7 +121,7 @@ function passesTermGate(state: RaftState, message: Message): boolean {
 function passesLaterTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
     case 'preVote':
-      // Asks about a term that nobody has entered: changes nothing (R4).
+      // A pre-vote names a term that has not begun, so it never changes the receiver's (R4).
       return !isRefusedByLease(state, message);
     case 'preVoteResponse':
       if (message.isGranted) return true;
@@ -144,7 +144,7 @@ function passesLaterTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** R6: a member that hears a leader does not help to replace it, but for a leader's own wish. */
+/** A member with a live leader ignores vote requests, except in a leadership transfer (R6). */
 function isRefusedByLease(
   state: RaftState,
   message: Extract<Message, { kind: 'preVote' | 'requestVote' }>,
@@ -156,7 +156,7 @@ function isRefusedByLease(
   return true;
 }
 
-/** With leases the promise of a vote not given binds in every term, and after a restart (R84). */
+/** In lease mode, the promise not to vote holds across terms and restarts (R84). */
 function isRefusedByPromise(
   state: RaftState,
   message: Extract<Message, { kind: 'preVote' | 'requestVote' }>,
@@ -248,7 +248,7 @@ function dispatch(state: RaftState, message: Message): void {
   }
 }
 
-/** The sender leads in this term: follow it, and begin the election timeout anew. */
+/** Follows the sender, which leads in this term, and resets the election timer. */
 function followLeader(
   state: RaftState,
   message: AppendEntries | Heartbeat | InstallSnapshot | TimeoutNow,
@@ -267,7 +267,7 @@ function followLeader(
   endQuiet(state);
 }
 
-/** Forwarded proposals: a member that does not lead drops them, their sender must ask again. */
+/** Appends forwarded proposals. A non-leader drops them, and the sender must retry. */
 function handlePropose(state: RaftState, message: Propose): void {
   const { role, transfer } = state;
   if (role === 'leader' && transfer !== undefined && holdForwarded(state, message.proposals))

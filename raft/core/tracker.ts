@@ -1,7 +1,7 @@
 /**
- * The active configuration, and what is known of each of its members: progress (of a leader),
- * votes (of a candidate). At start it is what the stable log tells; later it is set when a change
- * is applied (`apply-conf-change.ts`) or a snapshot is installed.
+ * The active configuration, with each member's progress (on a leader) and vote (on a candidate).
+ * The configuration comes from the stable log at startup, and is replaced when a change is applied
+ * (`apply-conf-change.ts`) or a snapshot is installed.
  */
 import { assert } from '../../base/assert';
 import { RAFT_LIMITS } from '../limits';
@@ -31,7 +31,7 @@ export class Tracker {
     return this.#confState;
   }
 
-  /** Whether any is known: a member that joins learns it from a snapshot (R42). */
+  /** False on a joining member until a snapshot brings the configuration (R42). */
   get hasConfiguration(): boolean {
     return this.#voters.incoming.length > 0;
   }
@@ -50,7 +50,7 @@ export class Tracker {
     return this.#memberIds;
   }
 
-  /** Sets the configuration; members new to it are searched from `next` on. */
+  /** Sets the configuration. New members are probed from `next`. */
   restore(confState: ConfState, next: Index): void {
     assert(confState.voters.length <= RAFT_LIMITS.votersMax, 'a configuration is within limits', {
       voters: confState.voters.length,
@@ -62,7 +62,7 @@ export class Tracker {
     for (const id of [...this.#progress.keys()]) if (!members.has(id)) this.#progress.delete(id);
     for (const id of members) {
       if (this.#progress.has(id)) continue;
-      // It had no chance to answer yet: nobody steps down for that.
+      // A new member has had no chance to respond, so it must not fail the quorum check.
       this.#progress.set(id, { ...newProgress(next), isRecentlyActive: true });
     }
   }
@@ -75,18 +75,18 @@ export class Tracker {
     return !this.isVoter(id) && this.#progress.has(id);
   }
 
-  /** Whether `id` alone decides everything. */
+  /** Whether `id` is the only voter. */
   isSoleVoter(id: MemberId): boolean {
     const { incoming, outgoing } = this.#voters;
     return incoming.length === 1 && incoming[0] === id && outgoing.every((other) => other === id);
   }
 
-  /** Undefined for somebody outside of the configuration. */
+  /** Undefined if `id` is not in the configuration. */
   progressOf(id: MemberId): Progress | undefined {
     return this.#progress.get(id);
   }
 
-  /** Forgets what was known of every member: a new term begins. */
+  /** Resets every member's progress at the start of a term. */
   resetProgress(next: Index): void {
     for (const id of this.#memberIds) this.#progress.set(id, newProgress(next));
   }
@@ -96,7 +96,7 @@ export class Tracker {
     return quorumReached(this.#voters, (id) => this.#progress.get(id)?.match) as Index;
   }
 
-  /** Whether a quorum answered since this was last asked; `selfId` answers itself. */
+  /** Whether a quorum, counting `selfId`, has responded since the last call. */
   takeQuorumActive(selfId: MemberId): boolean {
     const isActive = isQuorum(
       this.#voters,
@@ -109,7 +109,7 @@ export class Tracker {
     return isActive;
   }
 
-  /** Whether the answer of a member counts already in this round. */
+  /** Whether the member's vote is already recorded in this round. */
   hasVoteOf(id: MemberId): boolean {
     return this.#votes.has(id);
   }

@@ -1,12 +1,12 @@
 /**
- * Leadership on request (Raft §3.10, R12): before a planned stop, or because an operator says so.
+ * Leadership transfer (Raft §3.10, R12), before a planned stop or at an operator's request.
  *
  *   begin: no proposals any more ── target has the whole log ──> timeoutNow ──> it campaigns
  *     └── one election timeout without a new leader ──> abort: proposals again
  *
- * Only the waiting is new. The target campaigns without PreVote, and its `requestVote` says that
- * the leader wants it so, or else nobody would vote while a leader is heard (R6). Whether it wins
- * is decided by the same rules as ever; a transfer can fail, and can do no harm.
+ * The target campaigns without PreVote and sets `isTransfer` on its `requestVote`; otherwise
+ * members with a live leader would ignore it (R6). The normal election rules decide whether it
+ * wins, so a transfer can fail but cannot violate safety.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -20,9 +20,9 @@ import { appendProposals, hasRoomFor } from './replication';
 import { send, type RaftState } from './state';
 import type { MemberId, Term } from './types';
 
-/** What became of the wish: a value, since every case is expected. */
+/** Whether a transfer started. Returned rather than thrown, since every case is expected. */
 export type TransferStart =
-  /** Under way, or it was already; ends with another leader, or within an election timeout. */
+  /** Started or already in progress. Ends with a new leader or after an election timeout. */
   | { readonly kind: 'begun'; readonly targetId: MemberId; readonly term: Term }
   /** Nothing was begun. */
   | { readonly kind: 'refused'; readonly reason: TransferRefusal };
@@ -34,14 +34,14 @@ export type TransferRefusal =
   | 'alreadyLeader'
   /** The target is no voter of this configuration. */
   | 'notVoter'
-  /** There is nobody else who could lead. */
+  /** No other voter is eligible. */
   | 'noTarget'
-  /** A transfer to another member is under way: it ends within an election timeout. */
+  /** A transfer to another member is in progress; it ends within an election timeout. */
   | 'busy';
 
 /**
- * Begins to hand over to `wantedId`, by default to the most up-to-date active voter. A transfer
- * that is under way goes on: two targets that campaign at once would only split the votes.
+ * Starts a transfer to `wantedId`, by default to the most up-to-date active voter. A transfer in
+ * progress is never replaced, since two targets would split the vote.
  */
 export function beginTransfer(state: RaftState, wantedId?: MemberId): TransferStart {
   if (state.role !== 'leader') return { kind: 'refused', reason: 'notLeader' };
@@ -66,8 +66,8 @@ export function beginTransfer(state: RaftState, wantedId?: MemberId): TransferSt
 }
 
 /**
- * A member answered: if it is the target and has the whole log, it is told to campaign. With
- * `mayRepeat` it is told again, since the first word may be lost.
+ * Sends `timeoutNow` if `from` is the target and has the whole log. With `mayRepeat` it is sent
+ * again, in case the first was lost.
  */
 export function continueTransfer(
   state: RaftState,
@@ -83,7 +83,7 @@ export function continueTransfer(
   send(state, { kind: 'timeoutNow', from: state.config.id, to: from, term: state.term });
 }
 
-/** A tick of the leader's clock: one election timeout is all the time that a transfer has. */
+/** Aborts a transfer that has lasted one election timeout. */
 export function tickTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === undefined) return;
@@ -92,9 +92,9 @@ export function tickTransfer(state: RaftState): void {
 }
 
 /**
- * Forwarded proposals while a transfer is under way. Nobody answers those, so they are kept: after
- * an abort they are appended, after a change of leader their sender offers them again. False if
- * there is no room for them.
+ * Holds proposals forwarded during a transfer, since their sender cannot be notified of a drop.
+ * They are appended after an abort; after a leader change the sender proposes them again. Returns
+ * false if there is no room.
  */
 export function holdForwarded(state: RaftState, proposals: readonly Proposal[]): boolean {
   const { transfer } = state;
@@ -105,12 +105,11 @@ export function holdForwarded(state: RaftState, proposals: readonly Proposal[]):
   return true;
 }
 
-/** The leader of this term, which is followed, wants this member to take over at once. */
+/** Campaigns at once at the current leader's request, if eligible. */
 export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   const isCampaigning = mayCampaign(state);
   const { id: from } = state.config;
-  // Before the campaign: the answer is of the leader's term, or it would come in the new one's
-  // name before that is durable (R1).
+  // Respond before campaigning, or the response would carry the new term before it is durable (R1).
   send(state, {
     kind: 'timeoutNowResponse',
     from,
@@ -123,7 +122,7 @@ export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   campaignForTransfer(state);
 }
 
-/** The target campaigns, and need not be told again; or it may not (R10), and all goes on. */
+/** Stops resending `timeoutNow` if the target campaigns, and aborts if it may not (R10). */
 export function handleTimeoutNowResponse(state: RaftState, message: TimeoutNowResponse): void {
   const { transfer } = state;
   if (transfer?.targetId !== message.from) return;
@@ -139,12 +138,12 @@ export function abortTransfer(state: RaftState): void {
   appendProposals(state, admitForwarded(state, held));
 }
 
-/** Only a voter that stays one may lead. */
+/** Only a voter of the incoming configuration can be a target. */
 function isCandidate(state: RaftState, id: MemberId): boolean {
   return id !== state.config.id && state.tracker.voters.incoming.includes(id);
 }
 
-/** Of those heard from lately the one with the longest log; one that needs a snapshot last. */
+/** Prefers recently active voters, then the longest log. Skips those that need a snapshot. */
 function bestTarget(state: RaftState): MemberId | undefined {
   let best: MemberId | undefined;
   let bestRank: readonly [number, number] = [0, 0];

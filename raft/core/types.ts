@@ -1,8 +1,8 @@
-/** The nouns of Raft (Ongaro's dissertation, §3) as the core, the log and the driver share them. */
+/** Raft's basic types (Ongaro's dissertation, §3), shared by the core, the log and the driver. */
 import type { Brand } from '../../base/brand';
 import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 
-/** A leader's period of office; rises by elections only (§3.3). 0 before the first election. */
+/** An election term; increases only through elections (§3.3). 0 before the first election. */
 export type Term = Brand<number, 'Term'>;
 /** A position in the log; the first entry has index 1. */
 export type Index = Brand<number, 'Index'>;
@@ -12,7 +12,7 @@ export type MemberId = Brand<string, 'MemberId'>;
 /** A command (empty: a new leader's first entry), or a change of the membership. */
 export type EntryKind = 'normal' | 'confChange';
 
-/** One entry of the log. The data belongs to the log once proposed: nobody changes it. */
+/** One log entry. Its data must not be modified once proposed. */
 export interface Entry {
   readonly index: Index;
   readonly term: Term;
@@ -20,7 +20,7 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must be durable before any message that depends on it leaves (R1). */
+/** State that must be durable before any message that depends on it is sent (R1). */
 export interface HardState {
   readonly term: Term;
   readonly vote: MemberId | undefined;
@@ -30,7 +30,7 @@ export interface HardState {
 /** The roles of §3.3, and the one before candidacy (§9.6). */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** What is not durable but worth telling. */
+/** Volatile state whose changes are reported to the driver. */
 export interface SoftState {
   readonly role: Role;
   readonly leaderId: MemberId | undefined;
@@ -45,7 +45,7 @@ export interface ConfState {
   readonly autoLeave: boolean;
 }
 
-/** What a snapshot stands for: everything up to and with `index` (§5.1). */
+/** Describes a snapshot of the log up to and including `index` (§5.1). */
 export interface SnapshotMeta {
   readonly index: Index;
   readonly term: Term;

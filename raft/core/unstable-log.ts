@@ -4,7 +4,7 @@
  *     stable log | handed to the writer | not handed yet
  *     ...offset-1  offset ...             ... lastIndex
  *
- * Every hand-over is a numbered write. A truncation limits what the writes under way can still make
+ * Every hand-over is a numbered write. A truncation limits what in-flight writes can still make
  * durable, so that the acknowledgement of a write says nothing about an entry that was replaced
  * since, not even when the same entry came back (R27, "ABA").
  */
@@ -13,10 +13,10 @@ import { mark } from '../../base/mark';
 import type { StorageAppendAck } from './ready';
 import type { Entry, Index, Term } from './types';
 
-/** A hand-over to the writer that is not acknowledged. */
+/** A write that was handed to the writer and is not acknowledged yet. */
 interface Write {
   readonly ack: StorageAppendAck;
-  /** What is durable when this write is: lowered by truncation below it. */
+  /** The last index that this write makes durable; a truncation lowers it. */
   validTo: Index;
 }
 
@@ -84,7 +84,7 @@ export class UnstableLog {
     }
   }
 
-  /** Hands out what the writer does not have, and the name of this write; undefined if nothing. */
+  /** Takes the entries not handed out yet, with an id for their write; undefined if none. */
   hand(): { readonly entries: readonly Entry[]; readonly ack: StorageAppendAck } | undefined {
     const last = this.#entries.at(-1);
     if (last === undefined || !this.hasUnhanded) return undefined;
@@ -125,13 +125,13 @@ export class UnstableLog {
     return true;
   }
 
-  /** Begins anew after `index`: a snapshot stands for all before, the rest is dropped (R41). */
+  /** Drops all entries and restarts the log after a snapshot at `index` (R41). */
   restore(index: Index): void {
     assert(index > 0, 'a snapshot stands for something', { index });
     this.#entries = [];
     this.#handed = 0;
     this.#offset = (index + 1) as Index;
-    // The writes under way are about the log that was dropped (R27).
+    // In-flight writes belong to the discarded log (R27).
     for (const write of this.#writes) write.validTo = Math.min(write.validTo, index) as Index;
   }
 
