@@ -27,8 +27,8 @@ export const RAFT_LIMITS = {
   walBatchBytesMax: 1024 * 1024,
   walBatchEntriesMax: 512,
   /**
-   * A start reads the newest segments, and fills two with zeros: with 64 MiB three members that
-   * share a machine took half a second longer to be there.
+   * Startup reads the newest segments and zero-fills two. With 64 MiB, three members on one machine
+   * took half a second longer to start.
    */
   walSegmentBytes: 8 * 1024 * 1024,
 } as const;

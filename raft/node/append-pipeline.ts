@@ -1,30 +1,31 @@
 /**
- * The append half of a Ready: hard state and entries go to the log, and the messages that promise
- * them leave only when it is durable (R1, R2; Raft §10.2.1). The log keeps the order of Readys.
+ * The append half of a Ready: writes hard state and entries to the log, and sends the messages that
+ * depend on them only once they are durable (R1, R2; Raft §10.2.1). The log preserves the order of
+ * Readys.
  */
 import type { HardState, Index, MemberId, Message, RawNode, Ready } from '../core';
 import type { Save, Wal } from '../wal';
 
-/** What an append pipeline is made of. */
+/** The core and WAL that an {@link AppendPipeline} connects. */
 export interface AppendPipelineOptions {
   readonly memberId: MemberId;
   readonly core: RawNode;
   readonly wal: Wal;
-  /** Sends what may now leave. */
+  /** Sends messages whose writes are now durable. */
   readonly release: (messages: readonly Message[]) => void;
 }
 
 /** Writes Readys in order. */
 export class AppendPipeline {
   readonly #options: AppendPipelineOptions;
-  /** The newest one given: a vote must not leave without it, whatever it waits behind (R1). */
+  /** The latest hard state. A vote that overtakes queued writes must still persist it (R1). */
   #hardState: HardState | undefined;
 
   constructor(options: AppendPipelineOptions) {
     this.#options = options;
   }
 
-  /** Takes the append half of a Ready. */
+  /** Queues a Ready's hard state and entries, and the messages that wait for them. */
   push(ready: Ready): void {
     const { wal } = this.#options;
     const { hardState, entries, mustSync, messagesAfterAppend } = ready;
@@ -46,8 +47,8 @@ export class AppendPipeline {
   }
 
   /**
-   * Resolves when the newest commitIndex given is durable, as far as the log here is: by itself it
-   * is not synced.
+   * Syncs the latest commitIndex, capped at the durable log. A change of commitIndex alone is not
+   * normally synced.
    */
   syncCommit(): Promise<void> {
     const { wal } = this.#options;
@@ -57,14 +58,14 @@ export class AppendPipeline {
     });
   }
 
-  /** Votes say nothing about entries that wait for space: they do not wait for them (R67). */
+  /** Votes do not depend on entries that wait for disk space, so they overtake them (R67). */
   #saveVotes(votes: readonly Message[]): void {
     this.#options.wal.save({ ...this.#overtaking(), onDurable: () => this.#deliver(votes) });
   }
 
   /**
-   * The newest hard state, before all that waits. What waits may replace entries of the log: until
-   * it has, their places are not known to be committed here (R24).
+   * A save of the latest hard state that overtakes the queue. Queued writes may replace entries, so
+   * commitIndex is capped at the durable log until they have (R24).
    */
   #overtaking(): Omit<Save, 'onDurable'> {
     const { stableIndex } = this.#options.core.status();
@@ -87,9 +88,7 @@ export class AppendPipeline {
   }
 }
 
-/**
- * A request claims a log too; with its term durable nobody can ask again in it with a shorter log.
- */
+/** A vote request also claims a log, but its durable term rules out a rerun with a shorter one. */
 function isVote({ kind }: Message): boolean {
   return kind === 'requestVote' || kind === 'requestVoteResponse' || kind === 'preVoteResponse';
 }

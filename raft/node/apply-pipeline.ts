@@ -1,12 +1,12 @@
 /**
- * The apply half of a Ready: committed entries go to the state machine in order, one call at a
- * time; what is committed meanwhile goes with the next call (R32). How much may wait is bounded by
- * the core, which hands out maxCommittedBytesPerReady and no more until it is applied.
+ * The apply half of a Ready: passes committed entries to the state machine in order, one call at a
+ * time. Entries committed meanwhile go in the next call (R32). The core bounds the backlog by
+ * handing out at most maxCommittedBytesPerReady until it is applied.
  *
- * A change of the membership ends a call: it takes effect when it is applied (R52), so nothing
- * after it may be applied before the core knows. And it is applied when this member can no longer
- * forget that it is committed: a removed member ends as soon as somebody says that it is removed,
- * and nobody could be elected without it by those who had forgotten (R54).
+ * A membership change ends a call: it takes effect when applied (R52), so the core must learn of it
+ * before later entries are applied. It is applied only after its commit is durable here. A removed
+ * member shuts down as soon as a peer reports its removal, and members that had forgotten the
+ * commit could not elect a leader without it (R54).
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -21,23 +21,23 @@ import {
 import type { StateMachine } from './state-machine';
 
 /**
- * What one call gets at most, but for a single larger entry. The state machine works through a call
- * without a pause, and heartbeats wait meanwhile (R92): this is about 5 ms of small puts. Thousands
- * may have come together while it made room for them.
+ * Limits of one apply call; a larger entry goes alone. A call blocks the event loop and delays
+ * heartbeats (R92), so this is about 5 ms of small puts. Thousands of entries may have queued up
+ * while the state machine made room for them.
  */
 const CALL_LIMITS = { entries: 256, bytes: 128 * 1024 } as const;
 
-/** What an apply pipeline is made of. */
+/** The state machine and callbacks of an {@link ApplyPipeline}. */
 export interface ApplyPipelineOptions {
   readonly stateMachine: StateMachine;
   readonly confState: ConfState;
   /** Whether entries may wait for `flush`, to share one call (R16). */
   readonly mayDefer: () => boolean;
-  /** Makes durable what this member knows to be committed. */
+  /** Makes this member's commitIndex durable. */
   readonly syncCommit: () => Promise<void>;
   /** Everything up to this index is applied. */
   readonly onApplied: (index: Index) => void;
-  /** In place of `onApplied`: this entry is a change, and `confState` what holds after it. */
+  /** Called instead of `onApplied` for a membership change, with the resulting configuration. */
   readonly onConfChange: (confState: ConfState, entry: Entry) => void;
   /** The state machine failed: the process must end (R95). */
   readonly onFailure: (error: unknown) => void;
@@ -62,12 +62,12 @@ export class ApplyPipeline {
     this.#lastIndex = options.stateMachine.applied().index;
   }
 
-  /** The configuration as of what is applied. */
+  /** The configuration as of the applied index. */
   get confState(): ConfState {
     return this.#confState;
   }
 
-  /** Takes the committed entries of a Ready. */
+  /** Queues the committed entries of a Ready. */
   push(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     assert(!this.#isHeld, 'nothing is applied while a snapshot is installed (R43)');
@@ -91,14 +91,14 @@ export class ApplyPipeline {
     this.#run = this.#applyAll();
   }
 
-  /** Ends the call under way and drops what waits: a snapshot brings all of it (R43). */
+  /** Waits for the running call and drops queued entries, which the snapshot covers (R43). */
   async hold(): Promise<void> {
     this.#isHeld = true;
     await this.#run;
     this.#waiting = [];
   }
 
-  /** The state machine is at a snapshot now, and goes on after it. */
+  /** Resumes after the snapshot that the state machine has installed. */
   resumeAfter({ index, confState }: SnapshotMeta): void {
     assert(this.#isHeld && index >= this.#lastIndex, 'a snapshot brings what was to be applied', {
       index,
@@ -109,7 +109,7 @@ export class ApplyPipeline {
     this.#confState = confState;
   }
 
-  /** Begins no further call, and resolves when the one under way has ended. */
+  /** Starts no further call, and resolves when the running one has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#onStopped();
@@ -139,13 +139,13 @@ export class ApplyPipeline {
     }
   }
 
-  /** False: stopped. A full disk may keep the sync waiting, and must not keep the member so. */
+  /** False if stopped. A full disk may block the sync, but must not block shutdown. */
   async #isCommitSynced(): Promise<boolean> {
     await Promise.race([this.#options.syncCommit(), this.#stopped]);
     return !this.#isStopped;
   }
 
-  /** What waits, as far as it fits into a call, up to and with the first change of the members. */
+  /** The queued entries that fit one call, up to and including the first membership change. */
   #takeBatch(): readonly Entry[] {
     let bytes = 0;
     let count = 0;
@@ -168,7 +168,7 @@ function isUrgent(entries: readonly Entry[]): boolean {
   );
 }
 
-/** A change that does not fit, on whatever way it came into the log, is an entry without effect. */
+/** An invalid or malformed change is a no-op, however it got into the log. */
 function confStateAfter(confState: ConfState, { data }: Entry): ConfState {
   try {
     const next = nextConfState(confState, decodeConfChange(data));

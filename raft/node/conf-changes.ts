@@ -1,6 +1,6 @@
 /**
- * Changes of the membership that somebody waits for, from the log of this leader to their effect
- * (Raft §4). There is at most one that is not applied (R51), but the core is who knows.
+ * Tracks proposed membership changes from the leader's log until they are applied (Raft §4). At
+ * most one is unapplied (R51), but the core enforces that.
  */
 import type { ConfChangeRefusal, ConfState, Entry, Index, ProposeConfChangeResult } from '../core';
 import { raftError, type RaftError } from '../errors';
@@ -14,11 +14,11 @@ interface Waiting {
   readonly reject: (error: RaftError) => void;
 }
 
-/** Changes between log and effect. */
+/** Membership changes that are appended but not applied yet. */
 export class PendingConfChanges {
   #waiting: Waiting[] = [];
 
-  /** Waits for what the core made of a proposal. */
+  /** Turns the core's result into a promise that settles when the change is applied. */
   add(result: ProposeConfChangeResult): Promise<ConfState> {
     switch (result.kind) {
       case 'refused':
@@ -26,7 +26,7 @@ export class PendingConfChanges {
       case 'dropped':
         return Promise.reject(proposalError(result.reason));
       case 'forwarded':
-        // Nobody could tell what became of it: whoever asks goes to the leader.
+        // The outcome of a forwarded change cannot be tracked: the caller must ask the leader.
         return Promise.reject(leaderChanged());
       case 'appended': {
         const { lastIndex: index, term } = result;
@@ -37,7 +37,7 @@ export class PendingConfChanges {
     }
   }
 
-  /** A change is applied here. */
+  /** Settles the changes up to the applied entry. */
   onApplied(confState: ConfState, { index, term }: Entry): void {
     this.#end((each) => {
       if (each.index > index) return false;
@@ -47,12 +47,12 @@ export class PendingConfChanges {
     });
   }
 
-  /** This member leads no more, or in another term: whether the change comes is not known. */
+  /** This member's term as leader ended, so the outcome of pending changes is unknown. */
   onLeaderChange(): void {
     this.rejectAll(leaderChanged());
   }
 
-  /** Ends everything that waits. */
+  /** Rejects all pending changes. */
   rejectAll(error: RaftError): void {
     this.#end((each) => {
       each.reject(error);
@@ -65,7 +65,7 @@ export class PendingConfChanges {
   }
 }
 
-/** Why this member cannot be asked: nobody but the leader could say what became of a change. */
+/** The error for a change proposed on a non-leader: only the leader can report the outcome. */
 export function leaderRefusal({ isLeader, leaderId }: Leadership): RaftError | undefined {
   if (isLeader) return undefined;
   return leaderId === undefined

@@ -1,18 +1,18 @@
 /**
- * A member whose disk does not keep up. It goes on as far as it can, and leaves leading to others:
+ * Detects a disk that cannot keep up. The member does what it still can, and gives up leadership:
  *
- *   no space (R67) ... appends with data are not taken in, a leader refuses proposals and hands
- *                      over; votes and a leader's empty entries have space of their own
+ *   no space (R67) ... appends with data are dropped; a leader rejects proposals and transfers
+ *                      leadership; votes and a leader's empty entries use reserved space
  *   stuck (R68) ...... a sync takes longer than an election timeout: a leader must not renew leases
- *                      meanwhile. Longer than a second too, and another voter has on its disk what
- *                      this one has not: it hands over
+ *                      meanwhile. If it also exceeds a second, and another voter has synced more
+ *                      than this one, it transfers leadership
  *
- * A slow disk is not a dead disk. Under the settings for one machine an election timeout is 200 ms,
- * and a disk that somebody else keeps busy may take as long for a sync. There the members share the
- * disk, so whoever leads next waits just as long: leadership would go round, and each round costs
- * two syncs more. So a leader looks for somebody who is better off before it goes.
+ * A slow disk is not a dead disk. The single-machine profile has an election timeout of 200 ms, and
+ * a sync on a busy disk can take that long. Those members share the disk, so the next leader would
+ * wait just as long: leadership would rotate, at two more syncs per round. So a leader transfers
+ * only if another voter's disk is ahead.
  *
- * Where nobody has space, handing over only moves the problem: it is tried less and less often.
+ * If no member has space, a transfer only moves the problem, so attempts back off exponentially.
  */
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
@@ -20,29 +20,29 @@ import type { Message, RaftStatus } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { Wal } from '../wal';
 
-/** How a member's disk does. */
+/** The health of a member's WAL disk. */
 export type DiskState = 'ok' | 'noSpace' | 'stuck';
 
-/** In election timeouts: after an attempt to hand over, and at most. */
+/** Initial and maximum pause between transfer attempts, in election timeouts. */
 const PAUSE_MIN = 4;
 const PAUSE_MAX = 1_024;
-/** A sync that takes less is that of a busy disk, however short the election timeout is. */
+/** A shorter sync only means a busy disk, however short the election timeout is. */
 const HAND_OVER_STUCK_MS_MIN = 1_000;
 
-/** What is watched, and by which time. */
+/** The WAL that {@link DiskHealth} monitors, and the timing that it is judged by. */
 export interface DiskHealthOptions {
   readonly wal: Pick<Wal, 'reserve' | 'syncStuckMs'>;
   readonly electionTimeoutTicks: number;
   readonly tickMs: number;
   readonly logger: Logger;
-  /** Asked only while a sync is stuck. */
+  /** Consulted only while a sync is stuck. */
   readonly core: { status(): Pick<RaftStatus, 'stableIndex' | 'progress'> };
 }
 
-/** Watches the disk of the log. */
+/** Monitors the WAL's disk. */
 export class DiskHealth {
   readonly #options: DiskHealthOptions;
-  /** Ticks until a leader may try to hand over again, and how many the next pause has. */
+  /** Ticks until the next transfer attempt is allowed, and the length of the pause after it. */
   #ticksLeft = 0;
   #pauseTicks: number;
 
@@ -57,7 +57,7 @@ export class DiskHealth {
     return wal.syncStuckMs > electionTimeoutTicks * tickMs ? 'stuck' : 'ok';
   }
 
-  /** Whether the core may hear of a message: what asks for space is lost while there is none. */
+  /** Whether to pass a message to the core. Those that need space are dropped on a full disk. */
   admits(message: Message): boolean {
     if (this.#options.wal.reserve === 'ok') return true;
     if (message.kind === 'propose') return false;
@@ -65,7 +65,7 @@ export class DiskHealth {
     return message.entries.every((entry) => entry.data.length === 0);
   }
 
-  /** Why a leader refuses proposals, if it does. */
+  /** The error with which a leader on a full disk rejects proposals. */
   refusal(isLeader: boolean): RaftError | undefined {
     if (!isLeader || this.#options.wal.reserve === 'ok') return undefined;
     return raftError(
@@ -74,7 +74,7 @@ export class DiskHealth {
     );
   }
 
-  /** A tick has passed; true if this member leads and should hand over now. */
+  /** Called on each tick; returns whether this member should transfer leadership now. */
   tick(isLeader: boolean): boolean {
     const { electionTimeoutTicks, logger } = this.#options;
     const { state } = this;
@@ -91,7 +91,7 @@ export class DiskHealth {
     logger.warn('transferring leadership: the WAL disk is too slow', { state });
     return true;
   }
-  /** Whether a voter that is there has synced what this member has been syncing for too long. */
+  /** Whether an active voter has already synced the entries that this member is stuck on. */
   #isBetterElsewhere(): boolean {
     const { wal, core } = this.#options;
     if (wal.syncStuckMs < HAND_OVER_STUCK_MS_MIN) return false;
@@ -103,7 +103,7 @@ export class DiskHealth {
   }
 }
 
-/** Why a member ends whose log could not be written or synced (R61). */
+/** The fatal error for a failed WAL write or sync (R61). */
 export function syncFailure(cause: unknown): RaftError {
   mark('sync error ended the process');
   const message = "WAL write failed; stopping because the file's contents are now unknown";

@@ -1,7 +1,7 @@
-/** Who leads, as this member's core last said, and who wants to hear of changes. */
+/** Tracks the leader as last reported by the core, and notifies listeners of changes. */
 import type { MemberId, SoftState, Term } from '../core';
 
-/** Who leads, as far as this member knows. */
+/** The current term and leader, as far as this member knows. */
 export interface Leadership {
   readonly term: number;
   readonly isLeader: boolean;
@@ -26,7 +26,7 @@ export class LeadershipWatch {
     return () => this.#listeners.delete(tell);
   }
 
-  /** Takes what a Ready says; tells if anything is new. */
+  /** Updates from a Ready, and notifies listeners if anything changed. */
   update(term: Term | undefined, soft: SoftState | undefined): void {
     const before = this.#current;
     const leaderId = soft === undefined ? before.leaderId : soft.leaderId;

@@ -1,29 +1,29 @@
 /**
- * Reads by lease (Raft §6.4.1): the half that has a clock. The core names the tick with which its
- * lease began (core/lease.ts); here the time of that tick is compared with the time now. Ticks
- * alone would not do: a process that was stopped has not counted them yet when it goes on, and the
- * first thing it sees may be a read (R84, R92).
+ * The clock-based half of lease reads (Raft §6.4.1). The core reports the tick at which its lease
+ * began (core/lease.ts); this file compares that tick's time with the current time. Ticks alone are
+ * not enough: a paused process has not counted them when it resumes, and the first thing it handles
+ * may be a read (R84, R92).
  *
- * The index is taken first, then the clock is looked at: so nobody else led when it was taken, and
- * however long the process sleeps between the look and the answer, the read took place at the look,
- * which was after the question. Whoever produces an answer from it may look again with `holds`.
+ * The index is taken before the clock is checked, so there was no other leader when it was taken.
+ * The read is linearized at the check, which follows the request, however long the process pauses
+ * before it responds. The caller can check again with `holds` after producing its result.
  */
 import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import { leaseTicks, type Index, type RaftSettings, type RawNode } from '../core';
 
-/** What it works on. */
+/** The core, clock and settings that {@link LeaseReads} uses. */
 export interface LeaseReadsOptions {
   readonly core: Pick<RawNode, 'lease' | 'tickCount'>;
   readonly clock: Clock;
   readonly settings: Pick<RaftSettings, 'electionTimeoutTicks' | 'tickMs' | 'readMode'>;
 }
 
-/** Answers reads of a leader without a round, while its lease lasts. */
+/** Serves a leader's reads without a ReadIndex round while its lease is valid. */
 export class LeaseReads {
   readonly #options: LeaseReadsOptions;
   readonly #leaseMs: number;
-  /** When ticks were given, by the count after them; as far back as a lease can reach. */
+  /** The time of each recent tick, by tick count, going back at least one lease duration. */
   #ticks: { readonly count: number; readonly ms: number }[] = [];
 
   constructor(options: LeaseReadsOptions) {
@@ -31,7 +31,7 @@ export class LeaseReads {
     this.#leaseMs = leaseTicks(options.settings) * options.settings.tickMs;
   }
 
-  /** Ticks were given to the core just now, and nothing that it said since has left. */
+  /** Records the time of a tick. Call it before sending any message that the tick produced. */
   noteTicks(): void {
     const { core, clock, settings } = this.#options;
     if (settings.readMode !== 'lease') return;
@@ -42,7 +42,7 @@ export class LeaseReads {
     }
   }
 
-  /** An index for reads that were asked before the call; undefined without a lease. */
+  /** A read index for reads that arrived before this call; undefined without a valid lease. */
   readIndex(): Index | undefined {
     const lease = this.#options.core.lease();
     if (lease === undefined) return undefined;
@@ -53,7 +53,7 @@ export class LeaseReads {
     return undefined;
   }
 
-  /** Whether the lease lasts: to be asked again after an answer was produced (R84). */
+  /** Whether the lease is valid. Check it again after producing a result (R84). */
   get holds(): boolean {
     return this.readIndex() !== undefined;
   }

@@ -1,11 +1,12 @@
 /**
- * Whose messages count (T6). Votes do, whoever asks: a member may have been promoted without
- * knowing (R9). So do the words of a leader: this member may lag behind the change that made its
- * sender a member, and only the leader can bring it up; terms keep a removed one from doing harm
- * (R55, Raft §4.2.3). What asks this member for something is taken from members only.
+ * Filters messages by their sender's membership (T6). Vote requests pass from any sender, since
+ * this member may have been promoted without knowing (R9). So do a leader's messages: this member
+ * may not have applied the change that added the sender, and only the leader can bring it up to
+ * date. Terms keep a removed leader from doing harm (R55, Raft §4.2.3). Other requests are accepted
+ * from members only.
  *
- * `installSnapshot` comes from nobody: it is what the end of a snapshot's own stream becomes, so in
- * a frame it names a state that was never received (R93).
+ * `installSnapshot` is always dropped. It is built locally at the end of a snapshot stream, so one
+ * in a frame would refer to state that was never received (R93).
  */
 import { mark } from '../../base/mark';
 import { membersOf, type ConfState, type MemberId, type Message, type MessageKind } from '../core';
@@ -19,12 +20,12 @@ const FROM_MEMBERS_ONLY: ReadonlySet<MessageKind> = new Set([
   'installSnapshotResponse',
 ]);
 
-/** Knows the members as of what is applied. */
+/** Filters incoming messages against the applied configuration. */
 export class MemberFilter {
   #confState: ConfState | undefined;
   #members: ReadonlySet<MemberId> = new Set();
 
-  /** Whether the message is to be looked at under this configuration. */
+  /** Whether the message should reach the core under this configuration. */
   admits(message: Message, confState: ConfState): boolean {
     if (message.kind === 'installSnapshot') {
       mark('implausible message dropped');

@@ -1,4 +1,4 @@
-/** What a member is made of, and what it tells about itself. */
+/** The options and status types of `RaftNode`. */
 import type { Clock } from '../../base/ports/clock';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Logger } from '../../base/ports/logger';
@@ -10,7 +10,7 @@ import type { DiskState } from './disk-health';
 import type { LogRetention } from './retention';
 import type { StateMachine } from './state-machine';
 
-/** What a member is made of. */
+/** The identity, settings and injected dependencies of a `RaftNode`. */
 export interface RaftNodeOptions {
   readonly memberId: MemberId;
   /**
@@ -29,25 +29,25 @@ export interface RaftNodeOptions {
   readonly logger: Logger;
   /** Default {@link DEFAULT_LOG_RETENTION}. */
   readonly retention?: LogRetention;
-  /** Snapshots sent at once; the others wait in line. Default 2. */
+  /** Limit on concurrent snapshot transfers; further ones are queued. Default 2. */
   readonly snapshotsAtOnceMax?: number;
-  /** Whether a member was removed once: its id is not used again (R56). */
+  /** Whether this id belongs to a removed member, and so cannot be reused (R56). */
   readonly isRemovedMember?: (id: MemberId) => boolean;
   /**
    * Whether this member has no clients now. Such a follower learns of commits later and applies
    * them in batches, which saves CPU (R16). Default: never.
    */
   readonly isPassive?: () => boolean;
-  /** Told the log id of a member when it is seen first or anew, for the members table (R66). */
+  /** Called with a peer's log id when first seen or changed, for the members table (R66). */
   readonly onFirstContact?: (id: MemberId, logId: string, incarnation: number) => void;
   /** Called with `raftBeforeTurn`; must not wait. */
   readonly faultPoint?: FaultPoint;
 }
 
-/** What a member tells about itself. */
+/** The core's status, plus the state of the WAL and of snapshot transfers. */
 export interface RaftNodeStatus extends RaftStatus {
   readonly firstIndex: Index;
-  /** Of the log: without space, or stuck, this member does not lead (R67, R68). */
+  /** The WAL disk's health. If it is full or stuck, a leader steps aside (R67, R68). */
   readonly disk: DiskState;
   /** Members that a snapshot is being sent to. */
   readonly sendingSnapshotTo: readonly MemberId[];

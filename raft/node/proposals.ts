@@ -9,7 +9,7 @@ import { RAFT_LIMITS } from '../limits';
 import type { Transport } from '../transport';
 import type { Leadership } from './leadership';
 
-/** What one call of the core takes at most: below what one frame may carry when forwarded. */
+/** Limits of one call to the core, small enough for one frame if forwarded. */
 const GROUP_BYTES_MAX = RAFT_LIMITS.walBatchBytesMax;
 const GROUP_PROPOSALS_MAX = RAFT_LIMITS.entriesPerMessageMax;
 
@@ -27,7 +27,7 @@ export class PendingProposals {
   #groups: Group[] = [];
   #bytes = 0;
 
-  /** Refuses what would make more than `bytesMax` wait. */
+  /** Rejects proposals that would grow the queue beyond `bytesMax`. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
@@ -36,7 +36,7 @@ export class PendingProposals {
     return this.#groups.length === 0;
   }
 
-  /** Takes one proposal; the promise ends as described at `RaftNode.propose`. */
+  /** Queues one proposal; the promise settles as described at `RaftNode.propose`. */
   add(data: Uint8Array): Promise<void> {
     assert(data.length <= RAFT_LIMITS.entryBytesMax, 'a command is within limits', {
       bytes: data.length,
@@ -59,7 +59,7 @@ export class PendingProposals {
     return group.promise;
   }
 
-  /** Hands everything over. */
+  /** Passes all queued proposals to the core and settles their promises. */
   flush(propose: (proposals: readonly Proposal[]) => ProposeResult): void {
     const groups = this.#take();
     for (const group of groups) {
@@ -78,7 +78,7 @@ export class PendingProposals {
     }
   }
 
-  /** Ends everything that waits. */
+  /** Rejects all queued proposals. */
   rejectAll(error: RaftError): void {
     for (const group of this.#take()) group.reject(error);
   }
@@ -103,7 +103,7 @@ function newGroup(): Group {
 
 type DropReason = Extract<ProposeResult, { readonly kind: 'dropped' }>['reason'];
 
-/** Why a proposal certainly is in no log. */
+/** The error for a dropped proposal, which is certainly in no log. */
 export function proposalError(reason: DropReason): RaftError {
   switch (reason) {
     case 'noLeader':
@@ -118,8 +118,8 @@ export function proposalError(reason: DropReason): RaftError {
 }
 
 /**
- * A restarted follower hears the leader before it can send to it (T3). A proposal forwarded then
- * would be lost silently and time out, whereas a rejected one can be retried.
+ * A restarted follower receives from the leader before it can send to it (T3). A proposal forwarded
+ * then would be lost silently and time out, whereas a rejected one can be retried.
  */
 export function forwardingError(
   { isLeader, leaderId }: Leadership,

@@ -6,9 +6,9 @@
  *                                  -> append pipeline -> log -> messages that had to wait
  *                                  -> apply pipeline  -> state machine
  *
- * A turn runs in a microtask after whatever caused it, so an idle member answers at once and one
- * under load does many things in one turn. Proposals that arrive while the disk works wait for it:
- * they share the next append and the next sync (Raft §10.2.2), for one heartbeat interval at most.
+ * A turn runs in a microtask after whatever caused it, so an idle member responds at once and one
+ * under load does many things in one turn. Proposals that arrive during a sync wait for it: they
+ * share the next append and the next sync (Raft §10.2.2), for one heartbeat interval at most.
  *
  * Anything that throws or rejects here ends the node, and its owner must end the process (R61,
  * R95): silent continuation is divergence.
@@ -43,7 +43,7 @@ import { PendingTransfers, type TransferOutcome } from './transfers';
 
 const SETTLED = Promise.resolve();
 
-/** The driver. */
+/** The driver: connects a Raft core to its WAL, transport, clock and state machine. */
 export class RaftNode {
   readonly #options: RaftNodeOptions;
   readonly #core: RawNode;
@@ -66,7 +66,7 @@ export class RaftNode {
   #ticker: Ticker | undefined;
   #closing: Promise<void> | undefined;
 
-  /** Throws if the state machine and the log do not belong together (R44). */
+  /** Throws if the state machine and the log are inconsistent (R44). */
   constructor(options: RaftNodeOptions) {
     const { memberId, wal, stateMachine, settings, logger } = options;
     const confState = checkStart(options);
@@ -111,7 +111,7 @@ export class RaftNode {
         reject(error instanceof Error ? error : new Error(String(error)));
       };
     });
-    // Whoever runs the node gets the failure; before and after there is nobody to tell.
+    // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.
     this.#failed.catch(() => undefined);
     void wal.whenFailed.then((cause) => this.#fail(syncFailure(cause)));
   }
@@ -155,10 +155,10 @@ export class RaftNode {
   }
 
   /**
-   * Offers data to the log, here or at the leader. Resolves when handed over, which says nothing
-   * about its commit; rejects with `RAFT_NO_LEADER`, `RAFT_NOT_LEADER`, `RAFT_PROPOSAL_DROPPED`,
-   * `RAFT_NO_SPACE` or `RAFT_STOPPED` if it certainly was not. The data belongs to the log from now
-   * on.
+   * Proposes data, locally or by forwarding to the leader. Resolves once it is appended or
+   * forwarded, which does not imply a commit. Rejects with `RAFT_NO_LEADER`, `RAFT_NOT_LEADER`,
+   * `RAFT_PROPOSAL_DROPPED`, `RAFT_NO_SPACE` or `RAFT_STOPPED` if it certainly was not. The caller
+   * must not modify the data afterwards.
    */
   propose(data: Uint8Array): Promise<void> {
     if (this.#state !== 'running') return Promise.reject(stopped());
@@ -171,7 +171,7 @@ export class RaftNode {
 
   /**
    * An index that covers every write acknowledged before the call (Raft §6.4); the caller waits
-   * until it is applied. Rejects with `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`: ask again; with
+   * until it is applied. Rejects with `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER` (retry), or with
    * the signal's reason if it aborts.
    */
   readIndex(signal?: AbortSignal): Promise<Index> {
@@ -183,12 +183,12 @@ export class RaftNode {
 
   /**
    * Hands leadership to `targetId`, by default to the most up-to-date active voter (R12). Proposals
-   * are dropped meanwhile; ends with another leader, or after an election timeout as before.
+   * are dropped until another member leads or an election timeout passes.
    */
   transferLeadership(targetId?: MemberId): Promise<TransferOutcome> {
     if (this.#state !== 'running') return Promise.resolve({ kind: 'aborted', reason: 'stopped' });
     try {
-      // What was proposed before still goes ahead of the transfer.
+      // Earlier proposals go ahead of the transfer.
       if (!this.#proposals.isEmpty) this.#flushProposals();
       const outcome = this.#transfers.add(this.#core.transferLeadership(targetId));
       this.#scheduleTurn();
@@ -200,10 +200,10 @@ export class RaftNode {
   }
 
   /**
-   * Changes the membership, as leader (Raft §4). Resolves with the configuration after it when it
-   * is applied here. Rejects with `RAFT_CONF_CHANGE_REFUSED`, `RAFT_CONF_CHANGE_BUSY` (ask again)
-   * or as `propose` does if nothing was appended; with `RAFT_LEADER_CHANGED` if the outcome is not
-   * known: it shows in the configuration.
+   * Changes the membership (Raft §4); leader only. Resolves with the new configuration once it is
+   * applied here. If nothing was appended, rejects with `RAFT_CONF_CHANGE_REFUSED`,
+   * `RAFT_CONF_CHANGE_BUSY` (retry) or as `propose` does. `RAFT_LEADER_CHANGED` means that the
+   * outcome is unknown: check the configuration.
    */
   proposeConfChange(change: ConfChange): Promise<ConfState> {
     if (this.#state !== 'running') return Promise.reject(stopped());
@@ -219,27 +219,27 @@ export class RaftNode {
     }
   }
 
-  /** The configuration as of what is applied here. */
+  /** The configuration as of this member's applied index. */
   confState(): ConfState {
     return this.#apply.confState;
   }
 
-  /** Who leads, as far as this member knows. */
+  /** The current term and leader, as far as this member knows. */
   leadership(): Leadership {
     return this.#leadership.current;
   }
 
-  /** Tells each change of term, role or leader; returns the way to stop. */
+  /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
     return this.#leadership.watch(tell);
   }
 
-  /** For who reads by lease: whether it was used, and lasts (R84). */
+  /** How often the read lease was used, and whether it is still valid (R84). */
   leaseUse(): LeaseUse {
     return this.#reads.leaseUse;
   }
 
-  /** How the disk of the log does: a leader whose disk is stuck must not renew leases (R68). */
+  /** The WAL disk's health. A leader whose disk is stuck must not renew leases (R68). */
   diskState(): DiskState {
     return this.#disk.state;
   }
@@ -253,7 +253,7 @@ export class RaftNode {
     };
   }
 
-  /** Ends the loop, the transport and the log. May be called twice. */
+  /** Stops the loop, and closes the transport and the log. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -310,7 +310,7 @@ export class RaftNode {
     this.#apply.push(ready.committedEntries);
   }
 
-  /** What this member began as leader of one term ends with it. */
+  /** When a term as leader ends, fails its membership changes and snapshot transfers. */
   #updateLeadership(ready: Ready): void {
     const before = this.#leadership.current;
     this.#leadership.update(ready.hardState?.term, ready.softState);

@@ -1,7 +1,7 @@
 /**
- * Linearizable reads that wait for an index (Raft §6.4). All that wait in a turn share one question
- * to the core, and few questions are under way at a time: what comes later travels with the next.
- * A question whose answer is lost is asked again under a new key (R82).
+ * Linearizable reads that wait for an index (Raft §6.4). The reads of one turn share a ReadIndex
+ * request. Only a few requests are in flight at a time; later reads wait for the next. A request
+ * whose response is lost is retried under a new key (R82).
  */
 import { mark } from '../../base/mark';
 import type { Index, ReadIndexResult, ReadState } from '../core';
@@ -13,27 +13,27 @@ interface Reader {
   readonly reject: (error: RaftError) => void;
 }
 
-/** What a reader asks twice: before it asks for an index, and after it has an answer (R84). */
+/** Lease state that a reader checks before it requests an index and after its read (R84). */
 export interface LeaseUse {
-  /** Turns in which reads were answered by the lease alone. */
+  /** The number of turns in which the lease alone served reads. */
   readonly answers: number;
-  /** Whether the lease lasts now. */
+  /** Whether the lease is valid now. */
   readonly holds: boolean;
 }
 
 interface Round {
   readonly readers: readonly Reader[];
-  /** After which the answer is taken for lost. */
+  /** Ticks after which the response is considered lost. */
   readonly retryTicks: number;
   ticks: number;
 }
 
 /** More would not make reads faster, only messages smaller. */
 const ROUNDS_MAX = 4;
-/** A busy cluster may take longer than the first time allows: each time is twice as long. */
+/** The retry timeout doubles up to this factor, since a busy cluster may need longer. */
 const RETRY_GROWTH_MAX = 8;
 
-/** Readers between their question and its answer. */
+/** Batches reads into ReadIndex rounds, and retries rounds that time out. */
 export class PendingReads {
   readonly #retryTicks: number;
   #waiting: Reader[] = [];
@@ -41,7 +41,7 @@ export class PendingReads {
   readonly #leaseReads: LeaseReads;
   #leaseAnswers = 0;
 
-  /** An answer that takes longer than `retryTicks` is taken for lost, at first. */
+  /** `retryTicks` is the initial timeout of a round. */
   constructor(retryTicks: number, lease: LeaseReadsOptions) {
     this.#retryTicks = retryTicks;
     this.#leaseReads = new LeaseReads(lease);
@@ -74,7 +74,7 @@ export class PendingReads {
     });
   }
 
-  /** Asks for all that wait, if there is room for a round; a leader with a lease just answers. */
+  /** Starts a round for the waiting reads if the limit allows, or serves them from the lease. */
   ask(readIndex: () => ReadIndexResult): void {
     if (this.#waiting.length === 0) return;
     const leaseIndex = this.#leaseReads.readIndex();
@@ -93,7 +93,7 @@ export class PendingReads {
     return { answers: this.#leaseAnswers, holds: this.#leaseReads.holds };
   }
 
-  /** An answer of the core. */
+  /** Settles the round that the core has completed. */
   settle(state: ReadState): void {
     const { counter } = state.key;
     const round = this.#rounds.get(counter);
@@ -105,7 +105,7 @@ export class PendingReads {
     }
   }
 
-  /** A tick was given to the core: asks again what was not answered. */
+  /** Called after each tick of the core; retries rounds that have timed out. */
   tick(readIndex: () => ReadIndexResult): void {
     this.#leaseReads.noteTicks();
     for (const [counter, round] of [...this.#rounds]) {
@@ -118,7 +118,7 @@ export class PendingReads {
     }
   }
 
-  /** Ends everything that waits. */
+  /** Rejects all waiting and in-flight reads. */
   rejectAll(error: RaftError): void {
     const readers = [...this.#waiting];
     for (const round of this.#rounds.values()) readers.push(...round.readers);

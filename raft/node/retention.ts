@@ -1,7 +1,7 @@
 /**
- * How much of the applied log is kept for members that lag behind (R40, spec: raft 6). Whoever
- * needs what is released gets a snapshot; a tail spares a member that was away for a moment the
- * cost of one. The log is held in memory too, so it is bounded by bytes whatever the tail.
+ * How much of the applied log is kept for lagging members (R40). A member that needs released
+ * entries gets a snapshot; keeping a tail avoids that after a short outage. The log is also held in
+ * memory, so a byte limit overrides the tail.
  */
 import type { Index } from '../core';
 import type { Wal } from '../wal';
@@ -9,21 +9,21 @@ import type { StateMachine } from './state-machine';
 
 /** Bounds of the log that is held in memory and on disk. */
 export interface LogRetention {
-  /** So many applied entries are kept behind a release, if the bytes allow. */
+  /** Applied entries to keep after a release, if the byte limit allows. */
   readonly catchUpEntries: number;
-  /** Released when so many could be; a release of a few would be all overhead. */
+  /** The minimum number of entries worth releasing; smaller releases are mostly overhead. */
   readonly releaseEveryEntries: number;
   /**
-   * Above this the log is released down to two thirds of it, tail or not. Counted with 200 bytes
-   * for each entry.
+   * Above this size the log is released down to two thirds of it, even into the tail. Each entry
+   * counts as its data plus 200 bytes.
    */
   readonly releaseEveryBytes: number;
 }
 
 /**
- * 5,000 entries; every 10,000, or at 24 MiB, of which 16 stay: at 1,600 objects of 3 KB a second
- * a member may be away for 3 s. With 64 and 32 a member that starts had 37 MB more of the log in
- * memory (docs/performance.md), and a snapshot is soon cheaper than so many old entries.
+ * Keeps 5,000 entries; releases every 10,000, or at 24 MiB down to 16. At 1,600 objects of 3 KB a
+ * second, that covers an outage of 3 s. Limits of 64 and 32 MiB cost a starting member 37 MB more
+ * memory (docs/performance.md), and a snapshot is soon cheaper than that many entries.
  */
 export const DEFAULT_LOG_RETENTION: LogRetention = {
   catchUpEntries: 5_000,
@@ -33,19 +33,19 @@ export const DEFAULT_LOG_RETENTION: LogRetention = {
 
 /** What an entry costs in memory beside its data. */
 const ENTRY_OVERHEAD_BYTES = 200;
-/** So many times `releaseEveryBytes` may wait for members that answer and are behind. */
+/** The log may grow to this multiple of `releaseEveryBytes` for active, lagging members. */
 const LAGGING_FACTOR = 4;
-/** What is on its way to the members is kept whatever its size. */
+/** The newest entries may still be in flight to members, so keep them whatever their size. */
 const ENTRIES_MIN = 16;
 
-/** The log as the rule sees it. */
+/** The facts about the log that {@link releasableIndex} decides on. */
 export interface HeldLog {
   readonly firstIndex: Index;
   readonly lastIndex: Index;
   readonly dataBytes: number;
-  /** Only up to here may the log be released, whatever it weighs (R40). */
+  /** The log is never released beyond this, whatever its size (R40). */
   readonly durableAppliedIndex: Index;
-  /** What follows it will be asked for by a member that answers; Infinity if nobody is behind. */
+  /** An active member still needs the entries after this; Infinity if none is behind. */
   readonly neededIndex: number;
 }
 
@@ -60,21 +60,21 @@ export function releasableIndex(log: HeldLog, retention: LogRetention): Index | 
   let wanted = byCount - held >= releaseEveryEntries ? byCount : held;
   const weight = dataBytes + count * ENTRY_OVERHEAD_BYTES;
   if (weight > releaseEveryBytes) {
-    // By the average entry: exact sizes would cost a walk, for a bound that is none of correctness.
+    // Estimate from the average size: exact sizes need a scan, and the limit is a soft one.
     const surplus = Math.ceil(((weight - (releaseEveryBytes * 2) / 3) / weight) * count);
     wanted = Math.max(wanted, held + surplus);
   }
   const tail = Math.min(catchUpEntries, ENTRIES_MIN);
   const allowed = Math.min(wanted, durableAppliedIndex - tail) as Index;
   if (allowed < firstIndex) return undefined;
-  // Who gets a snapshot must find what follows it here, or it needs the next one, and so on.
+  // A snapshot's receiver needs the entries after it, or it would need snapshots forever.
   const isAwaited = weight <= releaseEveryBytes * LAGGING_FACTOR && neededIndex < allowed;
   if (!isAwaited) return allowed;
-  // Each release copies what stays: with each step of that member it would cost more than it frees.
+  // A release copies the remaining entries, so do not release at each step of that member.
   return neededIndex - held >= count / 8 ? (neededIndex as Index) : undefined;
 }
 
-/** Releases what the rule allows; fails as the log does. */
+/** Releases what {@link releasableIndex} allows; rejects if the WAL fails. */
 export async function releaseLog(
   wal: Wal,
   stateMachine: StateMachine,

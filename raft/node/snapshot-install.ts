@@ -1,15 +1,15 @@
 /**
- * Snapshots that arrive (Raft §5, R43). The order is what makes a crash harmless at each step:
+ * Installs received snapshots (Raft §5, R43). The order is what makes a crash harmless at each
+ * step:
  *
- *   received, checked, synced beside the state in use -> core: R41 -> Ready.snapshot
- *     -> nothing is applied any more, what waits is dropped
- *     -> stateMachine.install: the pointer switches
- *     -> wal.installSnapshot: the log's mark, after all that was written before
- *     -> core.storageInstalled -> stateMachine.installed: the old state goes
- *     -> the rest of that Ready, and of those that came meanwhile; among it the answer
+ *   received, checked, synced beside the state in use -> core: R41 -> Ready.snapshot -> nothing is
+ *   applied any more, what waits is dropped -> stateMachine.install: the pointer switches ->
+ *   wal.installSnapshot: the log's mark, after all that was written before -> core.storageInstalled
+ *   -> stateMachine.installed: the old state goes -> the rest of that Ready, and of those that came
+ *   meanwhile; with the response
  *
- * Between the pointer and the mark lies the one window of R44. The loop goes on meanwhile: ticks
- * are counted and messages read, only promises wait.
+ * A crash between the pointer switch and the mark is repaired at startup (R44). The loop keeps
+ * ticking and reading messages meanwhile; only storage, and the messages that depend on it, wait.
  */
 import { assert } from '../../base/assert';
 import type { Logger } from '../../base/ports/logger';
@@ -20,7 +20,7 @@ import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
 import type { StateMachine } from './state-machine';
 
-/** What an installer is made of. */
+/** The components that a {@link SnapshotInstaller} coordinates. */
 export interface SnapshotInstallerOptions {
   readonly memberId: MemberId;
   readonly core: RawNode;
@@ -30,7 +30,7 @@ export interface SnapshotInstallerOptions {
   readonly logger: Logger;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */
   readonly carryOut: (ready: Ready) => void;
-  /** The core was told something. */
+  /** The core received input, so a turn is due. */
   readonly onProgress: () => void;
   /** The process must end (R95). */
   readonly onFailure: (error: unknown) => void;
@@ -41,10 +41,10 @@ interface Received {
   readonly sink: SnapshotSink;
 }
 
-/** Takes snapshots and installs them. */
+/** Receives snapshots and installs them. */
 export class SnapshotInstaller implements SnapshotReceiver {
   readonly #options: SnapshotInstallerOptions;
-  /** Complete, and not yet handed back by the core. */
+  /** Fully received, but not yet returned by the core in a Ready. */
   #received: Received | undefined;
   #held: Ready[] = [];
   #isRunning = false;
@@ -72,7 +72,7 @@ export class SnapshotInstaller implements SnapshotReceiver {
       return { kind: 'refused', reason: `the receiver is at term ${String(term)}` };
     const { index, term: metaTerm } = offer.meta;
     if (index > commitIndex && core.termAt(index) !== metaTerm) return { kind: 'wanted' };
-    // R41: all of it is here. The leader hears so as it would after an installation.
+    // The log already covers it (R41). Stepping it sends the leader the usual response.
     this.#step(offer);
     return { kind: 'unneeded' };
   }
@@ -90,7 +90,7 @@ export class SnapshotInstaller implements SnapshotReceiver {
     this.#step(offer);
   }
 
-  /** Takes a Ready with a snapshot, and those after it until it is installed. */
+  /** Queues a Ready with a snapshot, and later Readys until it is installed. */
   hold(ready: Ready): void {
     if (ready.snapshot !== undefined) {
       const { received } = { received: this.#received };
@@ -105,7 +105,7 @@ export class SnapshotInstaller implements SnapshotReceiver {
     this.#run = this.#workOff();
   }
 
-  /** What was received and not asked for by the core since was too late: it goes. */
+  /** Discards a received snapshot that the core turned out not to need. */
   dropUnwanted(): void {
     const unwanted = this.#received;
     if (unwanted === undefined) return;
@@ -114,7 +114,7 @@ export class SnapshotInstaller implements SnapshotReceiver {
     this.#cleanup = unwanted.sink.abort().catch(() => undefined);
   }
 
-  /** Begins no further step, and resolves when the one under way has ended. */
+  /** Starts no further step, and resolves when the running one has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#run;

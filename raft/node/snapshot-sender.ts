@@ -1,10 +1,10 @@
 /**
- * Snapshots for members that the log cannot help any more (Raft §5). Few are sent at a time, since
- * each holds a view of the state and shares the network with the appends; the others wait in line.
+ * Sends snapshots to members that need released entries (Raft §5). Only a few are sent at a time,
+ * since each pins a view of the state and shares the network with appends; the rest are queued.
  *
- *   Ready.snapshotsDue -> line -> stateMachine.snapshot() -> Transport.sendSnapshot
- *        -> delivered: the member's answer reaches the core as a message
- *        -> failed: after a pause, core.reportSnapshot, which searches the member again (R45)
+ *   Ready.snapshotsDue -> queue -> stateMachine.snapshot() -> Transport.sendSnapshot
+ *        -> delivered: the member's response reaches the core as a message
+ *        -> failed: after a pause, core.reportSnapshot, which probes the member again (R45)
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -13,17 +13,17 @@ import type { Index, MemberId, Term } from '../core';
 import type { SnapshotSendResult, StateSnapshot, Transport } from '../transport';
 import type { StateMachine } from './state-machine';
 
-/** What a sender is made of. */
+/** The dependencies and limits of a {@link SnapshotSender}. */
 export interface SnapshotSenderOptions {
   readonly stateMachine: StateMachine;
   readonly transport: Transport;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** So many are sent at once. */
+  /** Limit on concurrent transfers. */
   readonly atOnceMax: number;
-  /** A failed one is not tried again at once: it may fail for a reason that lasts. */
+  /** The pause before a failure is reported and retried, since its cause may persist. */
   readonly retryMs: number;
-  /** Nothing was delivered to this member. */
+  /** The transfer to this member failed. */
   readonly onFailed: (id: MemberId) => void;
 }
 
@@ -32,7 +32,7 @@ export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   #line: MemberId[] = [];
   readonly #active = new Map<MemberId, AbortController>();
-  /** What the newest snapshot for each member stands for. */
+  /** The index of the latest snapshot for each member. */
   readonly #indexes = new Map<MemberId, Index>();
   readonly #runs = new Set<Promise<void>>();
   #term = 0 as Term;
@@ -42,17 +42,17 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** Members being helped now. */
+  /** Members with a transfer in progress. */
   get sending(): readonly MemberId[] {
     return [...this.#active.keys()];
   }
 
-  /** The index of the snapshot that a member is being given; Infinity while none is taken. */
+  /** The index of the snapshot being sent to a member; Infinity until it is taken. */
   indexFor(id: MemberId): number {
     return this.#indexes.get(id) ?? Infinity;
   }
 
-  /** These members need one; who is in line or being helped already stays so. */
+  /** Queues a transfer for each member that has none queued or in progress. */
   due(ids: readonly MemberId[], term: Term): void {
     this.#term = term;
     for (const id of ids) {
@@ -63,13 +63,13 @@ export class SnapshotSender {
     this.#startNext();
   }
 
-  /** Only of these members, and only in this term: a leader that lost its office sends nothing. */
+  /** Cancels the transfers to all other members, as after a removal or a loss of leadership. */
   keepOnly(isWanted: (id: MemberId) => boolean): void {
     this.#line = this.#line.filter(isWanted);
     for (const [id, controller] of this.#active) if (!isWanted(id)) controller.abort();
   }
 
-  /** Ends everything; resolves when nothing is held any more. */
+  /** Cancels all transfers; resolves when their snapshots are closed. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.keepOnly(() => false);

@@ -1,4 +1,4 @@
-/** Both halves of a member's snapshots: as leader it sends them, else it installs what arrives. */
+/** Combines sending snapshots as leader with installing them as follower. */
 import { membersOf, type ConfState, type MemberId, type RawNode, type Ready } from '../core';
 import type { SnapshotReceiver } from '../transport';
 import type { ApplyPipeline } from './apply-pipeline';
@@ -6,14 +6,14 @@ import type { RaftNodeOptions } from './options';
 import { SnapshotInstaller } from './snapshot-install';
 import { SnapshotSender } from './snapshot-sender';
 
-/** What it works on. */
+/** The parts of the node that a {@link SnapshotTransfer} uses. */
 export interface SnapshotTransferOptions {
   readonly options: RaftNodeOptions;
   readonly core: RawNode;
   readonly apply: ApplyPipeline;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */
   readonly carryOut: (ready: Ready) => void;
-  /** The core was told something. */
+  /** The core received input, so a turn is due. */
   readonly onProgress: () => void;
   /** The process must end (R95). */
   readonly onFailure: (error: unknown) => void;
@@ -21,7 +21,7 @@ export interface SnapshotTransferOptions {
 
 const AT_ONCE_MAX = 2;
 
-/** The snapshots of one member. */
+/** Sends and installs one member's snapshots. */
 export class SnapshotTransfer {
   readonly #core: RawNode;
   readonly #sender: SnapshotSender;
@@ -47,7 +47,7 @@ export class SnapshotTransfer {
     });
   }
 
-  /** Takes what arrives. */
+  /** The transport's handler for incoming snapshots. */
   get receiver(): SnapshotReceiver {
     return this.#installer;
   }
@@ -57,7 +57,7 @@ export class SnapshotTransfer {
     return this.#sender.sending;
   }
 
-  /** Members that answer have what this leader's log holds up to here, or are about to. */
+  /** The lowest index that an active member has, or is about to get from a snapshot. */
   neededIndex(): number {
     const behind = this.#core
       .status()
@@ -66,7 +66,7 @@ export class SnapshotTransfer {
     return Math.min(...behind);
   }
 
-  /** Takes the part of a Ready that concerns snapshots; true if all of it has to wait for one. */
+  /** Handles a Ready's snapshot work; returns true if the Ready is held for an installation. */
   take(ready: Ready): boolean {
     if (ready.snapshotsDue.length > 0) {
       this.#sender.due(ready.snapshotsDue, this.#core.status().term);
@@ -76,28 +76,28 @@ export class SnapshotTransfer {
     return isHeld;
   }
 
-  /** The core has said all it has to say for now. */
+  /** Called once the core has no more Readys in this turn. */
   endTurn(): void {
     this.#installer.dropUnwanted();
   }
 
-  /** This member leads no more, or in another term. */
+  /** Cancels all transfers when this member's term as leader ends. */
   onLeaderChange(): void {
     this.#sender.keepOnly(() => false);
   }
 
-  /** Who is no member any more needs no snapshot. */
+  /** Cancels transfers to removed members. */
   onConfChange(confState: ConfState): void {
     const members = new Set(membersOf(confState));
     this.#sender.keepOnly((id) => members.has(id));
   }
 
-  /** Sends nothing more. */
+  /** Cancels outgoing transfers for good. */
   stopSending(): Promise<void> {
     return this.#sender.stop();
   }
 
-  /** Begins no further step of an installation. */
+  /** Starts no further step of an installation. */
   stopInstalling(): Promise<void> {
     return this.#installer.stop();
   }

@@ -1,4 +1,4 @@
-/** Whether a log and a state machine belong together at start (R44, R60; spec: raft 4.5 step 5). */
+/** Checks at startup that the log and the state machine are consistent (R44, R60). */
 import { simpleConfState, type ConfState } from '../core';
 import { raftError } from '../errors';
 import type { RaftNodeOptions } from './options';
@@ -10,9 +10,9 @@ const REMEDY =
 
 /**
  * Throws `RAFT_LOG_DAMAGED` if the log does not continue what is applied: the store may lag behind
- * the log, never the other way round, since only what is durable in the log is applied (R28). The
- * log was told at its opening which snapshot the state was installed from (R44). Returns the
- * configuration to start with, which the log then has too (R42, R59).
+ * the log, never the other way round, since only what is durable in the log is applied (R28).
+ * `openWal` has already recorded any snapshot that the state was installed from (R44). Returns the
+ * configuration to start with, and sets it on the log (R42, R59).
  */
 export function checkStart({ stateMachine, wal, initialVoters }: RaftNodeOptions): ConfState {
   const { log } = wal;

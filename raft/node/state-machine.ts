@@ -1,4 +1,4 @@
-/** What Raft keeps equal on all members. Implemented by `store/replica/applier.ts`. */
+/** The replicated state machine's interface. Implemented by `store/replica/applier.ts`. */
 import type { ConfState, Entry, Index, SnapshotMeta, Term } from '../core';
 import type { SnapshotSink, StateSnapshot } from '../transport';
 
@@ -9,31 +9,31 @@ export interface AppliedState {
   readonly confState: ConfState;
 }
 
-/** Applies committed entries, gives and takes snapshots. What rejects ends the process (R95). */
+/** Applies committed entries; creates and installs snapshots. A rejection is fatal (R95). */
 export interface StateMachine {
-  /** What is applied at start; index 0 and no voters for a fresh one. */
+  /** The applied state at startup; index 0 and no voters for a new state machine. */
   applied(): AppliedState;
   /**
    * Applies whole entries in order, one batch: resolves when their effects and the new applied
    * index are in the engine. At most one entry changes the membership, and it is the last;
-   * `confState` is the configuration after it. A change that Raft refused leaves it as it was: such
-   * an entry has no effect here either.
+   * `confState` is the configuration after it. A change that Raft rejected leaves it as it was:
+   * such an entry has no effect here either.
    */
   apply(entries: readonly Entry[], confState: ConfState): Promise<void>;
-  /** The index up to which a power cut cannot take effects back; the log is kept above it (R40). */
+  /** The highest applied index that survives a power loss; the log is kept above it (R40). */
   durableAppliedIndex(): Index;
-  /** A view of what is applied now. Applies go on meanwhile; a rejection only costs this view. */
+  /** A view of the applied state. Applies continue meanwhile; a rejection is not fatal. */
   snapshot(): Promise<StateSnapshot>;
   /**
-   * Makes room for a snapshot beside the state in use; a half-received one is deleted first (R46).
-   * `header` is that of the source's {@link StateSnapshot}. A rejection only costs this transfer.
+   * Prepares to receive a snapshot beside the current state, deleting any partial one first (R46).
+   * `header` comes from the sender's {@link StateSnapshot}. A rejection fails only this transfer.
    */
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink>;
   /**
    * Switches to the state whose sink has finished, durably: once resolved, `applied()` is `meta`,
-   * also after a power cut. Applies neither run nor come meanwhile. The old state stays (R43).
+   * also after a power cut. No apply runs meanwhile. The old state is kept (R43).
    */
   install(meta: SnapshotMeta): Promise<void>;
-  /** The log begins after the snapshot: the old state may go (R43). */
+  /** The log now starts after the snapshot, so the old state can be deleted (R43). */
   installed(meta: SnapshotMeta): Promise<void>;
 }

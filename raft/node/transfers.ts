@@ -1,10 +1,10 @@
-/** Transfers of leadership that somebody waits for (Raft §3.10, R12), and how they end. */
+/** Tracks leadership transfers until their outcome is known (Raft §3.10, R12). */
 import type { MemberId, TransferRefusal, TransferStart } from '../core';
 import type { Leadership } from './leadership';
 
-/** How a transfer ended: a value, since every case is expected. */
+/** How a transfer ended. Returned rather than thrown, since every case is expected. */
 export type TransferOutcome =
-  /** Another member leads: the one wanted, or whoever won instead. */
+  /** Another member leads: the target, or a different winner of the election. */
   | { readonly kind: 'done'; readonly leaderId: MemberId; readonly term: number }
   /** Nothing was begun. */
   | { readonly kind: 'refused'; readonly reason: TransferRefusal }
@@ -12,9 +12,9 @@ export type TransferOutcome =
 
 /** Why a transfer that was begun did not end with another leader. */
 export type TransferAbort =
-  /** The target did not take over within an election timeout: this member leads on. */
+  /** The target did not take over within an election timeout; this member still leads. */
   | 'timeout'
-  /** This member leads no more, and no other was elected in time. */
+  /** This member stepped down, and no other was elected in time. */
   | 'noLeader'
   /** The node closed. */
   | 'stopped';
@@ -25,13 +25,13 @@ interface Waiting {
   ticksLeft: number;
 }
 
-/** Those who wait. */
+/** Callers waiting for the outcome of a transfer. */
 export class PendingTransfers {
   readonly #memberId: MemberId;
   readonly #ticksMax: number;
   #waiting: Waiting[] = [];
 
-  /** A transfer and an election after it are over within `ticksMax`, or given up. */
+  /** `ticksMax` bounds the wait for a transfer and the election after it. */
   constructor(memberId: MemberId, ticksMax: number) {
     this.#memberId = memberId;
     this.#ticksMax = ticksMax;
@@ -41,7 +41,7 @@ export class PendingTransfers {
     return this.#waiting.length === 0;
   }
 
-  /** Waits for the end of what the core began. */
+  /** Resolves with the outcome of the transfer that the core started. */
   add(start: TransferStart): Promise<TransferOutcome> {
     if (start.kind === 'refused') return Promise.resolve(start);
     return new Promise((resolve) => {
@@ -49,25 +49,25 @@ export class PendingTransfers {
     });
   }
 
-  /** Something may have happened; `targetId` is whom the core hands over to. */
+  /** Settles finished transfers; `targetId` is the core's current transfer target. */
   check({ leaderId, isLeader, term }: Leadership, targetId: MemberId | undefined): void {
     if (this.isEmpty) return;
     this.#end((each) => {
       const isSameTerm = isLeader && term === each.term;
       if (isSameTerm && targetId !== undefined) return undefined;
-      // Elected again after a failed transfer comes to the same as never having lost it.
+      // Being re-elected after a failed transfer is the same as never stepping down.
       if (isSameTerm || leaderId === this.#memberId) return { kind: 'aborted', reason: 'timeout' };
       if (leaderId !== undefined) return { kind: 'done', leaderId, term };
       return each.ticksLeft > 0 ? undefined : { kind: 'aborted', reason: 'noLeader' };
     });
   }
 
-  /** A tick has passed. */
+  /** Counts down the deadlines. */
   tick(): void {
     for (const each of this.#waiting) each.ticksLeft -= 1;
   }
 
-  /** Ends everything that waits. */
+  /** Resolves all pending transfers as stopped. */
   stop(): void {
     this.#end(() => ({ kind: 'aborted', reason: 'stopped' }));
   }

@@ -1,6 +1,6 @@
 /**
- * The layout of one batch: hard state first if there is one, a position mark at the begin of a
- * segment, the entries, then the seal in another block than the hard state (spec: raft 4.3).
+ * The layout of one batch: the hard state if any, a position mark at the start of a segment, the
+ * entries, then the seal, in a different block from the hard state (docs/wal-format.md).
  */
 import { assert } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
@@ -22,20 +22,20 @@ export interface LogEnd {
   readonly lastTerm: number;
 }
 
-/** What a batch says. */
+/** The content of a batch before encoding. */
 export interface BatchContent {
   readonly number: number;
   /** As of the end of the batch: the seal repeats it. */
   readonly hardState: HardState;
-  /** Term or vote changed, or the batch begins a segment: then it has a record of its own. */
+  /** Whether it gets its own record: when term or vote changed, or at the start of a segment. */
   readonly hasHardState: boolean;
-  /** At the begin of a segment: where the log ends before it, so older segments may go. */
+  /** At the start of a segment: the previous end of the log, so older segments can be deleted. */
   readonly position: LogEnd | undefined;
   readonly records: readonly ScannedRecord[];
   readonly end: LogEnd;
 }
 
-/** Where a batch goes. */
+/** A batch's file offset, and the salt and chain value that its checksums start from. */
 export interface BatchPlace {
   readonly offset: number;
   readonly salt: number;
@@ -126,7 +126,7 @@ export function encodeBatch(
   return buffer.finish();
 }
 
-/** The records of a batch that a copy of it repeats: all but what each segment's begin has anew. */
+/** The records to repeat in a copy of a batch: all but those that each segment starts with. */
 export function recordsToCopy(batch: ScannedBatch): ScannedRecord[] {
   return batch.records.filter(
     (record) =>
@@ -136,7 +136,7 @@ export function recordsToCopy(batch: ScannedBatch): ScannedRecord[] {
   );
 }
 
-/** Whether a snapshot mark only says where the log stood: it names no voters. */
+/** Whether a snapshot mark only records the log's position, in which case it has no voters. */
 export function isPositionMark(record: ScannedRecord): boolean {
   return record.payload.length === POSITION_PAYLOAD.length;
 }
@@ -149,5 +149,5 @@ export function positionOf(batch: ScannedBatch): LogEnd | undefined {
   return mark && { lastIndex: mark.index, lastTerm: mark.term };
 }
 
-/** The payload of a truncate record: none, its index says it all. */
+/** The empty payload of a truncate record, which needs only its index. */
 export const TRUNCATE_PAYLOAD = EMPTY_BYTES;

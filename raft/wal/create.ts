@@ -1,6 +1,6 @@
 /**
- * Makes the log of a member whose state came from elsewhere: it begins behind that state, as if a
- * snapshot had been installed (R41 to R44). For members that were never started.
+ * Creates the log of a member that has never started but has restored state. The log starts after
+ * that state, as if a snapshot had been installed (R41 to R44).
  */
 import type { Index, SnapshotMeta } from '../core';
 import { openWal, type WalOptions } from './wal';

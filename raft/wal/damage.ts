@@ -1,14 +1,14 @@
 /**
- * What the bytes after the last whole batch of the last segment are (spec: raft 4.5 step 3; R63).
- * The verdict decides between data that was never acknowledged and data that was:
+ * Classifies the bytes after the last complete batch of the last segment (R63), to distinguish data
+ * that was never acknowledged from data that may have been:
  *
  *   all zero ............................... end        nothing was written
- *   a proven record of a later batch ....... rot        batch N was synced: never cut
+ *   a valid record of a later batch ........ rot        batch N was synced: never cut
  *   a sector that must be written is zero .. torn       the sync of batch N never returned: cut
  *   otherwise .............................. suspect    may be an acknowledged batch: never cut
  *
- * A batch is not written before the sync of the one before has returned, and a whole batch contains
- * no sector of zeros (record.ts masks them): the two facts that this rests on.
+ * This relies on two facts: a batch is written only after the previous sync has returned, and a
+ * complete batch contains no all-zero sector (record.ts masks them).
  */
 import { viewOf } from '../../base/encoding/bytes';
 import {
@@ -34,14 +34,14 @@ export type TailVerdict =
       readonly kind: 'torn';
       readonly to: number;
       readonly highestBatch: number;
-      /** What can still be read in it of a term and a vote. */
+      /** The term and vote, if they are still readable in it. */
       readonly hardState: HardState | undefined;
     }
   | { readonly kind: 'suspect'; readonly at: number }
-  /** `laterAt`: where a record of a later batch stands. */
+  /** `laterAt` is the offset of a record of a later batch. */
   | { readonly kind: 'rot'; readonly at: number; readonly laterAt: number };
 
-/** Judges what follows the last whole batch. */
+/** Classifies the bytes after the last complete batch. */
 export function judgeTail(
   bytes: Uint8Array,
   header: SegmentHeader,
@@ -76,9 +76,9 @@ export function judgeTail(
 }
 
 /**
- * A vote in a batch that is cut is kept all the same: to remember one that was never sent does no
- * harm, and a bad block that reads as zeros must not erase one that was. Hard state and seal of a
- * batch lie in different blocks, so one of them is left (spec: 4.3; R65).
+ * Recovers the vote from a torn batch. Remembering a vote that was never sent is harmless, and a
+ * bad block that reads as zeros must not erase one that was. A batch's hard state and seal are in
+ * different blocks, so one of them survives (R65).
  */
 function findHardState(
   bytes: Uint8Array,

@@ -1,15 +1,15 @@
-/** Looks at a log before it is opened: is it whole, and what does it need of the state machine? */
+/** Checks a log before it is opened: whether it is intact, and what state it depends on. */
 import { assert } from '../../base/assert';
 import type { Index, Term } from '../core';
 import { recoverLog } from './recover';
 import type { WalOptions } from './wal';
 
-/** What a log says of itself. */
+/** The bounds and hard state of a log on disk. */
 export interface LogExtent {
   /** The state machine must have everything before it. */
   readonly firstIndex: Index;
   readonly lastIndex: Index;
-  /** Of the entry there. */
+  /** The term of the entry at `lastIndex`. */
   readonly lastTerm: Term;
   readonly term: Term;
   readonly commitIndex: Index;
@@ -18,8 +18,8 @@ export interface LogExtent {
 }
 
 /**
- * Reads a log to its end, as an opening does that may not count on the state machine; undefined if
- * there is none. Fails as the opening would, with `RAFT_LOG_DAMAGED` above all.
+ * Reads the whole log, assuming nothing about the state machine; undefined if there is no log.
+ * Fails as `openWal` would, mainly with `RAFT_LOG_DAMAGED`.
  */
 export async function readLogExtent(
   options: Pick<WalOptions, 'disk' | 'directory' | 'clusterId' | 'memberId' | 'logger'>,

@@ -1,10 +1,10 @@
 /**
- * One batch in flight (spec: raft 4.4): while its sync runs, the next one collects. There is no
- * waiting window, batching comes from load. A save is done when its last entry is durable and all
- * saves before it are done.
+ * Group commit with one batch in flight: the next batch accumulates during the current sync. There
+ * is no delay window; batching comes from load. A save is done when its last entry is durable and
+ * all earlier saves are done.
  *
- * The writer may refuse a batch for want of space (R67). Then the queue waits, except for what
- * needs next to none: saves that may overtake (votes), and saves without data at its head.
+ * The writer may reject a batch for lack of space (R67). The queue then waits, except for saves
+ * that need almost none: those that may overtake (votes), and those at its head without data.
  */
 import { assert } from '../../base/assert';
 import type { Entry, HardState, SnapshotMeta } from '../core';
@@ -15,11 +15,11 @@ export interface Save {
   readonly entries: readonly Entry[];
   /** A snapshot that the state machine has installed; then there are no entries. */
   readonly snapshot?: SnapshotMeta;
-  /** False: nothing of it has to be durable by itself; it still keeps its place. */
+  /** If false, the save needs no sync of its own but keeps its place in the order. */
   readonly mustSync: boolean;
   /**
-   * Nothing that waits for this save speaks of entries (a vote): it may be written before saves
-   * that wait for space. Only for saves without entries.
+   * The save may overtake those that wait for space, because no message that depends on it refers
+   * to their entries (a vote). Only for saves without entries.
    */
   readonly mayOvertake?: boolean;
   /** Called once, in order; must not throw. */
@@ -31,9 +31,9 @@ export interface Batch {
   /** The newest hard state of its saves. */
   readonly hardState: HardState | undefined;
   readonly entries: readonly Entry[];
-  /** A batch of its own: what comes after it continues another log. */
+  /** A snapshot gets a batch of its own, since later entries continue a different log. */
   readonly snapshot: SnapshotMeta | undefined;
-  /** False: no save of it asks for a write. */
+  /** False if none of its saves needs a write. */
   readonly mustSync: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface BatchLimits {
   readonly entriesMax: number;
 }
 
-/** Writes a batch; false if there is no space for it: then nothing of it was written. */
+/** Writes a batch; resolves to false, with nothing written, if there is no space. */
 export type WriteBatch = (batch: Batch, finished: readonly Save[]) => Promise<boolean>;
 
 interface Taken {
@@ -59,7 +59,7 @@ export class GroupCommit {
   #queue: Save[] = [];
   /** How many entries of the queue's first save are written. */
   #written = 0;
-  /** There was no space: only what is small goes on until {@link resume}. */
+  /** The disk is full: only small saves proceed until {@link resume}. */
   #isLimited = false;
   #resumes = 0;
   #isRunning = false;
@@ -81,14 +81,14 @@ export class GroupCommit {
     this.#start();
   }
 
-  /** There is space again. */
+  /** Resumes all writes once there is space again. */
   resume(): void {
     this.#resumes += 1;
     this.#isLimited = false;
     this.#start();
   }
 
-  /** Resolves when nothing can be written any more: all is, or the rest waits for space. */
+  /** Resolves when everything is written, or the rest waits for space. */
   async idle(): Promise<void> {
     while (this.#isRunning) await this.#run;
   }
@@ -108,7 +108,7 @@ export class GroupCommit {
         const restCount = this.#queue.length;
         const isWritten = await this.#write(taken.batch, taken.finished);
         if (isWritten) {
-          // Done ones may queue more: the loop sees it, since the queue is looked at afterwards.
+          // A callback may queue more saves; the next iteration picks them up.
           for (const save of taken.finished) save.onDurable();
           continue;
         }
@@ -164,8 +164,8 @@ export class GroupCommit {
   }
 
   /**
-   * What needs next to no space: votes wherever they are, a snapshot with what it replaces, then
-   * the head as far as it is small.
+   * Takes what needs almost no space: votes anywhere in the queue, else a snapshot with the saves
+   * that it replaces, else the saves at the head that have no data.
    */
   #takeSmall(): Taken | undefined {
     const finished = this.#queue.filter((save) => save.mayOvertake === true);
@@ -180,12 +180,12 @@ export class GroupCommit {
     return this.#take(firstLarge < 0 ? this.#queue.length : firstLarge);
   }
 
-  /** A snapshot in the place of the log: it may free the space that what it replaces waits for. */
+  /** Takes a snapshot that replaces the queued entries; it may free the space that they need. */
   #takeReplacing(): Taken | undefined {
     const count = this.#queue.findIndex((save) => save.snapshot !== undefined) + 1;
     const saves = this.#queue.slice(0, count);
     const snapshot = saves.at(-1)?.snapshot;
-    // What follows its last entry stays if the log has that one (R41).
+    // If the log has the snapshot's last entry, later entries must be kept (R41).
     const isHeld = ({ index, term }: Entry): boolean =>
       index === snapshot?.index && term === snapshot.term;
     const isKept = saves.some(({ entries }) => entries.some(isHeld));
@@ -204,7 +204,7 @@ function newestOf(saves: readonly Save[]): HardState | undefined {
   return saves.findLast((save) => save.hardState !== undefined)?.hardState;
 }
 
-/** Whether an entry takes more than a leader's first, empty one. */
+/** Whether an entry has a payload, unlike a leader's first entry. */
 export function hasData(entry: Entry): boolean {
   return entry.data.length > 0;
 }

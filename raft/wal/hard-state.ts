@@ -1,7 +1,7 @@
-/** How hard states that were given at different times combine (R1): term and commit only rise. */
+/** Merges hard states from different times, so that term and commit never decrease (R1). */
 import type { HardState, Index, SnapshotMeta } from '../core';
 
-/** The newer of both, also if `given` was given before `held` and is written after it (R67). */
+/** The newer of the two, even if `given` is older and was overtaken by `held` (R67). */
 export function newerHardState(held: HardState, given: HardState | undefined): HardState {
   if (given === undefined) return held;
   const commitIndex = Math.max(held.commitIndex, given.commitIndex) as Index;
@@ -10,7 +10,7 @@ export function newerHardState(held: HardState, given: HardState | undefined): H
   return { term: given.term, vote, commitIndex };
 }
 
-/** What a snapshot stands for is committed; and in a term above ours we voted for nobody. */
+/** Raises the commit index and term to a snapshot's. A higher term starts without a vote. */
 export function coveringHardState(held: HardState, { index, term }: SnapshotMeta): HardState {
   const commitIndex = Math.max(held.commitIndex, index) as Index;
   return term > held.term ? { term, vote: undefined, commitIndex } : { ...held, commitIndex };

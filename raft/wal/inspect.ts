@@ -1,6 +1,6 @@
 /**
- * What a log directory holds, read as it lies: each segment with its batches, and the first damage.
- * For people, and for a repair that accepts a loss. It changes nothing and refuses nothing.
+ * Reports a log directory as it is: each segment with its batches, and the first damage. For
+ * operators, and for a repair that accepts data loss. It changes nothing and tolerates damage.
  */
 import { viewOf } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
@@ -20,37 +20,37 @@ import {
 } from './segment';
 import { StableLog } from './stable-log';
 
-/** One segment. */
+/** The contents and condition of one segment file. */
 export interface SegmentReport {
   readonly name: string;
   readonly bytes: number;
   /** Undefined if it cannot be read. */
   readonly header: SegmentHeader | undefined;
-  /** The batches that are whole, up to the first damage. */
+  /** The complete batches, up to the first damage. */
   readonly batches: readonly ScannedBatch[];
-  /** Where they end. */
+  /** The offset at which those batches end. */
   readonly end: number;
-  /** A write that was cut short: it is dropped at the next start, and nothing is lost. */
+  /** Whether it ends in a torn write, which the next start drops without data loss. */
   readonly isTorn: boolean;
   readonly damage: LogDamage | undefined;
 }
 
-/** Something that should not be there, or is not there. */
+/** The file, offset and description of corrupt or missing data. */
 export interface LogDamage {
   readonly name: string;
   readonly at: number;
   readonly what: string;
 }
 
-/** A whole directory. */
+/** The contents and condition of a log directory. */
 export interface LogReport {
   /** Oldest first. */
   readonly segments: readonly SegmentReport[];
   readonly damage: LogDamage | undefined;
-  /** All up to the first damage, and the hard state there. */
+  /** The log up to the first damage, and the hard state at that point. */
   readonly log: StableLog;
   readonly hardState: HardState | undefined;
-  /** The highest that any readable seal names, also behind damage: what there once was. */
+  /** The highest index and term in any readable seal, including those after the damage. */
   readonly highest: { readonly index: number; readonly term: number };
 }
 
@@ -144,7 +144,7 @@ function linkDamage(
 ): LogDamage | undefined {
   if (header === undefined || before?.header === undefined) return undefined;
   const { sequence } = before.header;
-  // A segment that never counted has no successor that names it.
+  // An abandoned segment without batches has no successor that links to it.
   if (header.previousSequence === sequence || before.batches.length === 0) return undefined;
   const what = `the previous segment ${String(header.previousSequence)} is missing`;
   return { name, at: 0, what };
@@ -161,7 +161,7 @@ function replayBatches(replay: Replay, { name, batches }: SegmentReport): LogDam
   return undefined;
 }
 
-/** Seals at any multiple of 8: those behind damage still tell how far the log once went. */
+/** Scans every aligned offset for seals: those after the damage show how far the log went. */
 function findHighest(
   bytes: Uint8Array,
   { salt }: SegmentHeader,

@@ -1,6 +1,6 @@
 /**
- * The end of the log on disk: the active segment, and where the next batch goes in it. Begins new
- * segments, and decides who may take the space that is left (R67).
+ * Writes at the end of the log: tracks the active segment and the next batch's offset, starts new
+ * segments, and decides which batches may use the remaining space (R67).
  */
 import { assert } from '../../base/assert';
 import type { DiskFile } from '../../base/ports/disk';
@@ -14,22 +14,22 @@ import type { Reserve } from './reserve';
 import { SEGMENT_HEADER_BYTES, type ScannedRecord, type SegmentHeader } from './segment';
 import { isNoSpace, type SegmentFiles } from './segment-files';
 
-/** Who wrote a log; told to peers in the hello (T2). */
+/** Identifies a log and its owner; sent to peers in the hello (T2). */
 export interface WalIdentity {
   readonly clusterId: string;
   readonly memberId: string;
-  /** Random, made with the log, the same in all segments. */
+  /** Random, generated when the log is created, and the same in all segments. */
   readonly logId: string;
-  /** Rises by 1 at each open. */
+  /** Increases by 1 at each open. */
   readonly incarnation: number;
 }
 
 /**
- * What of a segment is kept for votes while no spare stands; at least two of them fit, and usually
- * a copy of the last batch, which a restart needs.
+ * Space in a segment that is reserved for votes while there is no spare. It holds at least two, and
+ * usually the copy of the last batch that a restart needs.
  */
 const VOTE_SPACE_BYTES_MAX = 2 * 1024 * 1024;
-/** What a segment that is begun without space has for votes at most: some sixteen. */
+/** Space for votes in a segment that is started on a full disk: about sixteen of them. */
 const TIGHT_VOTE_BYTES_MAX = 64 * 1024;
 
 interface ActiveSegment {
@@ -37,7 +37,7 @@ interface ActiveSegment {
   readonly header: SegmentHeader;
 }
 
-/** What a writer is made of. */
+/** The identity and dependencies of a {@link LogWriter}. */
 export interface LogWriterOptions {
   readonly identity: WalIdentity;
   readonly files: SegmentFiles;
@@ -52,7 +52,7 @@ export class LogWriter {
   readonly #faultPoint: FaultPoint;
   readonly #buffer = new BatchBuffer();
   #active: ActiveSegment | undefined;
-  /** Where the next batch goes in the active segment, and what it continues. */
+  /** The next batch's offset in the active segment, and the values that it continues from. */
   #offset = 0;
   #chain: number;
   #batch: number;
@@ -81,8 +81,9 @@ export class LogWriter {
   }
 
   /**
-   * Finds room for a batch of these records: begins a segment if it must, and then gives it. False:
-   * there is no space. What is small may take the space that is kept for votes.
+   * Makes room for a batch of these records. Returns the new segment if it had to start one, true
+   * if the active one has room, and false if there is no space. Small batches may use the vote
+   * reserve.
    */
   async makeRoom(
     records: readonly ScannedRecord[],
@@ -110,7 +111,7 @@ export class LogWriter {
     return this.#offset + size <= bytes - (isKept ? kept : 0);
   }
 
-  /** Begins a segment that continues the one of sequence `previous` from its byte `prevEnd` on. */
+  /** Starts a segment that continues segment `previous` from its offset `prevEnd`. */
   async startSegment(begin: {
     readonly prevEnd: number;
     readonly batchSize: number;
@@ -146,7 +147,7 @@ export class LogWriter {
     readonly records: readonly ScannedRecord[];
     readonly hardState: HardState;
     readonly end: LogEnd;
-    /** At the begin of a segment: where the log ends before it. */
+    /** At the start of a segment: the previous end of the log. */
     readonly position: LogEnd | undefined;
   }): Promise<void> {
     const active = this.#active;

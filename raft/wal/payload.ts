@@ -1,6 +1,6 @@
 /**
- * The fixed payloads of log records: hard state, seal and snapshot mark (spec: raft 4.3). Entries
- * carry their data as it is.
+ * The fixed payloads of log records: hard state, seal and snapshot mark (docs/wal-format.md).
+ * Entries carry their data unchanged.
  *
  * | record       | payload                                                                     |
  * |--------------|-----------------------------------------------------------------------------|
@@ -19,7 +19,7 @@ export const HARD_STATE_BYTES = 24;
 /** Bytes of a seal's payload. */
 export const SEAL_BYTES = 64;
 
-/** What ends a batch: how much it holds, and the hard state with it. */
+/** The last record of a batch, with its record count and the resulting hard state. */
 export interface Seal {
   readonly batch: number;
   readonly recordCount: number;
@@ -44,7 +44,7 @@ function writeHardState(bytes: Uint8Array, at: number, state: HardState): void {
   writeU64(view, at + 16, state.commitIndex, true);
 }
 
-/** Decodes a hard state; throws a `RangeError` for other bytes. */
+/** Decodes a hard state; throws a `RangeError` if it is malformed. */
 export function decodeHardState(bytes: Uint8Array, at = 0): HardState {
   const view = viewOf(bytes);
   const vote = hexIdFromBytes(bytes, at + 8);
@@ -68,7 +68,7 @@ export function encodeSeal(seal: Seal): Uint8Array {
   return bytes;
 }
 
-/** Decodes a seal; throws a `RangeError` for other bytes. */
+/** Decodes a seal; throws a `RangeError` if it is malformed. */
 export function decodeSeal(bytes: Uint8Array): Seal {
   if (bytes.length !== SEAL_BYTES) {
     throw new RangeError(`Invalid WAL seal length: ${String(bytes.length)} bytes`);
@@ -103,7 +103,7 @@ export function encodeConfState(state: ConfState): Uint8Array {
   return bytes;
 }
 
-/** Decodes the configuration of a snapshot mark; throws a `RangeError` for other bytes. */
+/** Decodes the configuration of a snapshot mark; throws a `RangeError` if it is malformed. */
 export function decodeConfState(bytes: Uint8Array): ConfState {
   const view = viewOf(bytes);
   let at = 4;

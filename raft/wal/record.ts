@@ -1,6 +1,6 @@
 /**
- * One record of the log on disk: its header, its payload and the checksums that prove both
- * (spec: raft 4.3, docs/wal-format.md). Records are 8-byte aligned, little-endian:
+ * One record of the log on disk: its header, its payload and the checksums that cover both
+ * (docs/wal-format.md). Records are 8-byte aligned, little-endian:
  *
  * | offset | size | field                                                                     |
  * |--------|------|---------------------------------------------------------------------------|
@@ -18,8 +18,8 @@
  * | 48     |      | payload, zero-padded to 8                                                 |
  *
  * chain(record) = crc32(prevChain ‖ bytes 0..31 ‖ payloadCrc). A length is never used before its
- * headerCrc has been proven (R64). A payload that would leave an aligned sector all zero is masked,
- * so that a sector of zeros always means "never written" (R63).
+ * headerCrc has been verified (R64). A payload that would leave an aligned sector all zero is
+ * masked, so that a sector of zeros always means "never written" (R63).
  */
 import { assert } from '../../base/assert';
 import { crc32 } from '../../base/encoding/crc32';
@@ -29,7 +29,7 @@ import { readU64 } from '../../base/encoding/safe-integer';
 export const RECORD_HEADER_BYTES = 48;
 /** Batches begin on this boundary, and disks write or lose this much at a time. */
 export const SECTOR_BYTES = 512;
-/** A bad block of this size must not take a vote and the seal that repeats it (spec: 4.3). */
+/** A bad block of this size must not destroy both a vote and the seal that repeats it. */
 export const BLOCK_BYTES = 4096;
 
 /** The numbers of the record types. */
@@ -39,7 +39,7 @@ export const RECORD_TYPE = {
   snapshotMark: 3,
   truncate: 4,
   seal: 5,
-  /** Wave 2 (spec: 4.6): known to a reader of this version only as something to refuse. */
+  /** Reserved; this version rejects a log that contains it. */
   claim: 6,
   pad: 7,
 } as const;
@@ -48,7 +48,7 @@ const FLAG_MASKED = 2;
 const MASK_BYTE = 0xa5;
 const TWO_32 = 0x1_0000_0000;
 
-/** A record's header after its checksum has been proven. */
+/** A record's header after its checksum has been verified. */
 export interface RecordHeader {
   readonly type: number;
   readonly flags: number;
@@ -77,7 +77,7 @@ function align8(length: number): number {
   return Math.ceil(length / 8) * 8;
 }
 
-/** What a record says, for {@link BatchBuffer.append}. */
+/** The header fields that the caller supplies to {@link BatchBuffer.append}. */
 export interface RecordFields {
   readonly type: number;
   readonly entryKind: number;
@@ -86,8 +86,8 @@ export interface RecordFields {
 }
 
 /**
- * Builds batches in one buffer that is used again for each (only one batch is in flight). Offset 0
- * stands on a sector boundary of the file, so alignment inside the buffer is alignment on disk.
+ * Builds each batch in one reused buffer (only one batch is in flight). Offset 0 falls on a sector
+ * boundary of the file, so alignment in the buffer is alignment on disk.
  */
 export class BatchBuffer {
   #bytes: Uint8Array = new Uint8Array(0);
@@ -103,7 +103,7 @@ export class BatchBuffer {
   readonly #chainedView = new DataView(this.#chained.buffer);
   readonly #headerStart = this.#header.subarray(0, 32);
 
-  /** Starts a batch of at most `capacity` bytes; the bytes of the batch before are gone. */
+  /** Starts a batch of at most `capacity` bytes, overwriting the previous one. */
   begin(capacity: number, salt: number, batch: number, chain: number): void {
     if (this.#bytes.length < capacity) this.#bytes = new Uint8Array(alignSector(capacity));
     this.#length = 0;
@@ -159,8 +159,8 @@ export class BatchBuffer {
   }
 
   /**
-   * Appends a pad record if it takes one for the next record to begin in another block of the file
-   * than this batch, which begins at `fileOffset`.
+   * Appends a pad record if needed, so that the next record starts in a later block of the file
+   * than the batch, which starts at `fileOffset`.
    */
   padToNextBlock(fileOffset: number): void {
     const blockEnd = Math.ceil((fileOffset + 1) / BLOCK_BYTES) * BLOCK_BYTES;
@@ -189,9 +189,8 @@ function mask(bytes: Uint8Array, from: number, to: number): void {
 }
 
 /**
- * Whether some sector that begins after the payload's record would hold zeros only, as far as this
- * payload goes. It asks a little more than needed (the next record could begin in that sector),
- * which costs nothing: masking is always allowed.
+ * Whether the payload would leave a sector all zero. Conservative: the next record might start in
+ * that sector, but masking is always allowed.
  */
 function wouldZeroSector(payload: Uint8Array, at: number): boolean {
   // The record's first byte, its type, is not zero: only sectors that begin after it matter.
@@ -222,7 +221,7 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
 const scratch = new Uint8Array(40);
 const scratchView = new DataView(scratch.buffer);
 
-/** Reads the header at `at`, or undefined if no proven header is there. */
+/** Reads the header at `at`; undefined if there is no valid one. */
 export function readHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -233,7 +232,7 @@ export function readHeader(
   const type = view.getUint8(at);
   if (type === 0 || type > RECORD_TYPE.pad) return undefined;
   if (crc32(bytes.subarray(at, at + 44), salt) !== view.getUint32(at + 44, true)) return undefined;
-  // Above 2^53-1 (its highest bits set) no counter was ever written: bytes that only look proven.
+  // No counter above 2^53-1 is ever written, so such a checksum matched by chance.
   for (let high = at + 12; high <= at + 28; high += 8) {
     if (view.getUint32(high, true) > 0x1f_ffff) return undefined;
   }
@@ -257,8 +256,8 @@ export function readHeader(
 }
 
 /**
- * The payload of the proven header at `at`, unmasked; undefined if it does not fit the file or its
- * checksum does not hold. A copy, unless `isKept` is false: then possibly a view of the input.
+ * The unmasked payload of the verified header at `at`; undefined if it overruns the file or fails
+ * its checksum. A copy if `isKept`, otherwise possibly a view of the input.
  */
 export function readPayload(
   bytes: Uint8Array,

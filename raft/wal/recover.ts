@@ -1,8 +1,7 @@
 /**
- * Reads a log at open (spec: raft 4.5, steps 1 to 5): which segments count, whether each is whole,
- * and what they say. It changes nothing but for copies of torn tails (`*.broken`); the caller then
- * starts a new segment (step 6). Damage that may hide acknowledged data is refused with
- * `RAFT_LOG_DAMAGED` (R63, R65, R66).
+ * Reads a log at open (docs/wal-format.md): finds the live segments, verifies them and replays
+ * them. It writes nothing except copies of torn tails (`*.broken`); the caller then starts a new
+ * segment. Damage that may hide acknowledged data fails with `RAFT_LOG_DAMAGED` (R63, R65, R66).
  */
 import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
@@ -28,7 +27,7 @@ import {
 import { isNoSpace, LARGE_NEW } from './segment-files';
 import { StableLog } from './stable-log';
 
-/** Whose log is expected, and what the state machine makes dispensable. */
+/** The log's expected owner, and which entries the state machine makes unnecessary. */
 export interface RecoverOptions {
   readonly disk: Disk;
   readonly directory: string;
@@ -37,16 +36,16 @@ export interface RecoverOptions {
   readonly logger: Logger;
   /** Entries up to here need not be in memory. */
   readonly releasedIndex: Index;
-  /** Entries up to here are proven to be in the state machine, whatever happens (R40). */
+  /** Entries up to here are durable in the state machine (R40). */
   readonly durableAppliedIndex: Index;
   /**
-   * Segments of nothing else are read, newest first, until so much was: for members that were away
-   * for a moment. Whoever lacks more gets a snapshot.
+   * Fully applied segments are read, newest first, up to this many bytes, so that briefly absent
+   * members can catch up. A member that is further behind gets a snapshot.
    */
   readonly catchUpBytes: number;
 }
 
-/** A segment that counts. */
+/** A live segment: part of the log, as opposed to a leftover file. */
 export interface CountedSegment {
   readonly name: string;
   readonly header: SegmentHeader;
@@ -66,7 +65,7 @@ export interface RecoveredLog {
   readonly highestBatch: number;
   readonly highestSequence: number;
   readonly highestIncarnation: number;
-  /** Files that count no more, to be removed once a new segment stands. */
+  /** Obsolete files, to be removed once a new segment is durable. */
   readonly leftovers: readonly string[];
 }
 
@@ -77,9 +76,9 @@ interface LoadedSegment extends CountedSegment {
 const REMEDY = `It may hold acknowledged entries, so nothing was changed. ${REPLACE_MEMBER}`;
 
 /**
- * Whether the log lacks the mark of the snapshot that the state was installed from: then the member
- * stopped between the two steps of R43, and the mark is due. Any other state that the log does not
- * lead to is refused (R44).
+ * Whether the log lacks the mark of the snapshot that the state was installed from. If so, the
+ * member stopped between the two steps of the installation (R43), and the mark must be written.
+ * Throws for any other state that the log does not lead to (R44).
  */
 export function checkInstalled(log: LogReader, meta: SnapshotMeta, appliedIndex: Index): boolean {
   const { index, term } = meta;
@@ -122,7 +121,7 @@ class Recovery {
     let endBefore: LogEnd = replay.end;
     for (const segment of counted.loaded) {
       for (const batch of segment.scan.batches) {
-        // The first batch says it itself: nothing before it may have been read.
+        // Prefer the position mark, since earlier segments may not have been read.
         endBefore = positionOf(batch) ?? replay.end;
         replay.apply(segment.name, batch);
       }
@@ -150,12 +149,12 @@ class Recovery {
     };
   }
 
-  /** Step 1 and 3: the newest segment with a whole batch; newer ones never counted. */
+  /** Finds the newest segment with a complete batch. Newer ones are leftovers. */
   async #findLast(): Promise<LoadedSegment | undefined> {
     for (const { name, isCut } of [...this.#names].reverse()) {
       const bytes = await this.#read(name);
       const header = this.#header(name, bytes);
-      // A segment has its whole length before it has its name.
+      // A segment is allocated in full before it is renamed into place.
       if (bytes.length < (header?.bytes ?? SEGMENT_HEADER_BYTES + SECTOR_BYTES) && !isCut) {
         throw this.#damaged(
           name,
@@ -222,7 +221,7 @@ class Recovery {
     this.#highestBatch = Math.max(this.#highestBatch, verdict.highestBatch);
   }
 
-  /** Steps 1 and 4: follows the links to older segments, each valid up to the prevEnd after it. */
+  /** Follows the links to older segments, each valid up to its successor's prevEnd. */
   async #walkBack(last: LoadedSegment): Promise<{
     readonly unread: readonly CountedSegment[];
     readonly loaded: readonly LoadedSegment[];
@@ -241,8 +240,8 @@ class Recovery {
         if (older === undefined) break;
         throw this.#damaged(older.name, `the next segment ${String(sequence)} is missing`);
       }
-      // Entries before it are in the state machine and not needed: only its place is remembered.
-      // That holds for all that are older, even where the log had been longer once (R22, R41).
+      // Entries before `next` that are applied and not needed are skipped; only the header is read.
+      // All older segments are then skipped too, even if the log was once longer (R22, R41).
       const lastIndex = next.header.nextIndex - 1;
       const isDue = lastIndex > durableAppliedIndex || readBytes < catchUpBytes;
       isNeeded &&= isDue && lastIndex > releasedIndex;
@@ -261,7 +260,7 @@ class Recovery {
     return { unread, loaded };
   }
 
-  /** A segment that need not be read; undefined if it is no use as a link. */
+  /** Reads only a segment's header; undefined if it is damaged. */
   async #readHeader(name: string): Promise<CountedSegment | undefined> {
     const file = await this.#options.disk.open(this.#path(name), { create: false });
     const bytes = await file.readAt(0, SEGMENT_HEADER_BYTES);
@@ -270,7 +269,7 @@ class Recovery {
     return header === undefined ? undefined : { name, header };
   }
 
-  /** Loads a segment that has a successor; undefined if its damage does not matter (step 4). */
+  /** Loads a segment that has a successor; undefined if it is damaged but fully applied. */
   async #loadOlder(name: string, next: SegmentHeader): Promise<LoadedSegment | undefined> {
     const bytes = await this.#read(name);
     const header = this.#header(name, bytes);
@@ -291,7 +290,7 @@ class Recovery {
     return undefined;
   }
 
-  /** What stands before the oldest counted segment or beside the links is of no use. */
+  /** Marks the segments outside the chain of live ones as leftovers. */
   #collectLeftovers(counted: readonly CountedSegment[]): void {
     const names = new Set(counted.map((segment) => segment.name));
     for (const { name } of this.#names) {
@@ -312,7 +311,7 @@ class Recovery {
     return scanSegment(bytes, header, { limit, keepAbove: this.#options.releasedIndex });
   }
 
-  /** The proven header of a segment; undefined if it is damaged, an error if it is not ours. */
+  /** The verified header of a segment; undefined if damaged. Throws if foreign or unsupported. */
   #header(name: string, bytes: Uint8Array): SegmentHeader | undefined {
     const header = decodeSegmentHeader(bytes);
     if ('damage' in header) return undefined;
@@ -352,7 +351,7 @@ class Recovery {
   }
 }
 
-/** The copy is for people alone: a full disk must not keep a member from starting (R67). */
+/** The copy is only for diagnosis: a full disk must not keep a member from starting (R67). */
 function ignoreNoSpace(error: unknown): false {
   if (!isNoSpace(error)) throw error;
   return false;

@@ -1,7 +1,7 @@
 /**
- * Goes on with what is left of a damaged log (spec: raft 4.5 step 7): for the only member of a
- * cluster, whom nobody can bring up to date. Acknowledged entries may be lost, so it happens on
- * request alone. The log gets a new log id; the old files stay beside it.
+ * Rebuilds a damaged log from its readable part, for a single-member cluster, which has no peer to
+ * recover from. Acknowledged entries may be lost, so it runs only on request. The new log gets a
+ * new log id; the old files are kept beside it.
  */
 import type { HardState, Index, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
@@ -13,17 +13,17 @@ export interface RepairOptions extends Pick<
   WalOptions,
   'disk' | 'directory' | 'clusterId' | 'memberId' | 'clock' | 'random' | 'logger' | 'segmentBytes'
 > {
-  /** What is applied, with the configuration there: nothing of it is lost. */
+  /** The state machine's applied position and configuration; nothing up to it is lost. */
   readonly applied: SnapshotMeta;
 }
 
-/** What became of it. */
+/** What {@link repairLog} kept and lost. */
 export interface RepairResult {
   /** Where the old files are now. */
   readonly keptAt: string;
-  /** The log goes on after this index. */
+  /** The last index of the repaired log. */
   readonly lastIndex: number;
-  /** At least so many entries, which were in the log once, are in neither log nor state. */
+  /** A lower bound on the entries that are now in neither the log nor the state. */
   readonly lostEntries: number;
 }
 
@@ -52,7 +52,7 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   return { keptAt, lastIndex, lostEntries: Math.max(0, report.highest.index - lastIndex) };
 }
 
-/** Fills the new log; gives where it ends. */
+/** Fills the new log; returns its last index. */
 async function copyLog(wal: Wal, report: LogReport, applied: SnapshotMeta): Promise<number> {
   const { log, highest } = report;
   const commitIndex = Math.max(report.hardState?.commitIndex ?? 0, applied.index) as Index;
@@ -60,7 +60,7 @@ async function copyLog(wal: Wal, report: LogReport, applied: SnapshotMeta): Prom
   const hardState: HardState = { term, vote: undefined, commitIndex };
   const base = (log.firstIndex() - 1) as Index;
   const baseTerm = log.termAt(base) ?? (0 as Term);
-  // What the state machine has is never given up, and entries that continue it are kept.
+  // Applied state is always kept, and so are the entries that continue it.
   const isContinued = log.termAt(applied.index) === applied.term;
   if (isContinued && base > 0) {
     await wal.installSnapshot({ ...applied, index: base, term: baseTerm }, hardState);

@@ -1,6 +1,6 @@
 /**
- * Rebuilds the log from its batches, and checks what must hold between them (spec: raft 4.5, step
- * 5). A violation is damage that no checksum saw: the member must not start.
+ * Rebuilds the log from its batches and checks the invariants between them. A violation is damage
+ * that the checksums missed, so the member must not start.
  */
 import type { HardState, Index, Term } from '../core';
 import { raftError } from '../errors';
@@ -56,7 +56,7 @@ export class Replay {
     this.#hardState = seal.hardState;
   }
 
-  /** Applies one record; says what is wrong with it. */
+  /** Applies one record; returns a description of the problem if it is invalid. */
   #applyRecord(record: ScannedRecord, seal: Seal): string | undefined {
     const log = this.#log;
     const index = record.index as Index;
@@ -87,14 +87,14 @@ export class Replay {
   }
 
   /**
-   * A position mark says where the log ends before its segment; the mark of a snapshot changes it
+   * A position mark records where the log ended before its segment. A snapshot mark changes the log
    * as the installation did (R41).
    */
   #applyMark(record: ScannedRecord, seal: Seal): string | undefined {
     const [index, term] = [record.index as Index, record.term as Term];
     if (!isPositionMark(record)) {
       decodeConfState(record.payload);
-      // Where reading began with a tail that the snapshot cut off, its index is below the begin.
+      // If replay began in a tail that the snapshot discarded, its index precedes the log's start.
       const isCut = index < this.#log.firstIndex() - 1 && seal.lastIndex === index;
       if (isCut && seal.lastTerm === term) this.#log.reset(index, term);
       else this.#log.install(index, term);

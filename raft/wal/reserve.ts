@@ -1,35 +1,34 @@
 /**
- * The space that votes can count on (R67). A segment is allocated before it is used, and the next
- * one, the spare, while it fills. From the moment at which there is no space for a spare, what is
- * left of the active segment is kept for votes alone: entries stop, voting goes on. It looks for
- * space again by itself, at longer and longer intervals.
+ * Reserves disk space for votes (R67). A segment is allocated before use, and the next one, the
+ * spare, while it fills. Once there is no space for a spare, the rest of the active segment is kept
+ * for votes: appends stop, voting continues. Allocation is retried with exponential backoff.
  *
  *        ┌── no space for a spare ──┐
  *       ok                       noSpace
- *        └──── the spare stands ────┘
+ *        └──── spare is created ────┘
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { isNoSpace, type SegmentFiles } from './segment-files';
 
-/** Whether the log takes entries. */
+/** Whether the log has space for entries. */
 export type ReserveState = 'ok' | 'noSpace';
 
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 16_000;
 
-/** What a reserve is made of. */
+/** The dependencies of a {@link Reserve}. */
 export interface ReserveOptions {
   readonly files: SegmentFiles;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly directory: string;
-  /** Something else than a lack of space: the process must end (R61). */
+  /** Called for any error other than a full disk: the process must end (R61). */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Keeps a spare segment, and says when it cannot. */
+/** Keeps a spare segment ready, and reports when there is no space for one. */
 export class Reserve {
   readonly #options: ReserveOptions;
   readonly #listeners = new Set<(state: ReserveState) => void>();
@@ -46,18 +45,18 @@ export class Reserve {
     return this.#state;
   }
 
-  /** Whether the next segment stands ready. */
+  /** Whether the next segment is already allocated. */
   get hasSpare(): boolean {
     return this.#hasSpare;
   }
 
-  /** Tells each change; returns the way to stop. */
+  /** Subscribes to state changes; returns an unsubscribe function. */
   watch(tell: (state: ReserveState) => void): () => void {
     this.#listeners.add(tell);
     return () => this.#listeners.delete(tell);
   }
 
-  /** Begins to build the spare if there is none; its owner goes on meanwhile. */
+  /** Builds the spare in the background if there is none. */
   prepare(): void {
     this.#build().catch((error: unknown) => this.#options.onFailure(error));
   }
@@ -68,12 +67,12 @@ export class Reserve {
     return this.#hasSpare;
   }
 
-  /** The spare becomes a segment. */
+  /** Records that the spare was used for a segment. */
   take(): void {
     this.#hasSpare = false;
   }
 
-  /** A segment of its own size found no space, or an attempt to build the spare did not. */
+  /** Enters `noSpace` after a spare or an oversized segment could not be allocated. */
   lacksSpace(): void {
     if (this.#state === 'noSpace') return;
     mark('no space entered');
@@ -84,7 +83,7 @@ export class Reserve {
     void this.#retry();
   }
 
-  /** Ends the search for space, and waits for a spare that is being built. */
+  /** Stops retrying, and waits for a spare that is being built. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#building?.catch(() => undefined);

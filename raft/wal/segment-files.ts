@@ -1,15 +1,15 @@
 /**
- * Makes and removes segment files (spec: raft 4.1). A segment begins as a file of zeros, synced in
- * advance: writing into it never changes its length, and what was never written reads as zeros.
- * `spare.new` -> zeros, sync -> `spare` -> header, sync -> `<sequence>-<nextIndex>.wal`; each name
- * is made durable by a sync of the directory (R62).
+ * Creates and removes segment files. A segment begins as a file of zeros, synced in advance:
+ * writing into it never changes its length, and what was never written reads as zeros. `spare.new`
+ * -> zeros, sync -> `spare` -> header, sync -> `<sequence>-<nextIndex>.wal`; each name is made
+ * durable by a sync of the directory (R62).
  */
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { cutName, encodeSegmentHeader, segmentName, type SegmentHeader } from './segment';
 
 const FILL_BYTES = 1024 * 1024;
-/** A segment of a size of its own, while it is being made. */
+/** The temporary name of a segment of non-standard size while it is being created. */
 export const LARGE_NEW = 'large.new';
 /** A spare is built only where this many times its size is free. */
 const SPACE_FACTOR = 1.5;
@@ -37,14 +37,14 @@ export class SegmentFiles {
     return `${this.#directory}/${name}`;
   }
 
-  /** Bytes of a segment that need be no larger than usual: such a one is made of the spare. */
+  /** The standard segment size, which is also the size of the spare. */
   get segmentBytes(): number {
     return this.#segmentBytes;
   }
 
   /**
-   * Creates a segment of at least `bytesMin` and returns it open, its header durable. An ordinary
-   * one is made of the spare, which must stand; a tight one takes no more than it needs.
+   * Creates a segment of at least `bytesMin` and returns it open, with its header durable. A
+   * standard one uses the spare, which must exist; a tight one is no larger than needed.
    */
   async create(
     fields: Omit<SegmentHeader, 'bytes'>,
@@ -66,7 +66,7 @@ export class SegmentFiles {
     return { file, name, header };
   }
 
-  /** Gives back the zeros behind the batches of a segment after which another one counts. */
+  /** Frees the unused space after the batches of a segment that has a live successor. */
   async truncate(name: string, bytes: number): Promise<void> {
     const file = await this.#disk.open(this.path(name), { create: false });
     await file.truncate(bytes);
@@ -74,7 +74,7 @@ export class SegmentFiles {
     await file.close();
   }
 
-  /** The same for the last one, whose name then says that it may be short; gives that name. */
+  /** Truncates the last segment, first renaming it to show that it is short; returns the name. */
   async cut(name: string, bytes: number): Promise<string> {
     const next = cutName(name);
     if (next !== name) {
@@ -92,8 +92,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Makes sure that there is a spare; fails for want of space without harm. Some space must be left
-   * besides: the state machine's files must not be the first to run out.
+   * Ensures that a spare exists; fails cleanly with ENOSPC. It requires some extra free space, so
+   * that the state machine's files are not the first to run out.
    */
   async buildSpare(options: { readonly mayTakeLast?: boolean } = {}): Promise<void> {
     const names = await this.#disk.list(this.#directory);
@@ -122,8 +122,8 @@ export class SegmentFiles {
     const file = await this.#disk.open(path, { create: true });
     try {
       const zeros = new Uint8Array(Math.min(FILL_BYTES, bytes));
-      // Not by writeAndSync, the log's own way to the disk; and synced piece by piece, since one
-      // large sync would hold up the log's syncs behind it.
+      // Avoids writeAndSync, which is the log's own write path. Syncs in pieces, since one large
+      // sync would delay the log's syncs.
       for (let at = 0; at < bytes; at += zeros.length) {
         await file.writeAt(at, zeros.subarray(0, Math.min(zeros.length, bytes - at)));
         await file.sync();
@@ -137,7 +137,7 @@ export class SegmentFiles {
   }
 }
 
-/** Whether something failed for want of space on the disk alone. */
+/** Whether the error is ENOSPC: the disk is full. */
 export function isNoSpace(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOSPC';
 }

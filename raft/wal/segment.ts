@@ -1,5 +1,5 @@
 /**
- * One segment file: its name, its header and a scan over its batches (spec: raft 4.1, 4.2).
+ * One segment file: its name, its header and a scan over its batches (docs/wal-format.md).
  *
  * | offset | field                                                       |
  * |--------|-------------------------------------------------------------|
@@ -19,8 +19,8 @@
  * | 96     | u64 length of the file: it never changes before a later segment counts |
  * | 4092   | u32 crc32 of bytes 0..4091                                  |
  *
- * All other bytes are zero. A batch is a row of records that ends with a seal; it begins on a
- * sector boundary. It counts as a whole or not at all.
+ * All other bytes are zero. A batch is a sequence of records that ends with a seal; it begins on a
+ * sector boundary. It is valid either completely or not at all.
  */
 import { utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
@@ -45,7 +45,7 @@ export const FORMAT_VERSION = 1;
 const MAGIC = utf8('KEELWAL1');
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})(\.cut)?\.wal$/;
 
-/** What a segment says about itself and about the one before it. */
+/** The fields of a segment header, including the link to the previous segment. */
 export interface SegmentHeader {
   readonly salt: number;
   readonly clusterId: string;
@@ -57,17 +57,17 @@ export interface SegmentHeader {
   readonly previousSequence: number;
   readonly prevEnd: number;
   readonly prevChain: number;
-  /** Numbers leave a gap after a repair, so the first one of a segment must be said. */
+  /** Stored explicitly, because a repair leaves a gap in the batch numbers. */
   readonly firstBatch: number;
-  /** Length of the file. A shorter one lost something, if no later segment counts (R65). */
+  /** Length of the file. If the last live segment is shorter, it has lost data (R65). */
   readonly bytes: number;
 }
 
-/** A file name of the directory that is a segment's. */
+/** A parsed segment file name. */
 export interface SegmentName {
   readonly name: string;
   readonly sequence: number;
-  /** What it had too much was given back on a full disk: it may be shorter than it was. */
+  /** Its unused space was freed on a full disk, so it may be shorter than its header says. */
   readonly isCut: boolean;
 }
 
@@ -85,7 +85,7 @@ export function cutName(name: string): string {
   return name.replace(/(\.cut)?\.wal$/, '.cut.wal');
 }
 
-/** The segments among the names of a directory, by rising sequence. */
+/** The segments among a directory's file names, in ascending sequence. */
 export function segmentNames(names: readonly string[]): SegmentName[] {
   const found: SegmentName[] = [];
   for (const name of names) {
@@ -119,7 +119,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   return bytes;
 }
 
-/** Decodes a header; says why there is none: damaged, or written by another version. */
+/** Decodes a header, or reports that it is damaged or of another format version. */
 export function decodeSegmentHeader(
   bytes: Uint8Array,
 ): SegmentHeader | { readonly damage: string } | { readonly version: number } {
@@ -147,7 +147,7 @@ export function decodeSegmentHeader(
   };
 }
 
-/** One proven record of a batch; the payload is empty if nobody wanted it. */
+/** One verified record of a batch. The payload is empty if the scan did not keep it. */
 export interface ScannedRecord {
   readonly type: number;
   readonly entryKind: number;
@@ -156,7 +156,7 @@ export interface ScannedRecord {
   readonly payload: Uint8Array;
 }
 
-/** One whole batch. */
+/** One complete, verified batch. */
 export interface ScannedBatch {
   readonly start: number;
   readonly chainBefore: number;
@@ -170,18 +170,18 @@ export interface SegmentScan {
   /** The boundary after the last whole batch, and the chain value there. */
   readonly end: number;
   readonly chain: number;
-  /** The first byte that is no proven record; undefined if zeros follow from `end` on. */
+  /** The offset of the first invalid record; undefined if only zeros follow `end`. */
   readonly badAt: number | undefined;
 }
 
-/** Whose payloads a scan copies: entries above this index. */
+/** Limits of a scan. Entry payloads are copied only above index `keepAbove`. */
 export interface ScanOptions {
-  /** Stop at this offset, as the next segment says. */
+  /** The offset to stop at, from the next segment's header. */
   readonly limit: number;
   readonly keepAbove: number;
 }
 
-/** Reads batches from the begin of a segment to the first bad byte or the limit (spec: 4.5.2). */
+/** Reads batches from the start of a segment to the first invalid record or the limit. */
 export function scanSegment(
   bytes: Uint8Array,
   header: SegmentHeader,

@@ -25,7 +25,7 @@ export class StableLog implements LogReader {
     this.#confState = confState;
   }
 
-  /** Sets what was stored last. */
+  /** Sets the hard state that {@link initialState} returns. */
   setHardState(hardState: HardState | undefined): void {
     this.#hardState = hardState;
   }
@@ -108,8 +108,8 @@ export class StableLog implements LogReader {
   }
 
   /**
-   * A snapshot stands for everything up to (index, term): what follows that entry stays if it is
-   * held, otherwise the whole log goes (R41). One below the base says nothing new.
+   * Installs a snapshot at (index, term). Later entries are kept if the log holds that entry;
+   * otherwise the whole log is dropped (R41). A snapshot below the base is ignored.
    */
   install(index: Index, term: Term): void {
     if (index < this.#baseIndex) return;
@@ -117,7 +117,7 @@ export class StableLog implements LogReader {
     else this.reset(index, term);
   }
 
-  /** Drops the entries up to and with `index` from memory. */
+  /** Drops the entries up to and including `index` from memory. */
   release(index: Index): void {
     const released = Math.min(index, this.lastIndex());
     if (released <= this.#baseIndex) return;

@@ -1,11 +1,11 @@
 /**
- * The log on disk (spec: raft 4, docs/wal-format.md): opened, appended to in batches that are
- * synced before anybody hears of them, and released segment by segment.
+ * The write-ahead log (docs/wal-format.md). Entries are appended in batches that are synced before
+ * they are acknowledged, and released one segment at a time.
  *
  *   save -> group commit -> one batch: encode, write, fdatasync -> StableLog -> onDurable
  *
  * After a failed write or sync nothing more is written: `whenFailed` resolves, and the owner must
- * end the process (R61). Without space entries wait and votes go on (R67, `reserve.ts`).
+ * end the process (R61). On a full disk, entries wait and voting continues (R67, `reserve.ts`).
  */
 import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
@@ -30,7 +30,7 @@ import { Reserve, type ReserveState } from './reserve';
 import { isNoSpace, SegmentFiles } from './segment-files';
 import { StableLog } from './stable-log';
 
-/** Where a log lies, whose it is, and how large its pieces are. */
+/** A log's location, owner, dependencies and size limits. */
 export interface WalOptions {
   readonly disk: Disk;
   /** Directory of the segments, relative to the disk; made if missing. */
@@ -43,16 +43,18 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   readonly batchBytesMax?: number;
   readonly batchEntriesMax?: number;
-  /** What the state machine surely holds; damage below it is harmless. Default 0. */
+  /**
+   * The state machine holds everything up to here durably, so damage there is harmless. Default 0.
+   */
   readonly durableAppliedIndex?: Index;
   /** Entries at or below it are not kept in memory; at most durableAppliedIndex. Default 0. */
   readonly releasedIndex?: Index;
   /**
-   * The snapshot that the state in use says it was installed from, if any. If the log lacks its
-   * mark, the member stopped between the two steps of the installation: it is written now (R44).
+   * The snapshot that the current state was installed from, if any. If the log lacks its mark, the
+   * member stopped in the middle of the installation, and the mark is written now (R44).
    */
   readonly installedSnapshot?: SnapshotMeta;
-  /** False refuses an empty directory: this member had a log once (R66). */
+  /** Set to false if this member once had a log, to reject an empty directory (R66). */
   readonly isCreationAllowed?: boolean;
   /** Called with `walBeforeWrite`, `walAfterSync`, `walBeforeRename`. */
   readonly faultPoint?: FaultPoint;
@@ -91,7 +93,7 @@ export async function openWal(options: WalOptions): Promise<Wal> {
 export class Wal {
   readonly identity: WalIdentity;
   readonly log: StableLog;
-  /** Resolves with the error after which nothing is written any more; never if all goes well. */
+  /** Resolves with the error that stopped all writes; otherwise stays pending. */
   readonly whenFailed: Promise<unknown>;
   readonly #options: WalOptions;
   readonly #files: SegmentFiles;
@@ -101,7 +103,7 @@ export class Wal {
   readonly #releases = new Serial();
   /** Oldest first; the last one is active. */
   #segments: CountedSegment[];
-  /** As last given. */
+  /** The latest hard state, synced or not. */
   #hardState: HardState;
   #syncBeganMs: number | undefined;
   #isClosed = false;
@@ -146,7 +148,7 @@ export class Wal {
     this.log.setHardState(found?.hardState);
   }
 
-  /** Whether the disk works on a batch: what comes now travels with the next. */
+  /** Whether a batch is being written, so that new saves join the next one. */
   get isSyncing(): boolean {
     return this.#syncBeganMs !== undefined;
   }
@@ -162,14 +164,14 @@ export class Wal {
     return this.#reserve.state;
   }
 
-  /** Tells when space runs out, and when there is some again; returns the way to stop. */
+  /** Subscribes to changes of {@link reserve}; returns an unsubscribe function. */
   onReserveChange(tell: (state: ReserveState) => void): () => void {
     return this.#reserve.watch(tell);
   }
 
   /**
-   * Step 6 of opening (spec: 4.5): always a new segment, into which the last batch is copied. Its
-   * sync is the only one that no later batch proves, so its bytes may be in memory only.
+   * The last step of opening: starts a new segment and copies the last batch into it. No later
+   * batch proves that this one was synced, so its bytes may exist only in the page cache.
    */
   async begin(found: RecoveredLog | undefined): Promise<void> {
     const { installedSnapshot, durableAppliedIndex } = this.#options;
@@ -196,7 +198,7 @@ export class Wal {
       await this.#files.truncate(previous.name, found.lastEnd);
     }
     this.#reserve.prepare();
-    // Segments that were not read: who decides of a release later counts only what is in memory.
+    // Release the unread segments now: later releases consider only the entries in memory.
     await this.releaseUpTo((this.log.firstIndex() - 1) as Index);
     if (!isMarkDue) return;
     mark('install finished at open');
@@ -211,9 +213,9 @@ export class Wal {
 
   /**
    * Writes the mark of a snapshot that the state machine has switched to, after all saves so far
-   * (R43). The log then begins after it; what follows it stays if the log holds its last entry,
-   * otherwise the whole log goes (R41). `hardState` becomes durable with it: by default the one
-   * before, raised to the term of the snapshot. A failure shows as {@link whenFailed}.
+   * (R43). The log then begins after it; later entries are kept if the log holds its last entry,
+   * otherwise the whole log is dropped (R41). `hardState` becomes durable with it: by default the
+   * one before, raised to the term of the snapshot. A failure shows as {@link whenFailed}.
    */
   installSnapshot(meta: SnapshotMeta, hardState?: HardState): Promise<void> {
     assert(meta.confState.voters.length > 0, 'a snapshot carries its configuration (R42)');
@@ -225,16 +227,16 @@ export class Wal {
   }
 
   /**
-   * Forgets the entries up to and with `index`, which the state machine must hold durably (R40):
-   * in memory at once, on disk by whole segments.
+   * Releases the entries up to and including `index`, which the state machine must hold durably
+   * (R40): in memory at once, on disk by whole segments.
    */
   async releaseUpTo(index: Index): Promise<void> {
     this.log.release(index);
     await this.#releases.run(async () => {
       const nextIndexes = this.#segments.map((segment) => segment.header.nextIndex);
-      // Not each in turn: a log that was cut (R22, R41) goes on below where it once ended.
+      // Search from the end: after a truncation (R22, R41), nextIndex is not monotonic.
       let count = nextIndexes.findLastIndex((nextIndex) => nextIndex - 1 <= index);
-      // The one that becomes the oldest must hold the hard state before the others may go.
+      // The new oldest segment must hold the hard state before the others are removed.
       const isLast = count === this.#segments.length - 1;
       if (isLast && this.#writer.activeHeader !== this.#segments.at(-1)?.header) count -= 1;
       for (; count > 0; count--) {
@@ -274,7 +276,7 @@ export class Wal {
 
   async #writeSynced(batch: Batch): Promise<boolean> {
     const { snapshot, entries } = batch;
-    // An old or doubled one: what it stands for is in the log, or below it (R41).
+    // A stale or duplicate snapshot, which ends before the log's start (R41).
     const isOld = snapshot !== undefined && snapshot.index < this.log.firstIndex() - 1;
     const mark = isOld ? undefined : snapshot;
     const records = mark === undefined ? entries.map(entryRecord) : [snapshotRecord(mark)];
@@ -301,8 +303,8 @@ export class Wal {
   }
 
   /**
-   * A full disk must not keep a member from voting: if there is no space for a segment, what the
-   * one before has too much is given back at once, and false asks for a tight one.
+   * A full disk must not keep a member from voting. If there is no space for a segment, frees the
+   * unused end of the last one and returns false, which requests a tight segment.
    */
   async #buildFirstSpare(found: RecoveredLog | undefined): Promise<boolean> {
     try {
