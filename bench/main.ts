@@ -3,27 +3,29 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
+import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
+import { runtimeOf } from './harness/comparison';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
-import { benchStore, ETCD_PARTS, STORE_PARTS } from './store/store';
+import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N]
                               [--keys N] [--versions N]
-       npm run bench -- etcd [--only PART,...] [--json] [--seconds N]
+       npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- raft [--only PART,...] [--tries N] [--minutes N] [--profile NAME]
                              [--spinners N] [--kills N] [--interval N]
        npm run bench -- api [--only PART,...] [--seconds N]
-       npm run bench -- kubernetes [--only PART,...] [--seconds N]
+       npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
-       npm run bench -- testing
+       npm run bench -- testing [--node PATH]...
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
-  etcd    the same over etcd's API on both sides, by one client;
+  etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
   raft    failover and recovery times; parts: ${Object.keys(RAFT_PARTS).join(', ')}
   api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
@@ -36,7 +38,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
 
   --only PART   these parts (default: all)
-  --json        print JSON (store and etcd only)
+  --json        print JSON (store only)
+  --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --seconds N   how long each load is measured (default 5)
   --keys N      how many keys the large state has (default 500000)
   --versions N  how many old versions are compacted (default 1000000)
@@ -62,6 +65,7 @@ const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'in
 const FLAGS = {
   json: { type: 'boolean', default: false },
   only: { type: 'string' },
+  node: { type: 'string', multiple: true },
   seconds: { type: 'string', default: '5' },
   keys: { type: 'string', default: '500000' },
   versions: { type: 'string', default: '1000000' },
@@ -86,18 +90,22 @@ async function main(): Promise<number> {
     console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
     return 2;
   }
-  if (name === 'testing') return benchTestKit();
+  const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
+  if (name === 'testing') return benchTestKit(runtimes);
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
-  if (name === 'store' || name === 'etcd') {
-    const parts = partsOf(name === 'store' ? STORE_PARTS : ETCD_PARTS, only);
+  if (name === 'store') {
+    const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
     const amounts = { seconds, keys: number('keys'), versions: number('versions') };
-    await benchStore(name, parts, amounts, { json });
+    await benchStore(parts, amounts, { json });
+  } else if (name === 'etcd') {
+    const parts = partsOf(ETCD_PARTS, only);
+    return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
-    return parts === undefined ? 2 : benchKubernetes(parts, seconds);
+    return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);
     return parts === undefined ? 2 : benchFailover(parts, number('tries'));

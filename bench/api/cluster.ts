@@ -31,11 +31,14 @@ export interface ApiCluster {
 }
 
 /** Starts three replicas and an API server, with users beside the administrator. */
-export async function startApiCluster(users: readonly string[]): Promise<ApiCluster> {
+export async function startApiCluster(
+  users: readonly string[],
+  execPath = process.execPath,
+): Promise<ApiCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
   const tokens = writeTokenFile(directory, users);
   const args = ['up', '--data-dir', directory, '--port', '0', '--token-file', tokens];
-  const child = spawn(process.execPath, [KEELSON, ...args], {
+  const child = spawn(execPath, [KEELSON, ...args], {
     // By the channel it learns that this process is gone, however that ended.
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
   });

@@ -1,6 +1,6 @@
 /**
- * The few calls of etcd's v3 API that the benchmark makes, framed by hand over node:http2: the
- * cheapest client that Node allows, so that the load generator is not what is measured.
+ * The few calls of etcd's v3 API that the benchmarks make, over node:http2. With many calls in
+ * flight this client limits the rate: `bench/etcd/load.ts` does not.
  */
 import {
   connect,

@@ -4,10 +4,9 @@ import { mkdtempSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { etcdPeer } from '../store/etcd-peer';
+import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
 import { MemberProcess } from '../raft/fault-cluster';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';
-import type { StorePeer } from '../store/peer';
 
 /** The version of the etcd on PATH; undefined if there is none. */
 export function etcdVersion(): string | undefined {
@@ -20,7 +19,7 @@ export function etcdVersion(): string | undefined {
 }
 
 /** Starts three members and waits until they answer. */
-export async function startEtcd(version: string): Promise<StorePeer> {
+export async function startEtcd(version: string): Promise<EtcdPeer> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-etcd-'));
   const ports = await freePorts(6);
   const urls = memberUrls(ports);

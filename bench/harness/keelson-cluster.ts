@@ -11,7 +11,7 @@ import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../ba
 import { packageRoot } from '../../base/node/package-info';
 import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
-import { etcdPeer } from '../store/etcd-peer';
+import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
 import { MemberProcess, restartAll } from '../raft/fault-cluster';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';
 import type { Listed, Pair, StorePeer, Watches } from '../store/peer';
@@ -26,20 +26,20 @@ interface Replicas {
   readonly directory: string;
 }
 
-async function startReplicas(): Promise<Replicas> {
+async function startReplicas(execPath = process.execPath): Promise<Replicas> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
   const endpoints = (await freePorts(3)).map((port) => `127.0.0.1:${String(port)}`);
   const names = endpoints.map((_, i) => `r${String(i + 1)}`);
   const list = endpoints.map((address, i) => `${String(names[i])}=${address}`).join(',');
   const members = names.map((name) => {
-    return new MemberProcess(process.execPath, replicaCommand(directory, name, list, 'default'));
+    return new MemberProcess(execPath, replicaCommand(directory, name, list, 'default'));
   });
   return { members, endpoints, directory };
 }
 
 /** Starts three replicas to be asked over etcd's API, and waits until they answer. */
-export async function startKeelsonAsEtcd(): Promise<StorePeer> {
-  const { endpoints, ...replicas } = await startReplicas();
+export async function startKeelsonAsEtcd(execPath: string): Promise<EtcdPeer> {
+  const { endpoints, ...replicas } = await startReplicas(execPath);
   const urls = endpoints.map((endpoint) => `http://${endpoint}`);
   return etcdPeer({ name: 'keelson', version: packageVersion(), urls, ...replicas });
 }

@@ -1,25 +1,22 @@
 /** `npm run bench -- kubernetes`: `keelson up` beside kube-apiserver on three etcd members. */
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { cpus } from 'node:os';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { ApiClient, startApiCluster, type ApiCluster } from '../api/cluster';
 import { configMap } from '../api/objects';
-import type { Load } from './h2load';
-import { startKubeApiserver } from './kube-apiserver';
 import {
   alternate,
-  cpuPercent,
-  printRatio,
-  printRow,
-  printSamples,
-  sample,
-  USER,
-  warmUp,
-  type Pair,
+  compareRates,
+  printComparison,
+  printHead,
+  type Runtime,
   type Sample,
-} from './measure';
+} from '../harness/comparison';
+import type { Amount, Load } from './h2load';
+import { startKubeApiserver } from './kube-apiserver';
+import { cpuPercent, sample, USER, warmUp } from './measure';
 
 /** Each size has its own namespace, so that both servers list the same number of objects. */
 const SMALL = { path: '/api/v1/namespaces/default/configmaps', objects: 500 };
@@ -28,14 +25,18 @@ const SCRATCH_PATH = '/api/v1/namespaces/kube-public/configmaps';
 const ONE_IN_FLIGHT = { connections: 1, streams: 1 };
 const FIFTY_IN_FLIGHT = { connections: 5, streams: 10 };
 /** V8 needs tens of thousands of requests to optimize the code. */
-const WARM_UP = { seconds: 6 };
+const WARM_UP = { seconds: 5 };
 /** For the garbage collection and the integrity check that follow a start. */
 const SETTLE_MS = 15_000;
+/** The load before the second idle measurement. */
+const LAST_LOAD = { seconds: 1 };
+const IDLE_SECONDS = 15;
 
 interface Context {
-  readonly clusters: Pair<ApiCluster>;
+  /** kube-apiserver, then keelson on each runtime. */
+  readonly clusters: readonly ApiCluster[];
   /** The creates that filled `SMALL`, right after each cluster's start. */
-  readonly cold: Pair<Sample>;
+  readonly cold: readonly Sample[];
   readonly bodyFile: string;
   readonly seconds: number;
   /** Whether an earlier part has warmed up the code that creates objects. */
@@ -50,6 +51,7 @@ export const KUBERNETES_PARTS = {
   list: benchList,
   'large-list': benchLargeList,
   create: benchCreate,
+  'idle-after-load': benchIdleAfterLoad,
 } as const;
 
 /** The programs needed, and where to get them. */
@@ -63,39 +65,36 @@ const PROGRAMS = {
 export async function benchKubernetes(
   parts: readonly (keyof typeof KUBERNETES_PARTS)[],
   seconds: number,
+  runtimes: readonly Runtime[],
 ): Promise<number> {
   if (!printVersions()) return 2;
   const clusters: ApiCluster[] = [];
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-body-'));
   try {
-    const keelson = await startApiCluster([USER]);
-    clusters.push(keelson);
-    const bodyFile = join(keelson.directory, 'body.json');
+    const bodyFile = join(directory, 'body.json');
     const body = { ...configMap(''), metadata: { generateName: 'created-' } };
     writeFileSync(bodyFile, JSON.stringify(body));
     const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
-    const ours = await sample(keelson, first, { requests: SMALL.objects });
-    const peer = await startKubeApiserver([USER]);
-    clusters.push(peer);
-    const theirs = await sample(peer, first, { requests: SMALL.objects });
-    console.log('\nConfigMaps of 1 kB in JSON. Ratios are keelson to kube-apiserver.');
-    printRow('', ['keelson', 'kube-apiserver', 'ratio']);
-    const context: Context = {
-      clusters: [keelson, peer],
-      cold: [ours, theirs],
-      bodyFile,
-      seconds,
-      isCreateWarm: false,
-    };
+    const cold: Sample[] = [];
+    for (const runtime of [undefined, ...runtimes]) {
+      const cluster = await (runtime === undefined
+        ? startKubeApiserver([USER])
+        : startApiCluster([USER], runtime.execPath));
+      clusters.push(cluster);
+      cold.push(await sample(cluster, first, { requests: SMALL.objects }));
+    }
+    printHead('kube-apiserver', runtimes);
+    const context: Context = { clusters, cold, bodyFile, seconds, isCreateWarm: false };
     for (const name of new Set(parts)) await KUBERNETES_PARTS[name](context);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
+    rmSync(directory, { recursive: true, force: true });
   }
   return 0;
 }
 
 /** Returns false if a program is missing. */
 function printVersions(): boolean {
-  console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`);
   let isComplete = true;
   for (const [program, source] of Object.entries(PROGRAMS)) {
     const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
@@ -107,17 +106,38 @@ function printVersions(): boolean {
 }
 
 function printCold({ cold }: Context): void {
-  printSamples(`first ${SMALL.objects} creates after start, one at a time`, cold);
+  printComparison(compareRates(`first ${SMALL.objects} creates, one at a time`, cold));
 }
 
-async function benchIdle({ clusters: [ours, theirs], seconds }: Context): Promise<void> {
+async function benchIdle({ clusters }: Context): Promise<void> {
   await setTimeout(SETTLE_MS);
-  const shares = await Promise.all([
-    cpuPercent(ours, 4 * seconds),
-    cpuPercent(theirs, 4 * seconds),
-  ]);
-  console.log('idle');
-  printRatio('% of a CPU', shares);
+  const shares = await Promise.all(clusters.map((each) => cpuPercent(each, IDLE_SECONDS)));
+  printShares('idle CPU, at rest', shares);
+}
+
+/** Each cluster's interval starts when its own load ends. */
+async function benchIdleAfterLoad({ clusters, bodyFile }: Context): Promise<void> {
+  const shares: Promise<number>[] = [];
+  for (const cluster of clusters) {
+    await sample(cluster, { path: SCRATCH_PATH, bodyFile, ...FIFTY_IN_FLIGHT }, LAST_LOAD);
+    shares.push(cpuPercent(cluster, IDLE_SECONDS));
+  }
+  printShares('idle CPU, just after load', await Promise.all(shares));
+}
+
+function printShares(title: string, shares: readonly number[]): void {
+  const results = shares.map((value) => ({ value }));
+  printComparison({ title, unit: ' %', better: 'lower', results });
+}
+
+async function printRates(
+  title: string,
+  clusters: readonly ApiCluster[],
+  load: Load,
+  amount: Amount,
+): Promise<void> {
+  const samples = await alternate(clusters, (cluster) => sample(cluster, load, amount));
+  printComparison(compareRates(title, samples));
 }
 
 async function benchGet({ clusters, seconds }: Context): Promise<void> {
@@ -130,14 +150,14 @@ async function benchGet({ clusters, seconds }: Context): Promise<void> {
   }
   const load = { path: `${SCRATCH_PATH}/one`, ...FIFTY_IN_FLIGHT };
   await warmUp(clusters, load, WARM_UP);
-  printSamples('GET, 50 in flight', await alternate(clusters, load, { seconds }));
+  await printRates('GET, 50 in flight', clusters, load, { seconds });
 }
 
 async function benchList({ clusters, seconds }: Context): Promise<void> {
   const load = { path: SMALL.path, connections: 4, streams: 1 };
-  const amount = { seconds: seconds / 3 };
+  const amount = { seconds: seconds / 2 };
   await warmUp(clusters, load, amount);
-  printSamples(`LIST of ${SMALL.objects}, 4 in flight`, await alternate(clusters, load, amount));
+  await printRates(`LIST of ${SMALL.objects}, 4 in flight`, clusters, load, amount);
 }
 
 async function benchLargeList(context: Context): Promise<void> {
@@ -148,12 +168,12 @@ async function benchLargeList(context: Context): Promise<void> {
   const load = { path, ...ONE_IN_FLIGHT };
   await warmUp(clusters, load, { requests: 2 });
   // Counted, not timed: a list that is cut off would be a large part of the work.
-  const samples = await alternate(clusters, load, { requests: Math.ceil(seconds) });
-  printSamples(`LIST of ${objects}, one at a time`, samples);
+  const amount = { requests: 2 * Math.ceil(seconds) };
+  await printRates(`LIST of ${objects.toLocaleString('en-US')}`, clusters, load, amount);
 }
 
 async function benchCreate({ clusters, bodyFile, seconds, isCreateWarm }: Context): Promise<void> {
   const load = { path: SCRATCH_PATH, bodyFile, ...FIFTY_IN_FLIGHT };
   if (!isCreateWarm) await warmUp(clusters, load, WARM_UP);
-  printSamples('create, 50 in flight', await alternate(clusters, load, { seconds }));
+  await printRates('create, 50 in flight', clusters, load, { seconds });
 }

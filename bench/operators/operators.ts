@@ -1,9 +1,9 @@
 /** `npm run bench -- operators`: the envtest stand-ins beside the real etcd and kube-apiserver. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import { cpus, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { renderTable } from '../../base/table';
 import { writeAssets } from '../../runtime/envtest/assets';
+import { printComparison, printHead, runtimeOf, type Comparison } from '../harness/comparison';
 import { printControlPlaneVersions, startControlPlane } from '../harness/control-plane';
 import { percentile } from '../harness/workload';
 import { coldConvertedList, repeatedConvertedList } from './converted-list';
@@ -20,13 +20,11 @@ export const OPERATOR_PARTS = {
 } as const satisfies Readonly<Record<string, OperatorRow>>;
 
 const ROUNDS = 3;
-const HEADER = ['', 'keelson ms', 'real ms', 'ratio', 'keelson CPU ms', 'real CPU ms', 'ratio'];
 
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchOperators(
   parts: readonly (keyof typeof OPERATOR_PARTS)[],
 ): Promise<number> {
-  console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`);
   if (!printControlPlaneVersions()) return 2;
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-assets-'));
   const results = parts.map((name): Result => ({
@@ -44,8 +42,8 @@ export async function benchOperators(
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-  console.log(`\nMedians of ${ROUNDS} new servers each. A ratio above 1 favours keelson.`);
-  console.log(renderTable([HEADER, ...results.map(cellsOf)]));
+  printHead('real', [runtimeOf(process.execPath)]);
+  for (const result of results) printComparison(comparisonOf(result));
   return 0;
 }
 
@@ -68,14 +66,15 @@ async function measure(
   }
 }
 
-function cellsOf({ row, keelson, real }: Result): string[] {
-  const compare = (field: keyof Sample): string[] => {
-    const median = (samples: readonly Sample[]): number =>
-      percentile(
-        samples.map((sample) => sample[field]).sort((a, b) => a - b),
-        0.5,
-      );
-    return [median(keelson), median(real), median(real) / median(keelson)].map((n) => n.toFixed(2));
-  };
-  return [row.title, ...compare('ms'), ...compare('cpuMs')];
+function comparisonOf({ row, keelson, real }: Result): Comparison {
+  const median = (samples: readonly Sample[], field: keyof Sample): number =>
+    percentile(
+      samples.map((sample) => sample[field]).sort((a, b) => a - b),
+      0.5,
+    );
+  const results = [real, keelson].map((samples) => ({
+    value: median(samples, 'ms'),
+    cpu: median(samples, 'cpuMs'),
+  }));
+  return { title: row.title, unit: ' ms', better: 'lower', results };
 }

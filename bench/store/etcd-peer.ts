@@ -13,8 +13,13 @@ export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
   readonly directory: string;
 }
 
+/** A cluster and its client URLs. */
+export interface EtcdPeer extends StorePeer {
+  readonly urls: readonly string[];
+}
+
 /** Waits until they answer. */
-export async function etcdPeer(options: EtcdPeerOptions): Promise<StorePeer> {
+export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
   const { name, version, members, urls, directory } = options;
   const client = new EtcdClient(urls, 2);
   await waitFor(`${name} answers`, async () => {
@@ -23,6 +28,7 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<StorePeer> {
   return {
     name,
     version,
+    urls,
     pids: () => members.map(({ pid }) => pid),
     put: (key, value) => client.put(key, value),
     putAll: (pairs) => client.putAll(pairs),

@@ -1,11 +1,11 @@
 /**
- * `npm run bench -- store` and `-- etcd`: keelson's store next to etcd in one run, alternating row
+ * `npm run bench -- store`: keelson's native protocol next to etcd in one run, alternating row
  * by row, both plaintext on loopback and synced to disk. Each part has clusters of its own, so that
  * it says the same whatever else is measured.
  */
 import { arch, cpus, platform } from 'node:os';
 import { etcdVersion, startEtcd } from '../harness/etcd-cluster';
-import { packageVersion, startKeelson, startKeelsonAsEtcd } from '../harness/keelson-cluster';
+import { packageVersion, startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';
 import { measureLargeState } from './large';
 import { measureLists } from './lists';
@@ -26,19 +26,8 @@ export const STORE_PARTS = {
   compaction: measureCompaction,
 } as const satisfies Record<string, Part>;
 
-/** The parts that are measured over etcd's API on both sides. */
-export const ETCD_PARTS = {
-  requests: measureRequests,
-  list: measureLists,
-  watch: measureWatches,
-} as const satisfies Partial<typeof STORE_PARTS>;
-
-/** How keelson is asked: over its own wire, or as an etcd, by the same client as that. */
-const STARTS = { store: startKeelson, etcd: startKeelsonAsEtcd } as const;
-
 /** Runs parts, one after the other; prints each row when it is there, or all of them as JSON. */
 export async function benchStore(
-  benchmark: keyof typeof STARTS,
   parts: readonly (keyof typeof STORE_PARTS)[],
   options: StoreBenchOptions,
   { json }: { readonly json: boolean },
@@ -52,7 +41,7 @@ export async function benchStore(
   };
   if (!json) {
     console.log(
-      `${benchmark}: 3 servers, plaintext on loopback, synced; ${String(machine.cpus)} CPUs; ` +
+      `store: 3 servers, plaintext on loopback, synced; ${String(machine.cpus)} CPUs; ` +
         `keelson ${packageVersion()} on Node ${machine.node}, etcd ${etcd ?? 'not installed'}`,
     );
   }
@@ -60,7 +49,7 @@ export async function benchStore(
   for (const part of parts) {
     const peers: StorePeer[] = [];
     try {
-      peers.push(await STARTS[benchmark]());
+      peers.push(await startKeelson());
       if (etcd !== undefined) peers.push(await startEtcd(etcd));
       for await (const row of STORE_PARTS[part](peers, options)) {
         rows.push(row);
@@ -71,6 +60,6 @@ export async function benchStore(
     }
   }
   const versions = { keelson: packageVersion(), etcd };
-  const report = { benchmark, machine, versions, options, rows };
+  const report = { benchmark: 'store', machine, versions, options, rows };
   if (json) console.log(JSON.stringify(report, undefined, 2));
 }

@@ -1,0 +1,124 @@
+/** `npm run bench -- etcd`: three replicas beside three etcd members, over etcd's gRPC API. */
+import { prefixRangeEnd } from '../../base/encoding/bytes';
+import { KV } from '../../store/etcd/proto';
+import {
+  alternate,
+  compareRates,
+  printComparison,
+  printHead,
+  type Runtime,
+} from '../harness/comparison';
+import { etcdVersion, startEtcd } from '../harness/etcd-cluster';
+import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
+import type { EtcdPeer } from '../store/etcd-peer';
+import { fillGroup, groupKey, groupPrefix, VALUE } from '../store/keys';
+import { measureFanOut } from '../store/watches';
+import { runGrpcLoad, type Workload } from './load';
+
+interface Context {
+  /** etcd, then keelson on each runtime. */
+  readonly peers: readonly EtcdPeer[];
+  readonly seconds: number;
+}
+
+/** The parts, in the order in which they run by default. Later ones find the earlier ones' keys. */
+export const ETCD_PARTS = { list: benchList, requests: benchRequests, watch: benchWatch } as const;
+
+const RANGE = { keys: 10_000, value: new Uint8Array(1024).fill(0x61) };
+/** V8 needs tens of thousands of requests to optimize the code. */
+const WARM_UP = { inFlight: 100, requests: 40_000 };
+/** With many in flight, what runs once per batch stays cold. */
+const WARM_UP_SINGLES = { inFlight: 1, requests: 4_000 };
+const WARM_UP_RANGES = { inFlight: 1, requests: 15 };
+
+/** Runs the comparison and prints it; returns the exit code. */
+export async function benchEtcd(
+  parts: readonly (keyof typeof ETCD_PARTS)[],
+  seconds: number,
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const version = etcdVersion();
+  if (version === undefined) {
+    console.error('This benchmark needs etcd on PATH (Debian: etcd-server, Homebrew: etcd).');
+    return 2;
+  }
+  const peers: EtcdPeer[] = [];
+  try {
+    peers.push(await startEtcd(version));
+    for (const { execPath } of runtimes) peers.push(await startKeelsonAsEtcd(execPath));
+    printHead(`etcd ${version}`, runtimes);
+    for (const name of new Set(parts)) await ETCD_PARTS[name]({ peers, seconds });
+  } finally {
+    for (const peer of peers) await peer.close();
+  }
+  return 0;
+}
+
+async function benchRequests(context: Context): Promise<void> {
+  let sequence = 0;
+  const put: Workload = {
+    path: KV.put.path,
+    request: () => KV.put.request.encodePooled({ key: groupKey('put', sequence++), value: VALUE }),
+    responseBytesMin: 1,
+  };
+  const key = groupKey('get', 0);
+  const request = KV.range.request.encode({ key });
+  const get = { path: KV.range.path, request: () => request, responseBytesMin: VALUE.length };
+  for (const peer of context.peers) {
+    await peer.put(key, VALUE);
+    for (const load of [WARM_UP, WARM_UP_SINGLES]) {
+      for (const workload of [put, get]) await runGrpcLoad(peer, workload, load);
+    }
+  }
+  await printRow(context, 'put, 1 in flight', put, 1);
+  await printRow(context, 'linearizable get, 1 in flight', get, 1);
+  await printRow(context, 'put, 100 in flight', put, 100);
+  await printRow(context, 'put, 1,000 in flight', put, 1_000);
+  await printRow(context, 'linearizable get, 1,000 in flight', get, 1_000);
+}
+
+async function benchList(context: Context): Promise<void> {
+  const key = groupPrefix('range');
+  const rangeOf = (limit: () => number): Workload => ({
+    path: KV.range.path,
+    request: () => KV.range.request.encode({ key, rangeEnd: prefixRangeEnd(key), limit: limit() }),
+    responseBytesMin: RANGE.keys * RANGE.value.length,
+  });
+  // Another limit each time keeps keelson from caching it. Every limit is above the count.
+  let limit = RANGE.keys;
+  const uncached = rangeOf(() => ++limit);
+  for (const peer of context.peers) {
+    await fillGroup(peer, 'range', { count: RANGE.keys, value: RANGE.value });
+    await runGrpcLoad(peer, uncached, WARM_UP_RANGES);
+  }
+  const title = 'range of 10,000 keys of 1 KB';
+  await printRow(context, `${title}, uncached`, uncached, 1);
+  await printRow(
+    context,
+    `${title}, repeated`,
+    rangeOf(() => 0),
+    1,
+  );
+}
+
+async function benchWatch({ peers }: Context): Promise<void> {
+  const results = [];
+  for (const peer of peers) {
+    const { figures } = await measureFanOut(peer);
+    results.push({ value: figures['events/s'] ?? 0, cpu: figures['server CPU s/10k'] });
+  }
+  const title = 'events to 1,000 watches of one prefix';
+  printComparison({ title, unit: '/s', better: 'higher', results });
+}
+
+async function printRow(
+  { peers, seconds }: Context,
+  title: string,
+  workload: Workload,
+  inFlight: number,
+): Promise<void> {
+  const samples = await alternate(peers, (peer) =>
+    runGrpcLoad(peer, workload, { inFlight, seconds }),
+  );
+  printComparison(compareRates(title, samples));
+}

@@ -1,0 +1,106 @@
+/** Tables that compare keelson with a peer, in Markdown. A ratio above 1 always favours keelson. */
+import { execFileSync } from 'node:child_process';
+import { cpus } from 'node:os';
+
+/** A Node.js on which keelson's servers are measured. */
+export interface Runtime {
+  readonly execPath: string;
+  readonly version: string;
+}
+
+/** One side's result. */
+export interface Result {
+  readonly value: number;
+  /** The servers' CPU time per operation, in the same unit on all sides. */
+  readonly cpu?: number | undefined;
+}
+
+/** One row of a table. */
+export interface Comparison {
+  readonly title: string;
+  /** Follows each value, as in `/s` or ` ms`. */
+  readonly unit: string;
+  readonly better: 'higher' | 'lower';
+  /** The peer's, then keelson's on each runtime. */
+  readonly results: readonly Result[];
+}
+
+/** Operations, and the wall-clock and CPU time that they took. */
+export interface Sample {
+  readonly requests: number;
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+}
+
+const ROUNDS = 2;
+
+/** Asks a Node.js executable for its version. */
+export function runtimeOf(execPath: string): Runtime {
+  const version = execFileSync(execPath, ['-p', 'process.versions.node'], { encoding: 'utf8' });
+  return { execPath, version: version.trim() };
+}
+
+/** Measures the sides in turns, so that a change in the machine's speed affects all of them. */
+export async function alternate<Side>(
+  sides: readonly Side[],
+  measure: (side: Side) => Promise<Sample>,
+): Promise<readonly Sample[]> {
+  const totals = sides.map((side) => ({ side, requests: 0, seconds: 0, cpuSeconds: 0 }));
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const total of totals) {
+      const { requests, seconds, cpuSeconds } = await measure(total.side);
+      total.requests += requests;
+      total.seconds += seconds;
+      total.cpuSeconds += cpuSeconds;
+    }
+  }
+  return totals;
+}
+
+/** Compares rates, and CPU time per request. */
+export function compareRates(title: string, samples: readonly Sample[]): Comparison {
+  const results = samples.map(({ requests, seconds, cpuSeconds }) => ({
+    value: requests / seconds,
+    cpu: cpuSeconds / requests,
+  }));
+  return { title, unit: '/s', better: 'higher', results };
+}
+
+/** Prints the machine, and the head of a table. */
+export function printHead(peer: string, runtimes: readonly Runtime[]): void {
+  const versions = runtimes.map(({ version }) => version).join(' and ');
+  console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node.js ${versions}\n`);
+  const ours = runtimes.flatMap(({ version }) => [
+    `keelson, Node.js ${version.replace(/\..*/, '')}`,
+    'ratio',
+    'CPU ratio',
+  ]);
+  const head = ['workload', peer, ...ours];
+  console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
+}
+
+/** Prints a row of a table. */
+export function printComparison(comparison: Comparison): void {
+  console.log(formatComparison(comparison));
+}
+
+/** A row of a table. */
+export function formatComparison({ title, unit, better, results }: Comparison): string {
+  const [peer, ...ours] = results;
+  if (peer === undefined) throw new Error(`No results for "${title}"`);
+  const cells = ours.flatMap(({ value, cpu }) => [
+    formatValue(value) + unit,
+    formatRatio(better === 'higher' ? value / peer.value : peer.value / value),
+    cpu === undefined || peer.cpu === undefined ? '' : formatRatio(peer.cpu / cpu),
+  ]);
+  return `| ${[title, formatValue(peer.value) + unit, ...cells].join(' | ')} |`;
+}
+
+function formatValue(value: number): string {
+  return value.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 1 : 0 });
+}
+
+function formatRatio(ratio: number): string {
+  if (ratio >= 10) return ratio.toFixed(0);
+  return ratio.toFixed(ratio < 2 ? 2 : 1);
+}
