@@ -30,6 +30,8 @@ const WARM_UP = { inFlight: 100, requests: 40_000 };
 /** With many in flight, what runs once per batch stays cold. */
 const WARM_UP_SINGLES = { inFlight: 1, requests: 4_000 };
 const WARM_UP_RANGES = { inFlight: 1, requests: 15 };
+/** Each of the three members keeps a range after its second read. */
+const FILL_CACHES = { inFlight: 1, requests: 6 };
 
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchEtcd(
@@ -93,12 +95,12 @@ async function benchList(context: Context): Promise<void> {
   }
   const title = 'range of 10,000 keys of 1 KB';
   await printRow(context, `${title}, uncached`, uncached, 1);
-  await printRow(
-    context,
-    `${title}, repeated`,
-    rangeOf(() => 0),
-    1,
-  );
+  const repeated = rangeOf(() => 0);
+  const samples = await alternate(context.peers, async (peer) => {
+    await runGrpcLoad(peer, repeated, FILL_CACHES);
+    return runGrpcLoad(peer, repeated, { inFlight: 1, seconds: context.seconds });
+  });
+  printComparison(compareRates(`${title}, repeated`, samples));
 }
 
 async function benchWatch({ peers }: Context): Promise<void> {

@@ -60,7 +60,8 @@ export class LinearizableRead {
   #cancelExpiry: Cancel | undefined;
   #lastError: KeelsonError | undefined;
   #isStopped = false;
-  readonly #abort = new AbortController();
+  /** Serves round after round until one is aborted: a new one for each is costly. */
+  #abort = new AbortController();
   readonly #stopListening: () => void;
 
   constructor(options: LinearizableReadOptions) {
@@ -143,10 +144,9 @@ export class LinearizableRead {
   /** One question; undefined if it has to be asked again. */
   async #askIndex(): Promise<number | undefined> {
     const { proposer, clock, roundTimeoutMs } = this.#options;
-    const round = new AbortController();
-    const abort = (): void => round.abort();
-    const cancel = clock.after(roundTimeoutMs, abort);
-    this.#abort.signal.addEventListener('abort', abort, { once: true });
+    if (this.#abort.signal.aborted && !this.#isStopped) this.#abort = new AbortController();
+    const round = this.#abort;
+    const cancel = clock.after(roundTimeoutMs, () => round.abort());
     try {
       return await proposer.readIndex(round.signal);
     } catch (error) {
@@ -155,7 +155,6 @@ export class LinearizableRead {
       return undefined;
     } finally {
       cancel();
-      this.#abort.signal.removeEventListener('abort', abort);
     }
   }
 

@@ -74,6 +74,11 @@ export const REPLICA_ENV: ChildSpec['env'] = {
   MALLOC_ARENA_MAX: '2',
   MALLOC_MMAP_THRESHOLD_: '32768',
   MALLOC_TRIM_THRESHOLD_: '131072',
+  // Each request frees many small blocks, which glibc would merge before every large allocation.
+  // Of two settings the later one counts, so the user's own come last.
+  GLIBC_TUNABLES: ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
+    .concat(process.env['GLIBC_TUNABLES'] ?? [])
+    .join(':'),
 };
 
 /** A process of either role; `args` are added to the common ones. */
