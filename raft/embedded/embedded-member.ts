@@ -174,7 +174,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     await Promise.allSettled([this.#parts.reads.confirm()]);
   }
 
-  /** A joining member hears of the leader before it has a table. */
+  /** A joining member learns of the leader before it has a table. */
   #nameOf(memberId: string): string | undefined {
     const { members, idOf } = this.#options;
     const known = this.#parts.machine.table.members.get(memberId);

@@ -138,7 +138,7 @@ function decodeEnvelope(data: Uint8Array): Envelope | undefined {
   }
 }
 
-/** A missing quorum may pass: a new leader has not yet heard from all voters. */
+/** An unreachable quorum may be transient: a new leader has not had all voters respond yet. */
 function isFinal({ code, details }: RaftError): boolean {
   return code === 'RAFT_CONF_CHANGE_REFUSED' && details['reason'] !== 'quorumUnreachable';
 }

@@ -1,18 +1,17 @@
 /**
- * A command on its way into the log, with the term it was offered in:
+ * A command tagged with the term that it was proposed in, its fence:
  *
  *   varint term ‖ command
  *
- * The command takes effect only if its entry has that very term; every member sees both numbers in
- * the entry and decides alike (S2). So as soon as a member has applied an entry of a later term,
- * it knows that what it offered earlier and did not see applied never will be: the log holds no
- * earlier term after that, and a copy that was still on its way gets a later one. Such a proposal
- * may be offered again without a doubt (S26), which is why a change of leader costs waiting and
- * not errors.
+ * The command takes effect only if its entry has that same term. Every member sees both numbers and
+ * decides alike (S2). So once a member has applied an entry of a later term, an earlier proposal
+ * that it has not seen applied never will be: no earlier term follows in the log, and a copy still
+ * in flight gets a later one. Such a proposal is safe to retry (S26), which is why a leader change
+ * causes delay rather than errors.
  */
 import { VarintReader, varintLength, writeVarint } from '../../base/encoding/varint';
 
-/** What an entry's data holds. */
+/** The decoded header of an entry's data. */
 export interface FencedProposal {
   readonly term: number;
   /** Where in the data the command begins. */
@@ -24,7 +23,7 @@ export function fenceAnew(data: Uint8Array, term: number): Uint8Array {
   return encodeFencedProposal(term, data.subarray(decodeFencedProposal(data).start));
 }
 
-/** The data of an entry. */
+/** Prefixes the command with its term to form an entry's data. */
 export function encodeFencedProposal(term: number, command: Uint8Array): Uint8Array {
   const start = varintLength(term);
   const data = Buffer.allocUnsafe(start + command.length);

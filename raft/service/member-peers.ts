@@ -1,6 +1,6 @@
 /**
- * What a member does as its members change: it hears the table after every batch, and after a
- * snapshot. Who counts comes from there and from nowhere else (R59).
+ * Keeps a member's peers in step with the member table, which it reads after each applied batch or
+ * snapshot. That table is the only source of membership (R59).
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import { KeelsonError } from '../../base/error';
@@ -36,9 +36,9 @@ export interface LogIdRecord {
 }
 
 /**
- * The peers of a transport: all members of the table, and of `seeds` those that it does not know
- * yet. A member that joins, or that was away while others came, could not be reached otherwise by
- * a leader that it never heard of; whether somebody counts is not decided here.
+ * The transport's peers: all members of the table, plus the `seeds` that it does not know yet.
+ * Without those, a leader unknown to a joining or long-absent member could not reach it. Being a
+ * peer does not imply membership.
  */
 export function peersOf(
   { members, removed }: PeerTable,
@@ -56,18 +56,18 @@ export function peersOf(
   ];
 }
 
-/** What it is made of. */
+/** The member table, transport and proposer that {@link MemberPeers} connects. */
 export interface MemberPeersOptions {
   readonly memberId: string;
   readonly table: () => PeerTable;
-  /** As the configuration of this member names them. */
+  /** The members named in this member's own configuration. */
   readonly seeds: readonly PeerAddress[];
   readonly transport: Pick<Transport, 'setPeers'>;
   readonly proposer: Pick<Proposer, 'leadership' | 'onLeadershipChange'>;
   readonly submit: (record: LogIdRecord) => Promise<unknown>;
-  /** The table is another one now. */
+  /** Called after the table has changed. */
   readonly onChange: () => void;
-  /** This member's own log, for the others to know (R66). */
+  /** This member's own log identity, to be recorded in the table (R66). */
   readonly own: { readonly logId: string; readonly incarnation: number };
 }
 
@@ -87,21 +87,21 @@ export class MemberPeers {
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#record());
   }
 
-  /** The table may be another one now. */
+  /** Updates the peers if the table has changed. */
   update(): void {
     const { table, seeds, transport, onChange } = this.#options;
     const before = this.#table;
     this.#table = table();
     if (this.#table === before) return;
-    // A member that reads of its own removal does not end yet: it may be the only one that knows
-    // that the removal is committed, and the others may need its word, or its vote, to learn it
-    // (R54). It ends when one of them has learnt it and dismisses it.
+    // A member that applies its own removal does not stop yet. It may be the only one that knows
+    // the removal is committed, and the others may need its messages or its vote to learn that
+    // (R54). It stops when one of them has, and dismisses it.
     transport.setPeers(peersOf(this.#table, seeds));
     onChange();
     this.#record();
   }
 
-  /** A member said hello with this log. */
+  /** Notes the log identity from a member's hello. */
   contact(memberId: string, logId: string, incarnation: number): void {
     this.#seen.set(memberId, { logId, incarnation });
     this.#record();
@@ -112,7 +112,7 @@ export class MemberPeers {
     this.#stopListening();
   }
 
-  /** The leader writes down what it has seen and the table does not say (R66). */
+  /** On the leader, proposes the log identities that it has seen and the table lacks (R66). */
   #record(): void {
     if (this.#isRecording || this.#isStopped || !this.#options.proposer.leadership().isLeader)
       return;
@@ -128,7 +128,7 @@ export class MemberPeers {
           this.#record();
         },
         (error: unknown) => {
-          // The next leader, or the next change, brings the next opportunity.
+          // Retried at the next change of leader or table.
           this.#isRecording = false;
           if (!(error instanceof KeelsonError)) throw error;
         },

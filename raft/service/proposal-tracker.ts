@@ -1,16 +1,16 @@
 /**
- * The commands of this member that wait to be applied, by the counter of their request id. Each
- * ends exactly once (store 3.1, S26):
+ * Tracks this member's commands until they are applied, keyed by their request counter. Each
+ * settles exactly once (S26):
  *
- *   offered --applied--> its result
- *   offered --refused, or fenced out by a later term--> certainly not applied: offered again
- *   offered --a snapshot of its term or a later one is installed--> outcome unknown
- *   offered --deadline--> outcome unknown
- *   offered, repeatable --its message to the leader may be lost--> outcome unknown, early
+ *   proposed --applied--> its result
+ *   proposed --rejected, or fenced out by a later term--> certainly not applied: proposed again
+ *   proposed --a snapshot of its term or a later one is installed--> outcome unknown
+ *   proposed --deadline--> outcome unknown
+ *   proposed, repeatable --its message to the leader may be lost--> outcome unknown, early
  *   waiting (certainly not in any log) --deadline--> the last rejection, outcome none
  *
- * What certainly was not and will not be applied is offered again until the deadline, so a change
- * of leader costs waiting. What may be applied is never offered twice (see `fenced-proposal.ts`).
+ * A command that certainly will not be applied is retried until the deadline, so a leader change
+ * only delays it. One that may be applied is never proposed twice (see `fenced-proposal.ts`).
  */
 import { assert } from '../../base/assert';
 import { KeelsonError } from '../../base/error';
@@ -29,13 +29,13 @@ export interface ProposalTrackerOptions {
   readonly proposer: Proposer;
   readonly clock: Clock;
   readonly createError: CreateError;
-  /** From the request to its end. */
+  /** The timeout of a request, including retries. */
   readonly deadlineMs: number;
 }
 
-/** How to offer one proposal. */
+/** Options for one tracked proposal. */
 export interface TrackOptions {
-  /** It is offered in this term or not at all. */
+  /** Propose it only in this term. */
   readonly onlyInTerm?: number | undefined;
   /** Its client can safely send it again, and would rather do so than wait for the deadline. */
   readonly isRepeatable?: boolean;
@@ -53,9 +53,9 @@ interface Pending<Result> {
   lostAtMs: number;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: KeelsonError) => void;
-  /** The term it was offered in; -1 while it certainly is in no log. */
+  /** The term it was proposed in; -1 while it is certainly in no log. */
   term: number;
-  /** Why it is in no log. */
+  /** Why its last attempt was rejected. */
   refusal: KeelsonError | undefined;
 }
 
@@ -66,7 +66,7 @@ interface Attempt<Result> {
 
 const NOT_OFFERED = -1;
 
-/** All commands of this member on their way. */
+/** Proposes commands, retries them when safe, and matches them with their results. */
 export class ProposalTracker<Result> {
   readonly #options: ProposalTrackerOptions;
   /** In the order of their deadlines. */
@@ -78,7 +78,7 @@ export class ProposalTracker<Result> {
   #appliedTerm = 0;
   #cancelSweep: Cancel | undefined;
   #stopped: KeelsonError | undefined;
-  /** Whose handing over is one promise. */
+  /** The latest attempts that share one promise from the proposer. */
   #group: { readonly handedOver: Promise<void>; readonly attempts: Attempt<Result>[] } | undefined;
   readonly #stopListening: () => void;
 
@@ -87,7 +87,7 @@ export class ProposalTracker<Result> {
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#offerWaiting());
   }
 
-  /** Commands that have not ended. */
+  /** The number of pending commands. */
   get size(): number {
     return this.#pending.size;
   }
@@ -139,13 +139,13 @@ export class ProposalTracker<Result> {
     this.#take(counter)?.reject(error);
   }
 
-  /** An entry with request `counter`, offered in `term`, came into the log in a later one. */
+  /** Request `counter`, proposed in `term`, entered the log in a later term and is retried. */
   fencedOut(counter: number, term: number): void {
     const pending = this.#pending.get(counter);
     if (pending?.term === term) this.#offer(pending);
   }
 
-  /** Entries of `term` are being applied: what was offered earlier will never be. */
+  /** Entries of `term` are being applied, so pending proposals of earlier terms never will be. */
   termApplied(term: number): void {
     if (term <= this.#appliedTerm) return;
     this.#appliedTerm = term;
@@ -155,8 +155,8 @@ export class ProposalTracker<Result> {
   }
 
   /**
-   * A snapshot that ends in `term` has taken the place of the state: what was offered up to that
-   * term is in it or will never be, and nobody can tell. What was offered later is not in it.
+   * A snapshot that ends in `term` has replaced the state. Proposals up to that term may or may not
+   * be in it, so their outcome is unknown. Later ones are not in it.
    */
   installed(term: number): void {
     for (const pending of [...this.#pending.values()]) {
@@ -179,7 +179,7 @@ export class ProposalTracker<Result> {
     }
   }
 
-  /** Ends everything: no entry is applied here any more. */
+  /** Rejects all pending commands, since this member applies no more entries. */
   stop(): void {
     this.#stopped ??= this.#options.createError(
       'stopped',
@@ -225,7 +225,7 @@ export class ProposalTracker<Result> {
     return Math.max(this.#options.proposer.leadership().term, this.#appliedTerm);
   }
 
-  /** What a turn proposes shares one promise, and so one listener. */
+  /** The proposals of one turn share a promise, and so one rejection handler. */
   #hearRefusal(handedOver: Promise<void>, pending: Pending<Result>, term: number): void {
     if (this.#group?.handedOver === handedOver) {
       this.#group.attempts.push({ pending, term });
@@ -233,7 +233,7 @@ export class ProposalTracker<Result> {
     }
     const attempts = [{ pending, term }];
     this.#group = { handedOver, attempts };
-    // A rejection that is no failure of the table is a bug, and must end the process.
+    // Any rejection other than a KeelsonError is a bug, and must end the process.
     void handedOver.then(undefined, (error: unknown) => {
       if (!(error instanceof KeelsonError)) throw error;
       assert(error.outcome === 'none', 'a refused proposal was not appended', {
@@ -244,7 +244,7 @@ export class ProposalTracker<Result> {
   }
 
   #refused({ pending, term }: Attempt<Result>, error: KeelsonError): void {
-    // A refusal is a certainty only about the attempt that was refused.
+    // A rejection says nothing about later attempts.
     if (pending.term !== term || this.#pending.get(pending.counter) !== pending) return;
     this.#wait(pending, error);
   }

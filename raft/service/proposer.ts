@@ -1,15 +1,15 @@
-/** What a service asks of consensus. `RaftNode` provides it, or a stand-in without a log. */
+/** A service's interface to consensus: `RaftNode`, or a stand-in without a log. */
 
-/** Who leads, as far as this member knows. */
+/** The current term and leader, as far as this member knows. */
 export interface Leadership {
   readonly term: number;
   readonly isLeader: boolean;
   readonly leaderId: string | undefined;
 }
 
-/** What the lease of a leader was used for, and whether it lasts (Raft §6.4.1). */
+/** How often the leader's read lease was used, and whether it is valid (Raft §6.4.1). */
 export interface LeaseUse {
-  /** Rises whenever reads are confirmed by the lease alone. */
+  /** Increases whenever the lease alone confirms reads. */
   readonly answers: number;
   readonly holds: boolean;
 }
@@ -17,19 +17,19 @@ export interface LeaseUse {
 /** Replicates commands and confirms reads. */
 export interface Proposer {
   /**
-   * Offers a command to the log, here or at the leader. Resolves when it was handed over, which
-   * says nothing about its commit; the caller waits for it to be applied. Rejects with
+   * Proposes a command, locally or by forwarding to the leader. Resolves once it is appended or
+   * forwarded, which does not imply a commit; the caller waits for it to be applied. Rejects with
    * `RAFT_NO_LEADER` or `RAFT_PROPOSAL_DROPPED` only if it certainly was not appended.
    */
   propose(command: Uint8Array): Promise<void>;
   /**
    * An index that covers every write acknowledged before the call (ReadIndex, §6.4). Rejects with
-   * `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`: ask again.
+   * `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`, which can be retried.
    */
   readIndex(signal?: AbortSignal): Promise<number>;
-  /** Absent where reads never go by lease. */
+  /** Absent if lease reads are not supported. */
   leaseUse?(): LeaseUse;
   leadership(): Leadership;
-  /** Tells each change of term, role or leader; returns the way to stop. */
+  /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void;
 }

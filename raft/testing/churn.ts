@@ -1,7 +1,7 @@
 /**
- * Random changes of the membership: new learners, promotions, demotions, removals (of the leader
- * too), replacement of several voters in one joint step, left by itself or on request. Asked of
- * anybody, so they are refused, forwarded, raced and lost as well.
+ * Random membership changes: new learners, promotions, demotions, removals (including the
+ * leader's), and joint replacements of several voters, left automatically or explicitly. Any member
+ * may propose them, so they are also rejected, forwarded, raced and lost.
  */
 import type { Random } from '../../base/ports/random';
 import {
@@ -41,7 +41,7 @@ export class Churn {
     return this.#proposed;
   }
 
-  /** Asks `member` for a change that fits the configuration as it knows it. */
+  /** Has `member` propose a change that is valid for its view of the configuration. */
   propose(member: CoreMember): void {
     const wanted = this.#draw(member.node.status().confState, member.id);
     if (wanted === undefined) return;
@@ -63,7 +63,7 @@ export class Churn {
     const victim = this.#random.unit() < 0.3 ? selfId : this.#random.pick(voters);
     const kind = this.#random.below(10);
     if (kind < 3) return this.#newLearner();
-    // One for one: as many go as come, and a joint step if they are several.
+    // Remove as many voters as are promoted, in one joint step.
     if (kind < 5) return [...promotions, ...this.#removals(voters, promotions.length)];
     if (kind < 7) return voters.length < VOTERS_MAX ? promotions.slice(0, 1) : [];
     if (kind < 8) return [['remove', victim]];

@@ -3,7 +3,7 @@ import type { RaftSettings } from '../core';
 import { CoreNetwork } from './core-network';
 import { change, memberId, memberIds } from './scenarios';
 
-/** Their election timeout. */
+/** The election timeout of these clusters. */
 export const ELECTION_TICKS = 20;
 
 /** A cluster whose first member leads; a heartbeat has gone round. */

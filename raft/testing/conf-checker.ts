@@ -1,14 +1,14 @@
 /**
- * What no schedule may break of the membership, seen from outside: all members come to the same
- * configurations, two that follow each other have no quorums that miss each other (R51, R53), and
- * nobody writes a change before the one before it is applied somewhere (R50, R51). Counts quorums
- * by trying all sets of members, and so shares nothing with the core.
+ * Checks membership invariants from outside: all members reach the same configurations, the quorums
+ * of consecutive configurations overlap (R51, R53), and no member writes a change before the
+ * previous one is applied somewhere (R50, R51). It finds quorums by trying every set of members,
+ * and so shares no logic with the core.
  */
 import { InvariantError } from '../../base/assert';
 import type { ConfState, Entry, Index, MemberId } from '../core';
 import type { CoreMember } from './core-member';
 
-/** A configuration that was applied by somebody. */
+/** A configuration that some member has applied. */
 interface Known {
   readonly index: Index;
   readonly confState: ConfState;
@@ -16,7 +16,7 @@ interface Known {
 
 /** Watches the configurations of one cluster. */
 export class ConfChecker {
-  /** Rising by index; the first is the initial one. */
+  /** In ascending index order, starting with the initial one. */
   readonly #known: Known[];
 
   constructor(initial: ConfState) {
@@ -28,12 +28,12 @@ export class ConfChecker {
     return this.#known.length - 1;
   }
 
-  /** The newest configuration that anybody has applied. */
+  /** The newest configuration that any member has applied. */
   get newest(): ConfState {
     return (this.#known.at(-1) as Known).confState;
   }
 
-  /** Whether somebody knows that this member was removed: its id is used no more (R56). */
+  /** Whether any member has applied this member's removal (R56). */
   isRemoved(id: MemberId): boolean {
     const isMember = ({ confState }: Known): boolean => membersOf(confState).includes(id);
     return this.#known.some(isMember) && !isMember(this.#known.at(-1) as Known);
@@ -44,7 +44,7 @@ export class ConfChecker {
     if (entry.kind === 'confChange') this.#onConfiguration(member, entry.index);
   }
 
-  /** No log holds two changes that nobody has applied. */
+  /** Checks that the log holds at most one change that no member has applied. */
   checkLog(member: CoreMember, appliedAnywhere: number): void {
     const { log } = member;
     const from = Math.max(log.firstIndex(), appliedAnywhere + 1) as Index;
@@ -99,7 +99,7 @@ function checkOverlap(before: ConfState, after: ConfState): void {
   }
 }
 
-/** Whether these members are more than half of each half. */
+/** Whether these members are a majority of both halves of the configuration. */
 function decides(confState: ConfState, ids: ReadonlySet<MemberId>): boolean {
   return [confState.voters, confState.votersOutgoing].every(
     (half) => half.length === 0 || half.filter((id) => ids.has(id)).length * 2 > half.length,

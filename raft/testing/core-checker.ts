@@ -1,7 +1,7 @@
 /**
- * What no schedule may break, seen from outside of the members (Raft figure 3.2): election safety,
- * log matching, leader completeness, state-machine safety, linearizable reads; and that nothing
- * leaves a member before it is durable (R1, R2). Knows the cores only by what they send and apply.
+ * Checks Raft's safety properties from outside the members (Raft figure 3.2): election safety, log
+ * matching, leader completeness, state-machine safety, linearizable reads; and that no message is
+ * sent before its state is durable (R1, R2). Knows the cores only by what they send and apply.
  */
 import { InvariantError } from '../../base/assert';
 import type { ConfState, Entry, Index, MemberId, Message, ReadState, Term } from '../core';
@@ -26,19 +26,19 @@ export class CoreChecker implements Omit<CoreObserver, 'onSnapshotDue'> {
     readsEnded: 0,
     installed: 0,
   };
-  /** What is known of the membership. */
+  /** The checker for membership invariants. */
   readonly configurations: ConfChecker;
   readonly #leaders = new Map<Term, MemberId>();
-  /** Index - 1 to what was applied there first. */
+  /** The first entry applied at each index, at position index - 1. */
   readonly #committed: Entry[] = [];
-  /** By read: the highest index that anybody had applied when it was asked. */
+  /** For each read, the highest index that any member had applied when it started. */
   readonly #reads = new Map<string, Index>();
 
   constructor(initial: ConfState) {
     this.configurations = new ConfChecker(initial);
   }
 
-  /** Everything that was ever applied by somebody. */
+  /** Every entry that any member has applied. */
   get committed(): readonly Entry[] {
     return this.#committed;
   }
@@ -77,7 +77,7 @@ export class CoreChecker implements Omit<CoreObserver, 'onSnapshotDue'> {
     }
   }
 
-  /** A read was asked: what is applied anywhere by now must be seen by it. */
+  /** Records a read's start: it must see everything applied anywhere by now. */
   onAsked(
     member: CoreMember,
     key: { readonly incarnation: number; readonly counter: number },
@@ -144,7 +144,7 @@ export class CoreChecker implements Omit<CoreObserver, 'onSnapshotDue'> {
     const stored = member.durableHardState;
     const storedTerm = stored?.term ?? 0;
     const values = { from: message.from, kind: message.kind, term: message.term, storedTerm };
-    // One Ready may hold answers of several terms, if they passed within one turn.
+    // One Ready may hold responses of several terms, if they passed within one turn.
     const isTermStored = storedTerm >= message.term;
     switch (message.kind) {
       case 'requestVote':

@@ -1,7 +1,7 @@
 /**
  * One member of a cluster in memory: a `RawNode` with a model of its disk and its state machine.
- * Writes and applies form two pipelines, as ready.ts describes them, that the test moves on one
- * piece at a time. A crash loses what is not durable; how much of it is for the caller to say.
+ * Writes and applies form two pipelines, as ready.ts describes them, which the test advances one
+ * step at a time. A crash loses what is not durable; the caller chooses how much.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -25,7 +25,7 @@ import {
   type StorageAppendAck,
 } from '../core';
 
-/** What a member is made of. */
+/** The settings and initial durable state of a {@link CoreMember}. */
 export interface CoreMemberOptions {
   readonly id: MemberId;
   readonly confState: ConfState;
@@ -37,21 +37,21 @@ export interface CoreMemberOptions {
   readonly entries?: readonly Entry[] | undefined;
 }
 
-/** A state machine, as it travels. */
+/** A state machine's contents, as sent in a snapshot. */
 export interface MemberSnapshot {
   readonly meta: SnapshotMeta;
   readonly initialConfState: ConfState;
   readonly applied: readonly Entry[];
 }
 
-/** What a crash leaves. */
+/** Which pending writes and applied entries survive a crash. */
 export interface CrashOptions {
   readonly writesKept?: number;
   readonly appliedLost?: number;
   readonly isSwitched?: boolean;
 }
 
-/** Told what happens in a member. */
+/** Callbacks for the events in a member. */
 export interface CoreObserver {
   /** A leader has to send its state to a member. */
   onSnapshotDue(member: CoreMember, to: MemberId): void;
@@ -64,31 +64,31 @@ export interface CoreObserver {
   onSend(member: CoreMember, message: Message): void;
 }
 
-/** A core, its disk, its state machine. */
+/** A core with its simulated disk and state machine. */
 export class CoreMember {
   readonly id: MemberId;
   readonly #options: CoreMemberOptions;
   readonly #observer: CoreObserver;
   readonly #outbox: Message[];
-  /** What is durable, but for the hard state: a new commitIndex alone is written without a sync. */
+  /** Durable, except for the hard state: a new commitIndex alone is written without a sync. */
   readonly log: MemoryLog;
   /** The hard state of the last synced write. */
   durableHardState: HardState | undefined;
   /** What the state machine holds, from index 1 on. */
   readonly applied: Entry[] = [];
-  /** Before the first of these. */
+  /** The configuration before the first applied entry. */
   #initialConfState: ConfState;
-  /** Whole, beside the state: until they are installed, or of no use. */
+  /** Fully received snapshots, kept until installed or superseded. */
   #received: MemberSnapshot[] = [];
-  /** What the state was replaced by last. */
+  /** The last snapshot installed. */
   #installed: SnapshotMeta | undefined;
   #node: RawNode | undefined;
   #incarnation = 0;
-  /** Taken and not stored. */
+  /** Readys taken but not stored yet. */
   #writes: Ready[] = [];
-  /** Taken and not applied. */
+  /** Entries taken but not applied yet. */
   #applies: Entry[] = [];
-  /** Acknowledgements given in this life. */
+  /** Acknowledgements given since the last start. */
   #acks: StorageAppendAck[] = [];
 
   constructor(options: CoreMemberOptions, observer: CoreObserver, outbox: Message[]) {
@@ -144,8 +144,9 @@ export class CoreMember {
   }
 
   /**
-   * Ends at once: the first `writesKept` writes under way survive, nobody hears of it. If the next
-   * would install a snapshot, `isSwitched` says that its state is in use and its log is not (R44).
+   * Crashes the member. The first `writesKept` pending writes survive, unacknowledged. If the next
+   * one installs a snapshot, `isSwitched` means that the state has switched but the log has not
+   * (R44).
    */
   crash(options: CrashOptions = {}): void {
     const { writesKept = 0, appliedLost = 0, isSwitched = false } = options;
@@ -163,12 +164,12 @@ export class CoreMember {
     if (left < this.applied.length) this.applied.length = left;
   }
 
-  /** Releases what is applied, but for the last `kept` entries (R40). */
+  /** Releases the applied entries, except the last `kept` (R40). */
   release(kept: number): void {
     this.log.release(Math.max(0, this.applied.length - kept) as Index);
   }
 
-  /** The state of now; undefined if nothing is applied. */
+  /** A snapshot of the current state; undefined if nothing is applied. */
   snapshot(): MemberSnapshot | undefined {
     const last = this.applied.at(-1);
     if (last === undefined) return undefined;
@@ -179,7 +180,7 @@ export class CoreMember {
     };
   }
 
-  /** A snapshot is whole, beside the state. */
+  /** Delivers a fully received snapshot. */
   receive(message: InstallSnapshot, snapshot: MemberSnapshot): void {
     this.node.step(message);
     if (this.node.pendingSnapshot === message.meta) this.#received.push(snapshot);
@@ -214,7 +215,7 @@ export class CoreMember {
     return true;
   }
 
-  /** Gives an acknowledgement of this life again: late, and perhaps about an entry of the past. */
+  /** Repeats an acknowledgement since the last start, possibly for a replaced entry. */
   repeatAck(random: Random): void {
     if (this.#acks.length > 0) this.node.storageAppended(random.pick(this.#acks));
   }
@@ -235,7 +236,7 @@ export class CoreMember {
     return true;
   }
 
-  /** The configuration as of what is applied: the state machine keeps it with that (R60). */
+  /** The configuration as of the applied index, which a state machine stores with it (R60). */
   get confState(): ConfState {
     return this.applied.reduce(confStateAfter, this.#initialConfState);
   }
@@ -258,7 +259,7 @@ export class CoreMember {
     this.applied.splice(0, this.applied.length, ...snapshot.applied);
     this.#initialConfState = snapshot.initialConfState;
     this.#installed = meta;
-    // What apply had of the old log is part of the new state.
+    // The snapshot covers the queued entries up to its index.
     this.#applies = this.#applies.filter((entry) => entry.index > meta.index);
     this.#observer.onInstalled(this, snapshot);
   }
@@ -269,14 +270,14 @@ export class CoreMember {
   }
 }
 
-/** What applying an entry makes of the configuration: a refused change is without effect. */
+/** The configuration after applying an entry. A rejected change has no effect. */
 function confStateAfter(confState: ConfState, { kind, data }: Entry): ConfState {
   if (kind !== 'confChange') return confState;
   const next = nextConfState(confState, decodeConfChange(data));
   return next.kind === 'changed' ? next.confState : confState;
 }
 
-/** A stream of chance for tests that do not care about it. */
+/** A seeded random source for tests. */
 export function testRandom(seed: string | number): Random {
   return new SeededRandom(String(seed));
 }

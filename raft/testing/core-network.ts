@@ -1,7 +1,7 @@
 /**
  * A cluster of cores in memory. `run` takes everything to a fixed point, in a fixed order; the
- * faults are cut links, messages dropped, held or given twice, stuck disks, and crashes. Nothing
- * here passes time: ticks are given by the test.
+ * faults are cut links, messages dropped, held or duplicated, stuck disks, and crashes. Time passes
+ * only when the test ticks.
  */
 import { assert } from '../../base/assert';
 import {
@@ -31,18 +31,18 @@ import {
   type MemberSnapshot,
 } from './core-member';
 
-/** What is durable in a member at first. */
+/** A member's initial durable state. */
 export interface InitialMember {
   readonly hardState?: HardState;
   readonly entries?: readonly Entry[];
-  /** What this member believes, if it is not what all believe. */
+  /** This member's configuration, if it differs from the cluster's. */
   readonly confState?: ConfState;
 }
 
 /** A cluster to build. */
 export interface CoreNetworkOptions {
   readonly ids: readonly MemberId[];
-  /** All are voters without it. */
+  /** By default all members are voters. */
   readonly confState?: ConfState;
   readonly settings?: Partial<RaftSettings>;
   readonly seed?: string | number;
@@ -51,7 +51,7 @@ export interface CoreNetworkOptions {
   readonly initial?: ReadonlyMap<MemberId, InitialMember>;
 }
 
-/** Whether a message is meant. */
+/** Selects the messages that a fault applies to. */
 export type MessageFilter = (message: Message) => boolean;
 
 const ROUNDS_MAX = 10_000;
@@ -62,14 +62,14 @@ export class CoreNetwork implements CoreObserver {
   readonly checker: CoreChecker;
   /** Reads that ended, by member. */
   readonly reads = new Map<MemberId, ReadState[]>();
-  /** On their way, in the order sent. */
+  /** Undelivered messages, in the order sent. */
   readonly inFlight: Message[] = [];
   /** Everything that was ever sent. */
   readonly sent: Message[] = [];
   readonly #cut = new Set<string>();
   readonly #stuckDisks = new Set<MemberId>();
   readonly #stuckApplies = new Set<MemberId>();
-  /** What travels beside the messages. */
+  /** The contents of snapshots, which travel beside their messages. */
   readonly #snapshots = new WeakMap<SnapshotMeta, MemberSnapshot>();
   #drops: MessageFilter[] = [];
   #holds: { readonly filter: MessageFilter; readonly held: Message[] }[] = [];
@@ -83,9 +83,9 @@ export class CoreNetwork implements CoreObserver {
   }
 
   /**
-   * Starts a new member. It knows the initial configuration, in which one that comes later is not:
-   * so it is passive until it learns by the log what it is. With an empty `confState` it cannot
-   * interpret the log, and needs a snapshot (R42).
+   * Starts a new member with the initial configuration. One added later is not in it, and stays
+   * passive until the log adds it. With an empty `confState` it cannot interpret the log, and needs
+   * a snapshot (R42).
    */
   add(id: MemberId, confState?: ConfState): void {
     assert(!this.members.has(id), 'an id is never used again (R56)', { id });
@@ -94,7 +94,7 @@ export class CoreNetwork implements CoreObserver {
       {
         id,
         confState: confState ?? this.#options.confState ?? simpleConfState(ids),
-        // Scripts from papers say who campaigns, and when.
+        // Scripted tests decide which member campaigns, and when.
         settings: { ...RAFT_DEFAULTS, isFirstCampaignAtOnce: false, ...settings },
         random: testRandom(seed ?? 'core-network').fork(id),
         isRemovedMember: this.#options.isRemovedMember,
@@ -118,7 +118,7 @@ export class CoreNetwork implements CoreObserver {
     return this.member(id).node.status();
   }
 
-  /** Who leads, seen from outside: the running leader of the highest term. */
+  /** The running leader with the highest term. */
   get leaderId(): MemberId | undefined {
     let best: RaftStatus | undefined;
     for (const member of this.members.values()) {
@@ -138,14 +138,14 @@ export class CoreNetwork implements CoreObserver {
     );
   }
 
-  /** What the state machine of a member holds, but for empty entries and configurations. */
+  /** A member's applied commands, without empty entries and membership changes. */
   data(id: MemberId): readonly string[] {
     return this.member(id)
       .applied.filter(({ kind, data }) => kind === 'normal' && data.length > 0)
       .map(({ data }) => Buffer.from(data).toString());
   }
 
-  /** Takes everything as far as it goes without the passing of time. */
+  /** Runs to a fixed point without advancing time. */
   run(): void {
     for (let round = 0; round < ROUNDS_MAX; round++) {
       let isMoved = false;
@@ -170,7 +170,7 @@ export class CoreNetwork implements CoreObserver {
     return isMoved;
   }
 
-  /** Gives a message to its receiver, unless a fault takes it. */
+  /** Delivers a message, unless a fault intercepts it. */
   deliver(message: Message): void {
     if (this.#cut.has(link(message.from, message.to))) return;
     if (this.#drops.some((isDropped) => isDropped(message))) return;
@@ -182,9 +182,9 @@ export class CoreNetwork implements CoreObserver {
     this.stepInto(message);
   }
 
-  /** Gives a message to its receiver, whatever faults there are. */
+  /** Delivers a message, ignoring all faults. */
   stepInto(message: Message): void {
-    // One that is in the configuration may not run yet.
+    // A member of the configuration may not be running yet.
     const member = this.members.get(message.to);
     if (member?.isUp !== true) return;
     const snapshot =
@@ -240,7 +240,7 @@ export class CoreNetwork implements CoreObserver {
     return result;
   }
 
-  /** Asks for a read; to a fixed point only if told so. */
+  /** Starts a read, then runs to a fixed point unless `run` is false. */
   read(id: MemberId, options: { readonly run: boolean } = { run: true }): ReadIndexResult {
     const member = this.member(id);
     const result = member.node.readIndex();
@@ -263,12 +263,12 @@ export class CoreNetwork implements CoreObserver {
     }
   }
 
-  /** Drops what the filter means, until `heal`. */
+  /** Drops matching messages until `heal`. */
   drop(filter: MessageFilter): void {
     this.#drops.push(filter);
   }
 
-  /** Keeps what the filter means, until `heal`: the list grows with each. */
+  /** Holds matching messages until `heal`, collecting them in the returned array. */
   hold(filter: MessageFilter): Message[] {
     const held: Message[] = [];
     this.#holds.push({ filter, held });
@@ -282,7 +282,7 @@ export class CoreNetwork implements CoreObserver {
     this.#holds = [];
   }
 
-  /** Writes are taken and never end. */
+  /** Stalls a member's writes until `freeDisk`. */
   stickDisk(id: MemberId): void {
     this.#stuckDisks.add(id);
   }
@@ -291,7 +291,7 @@ export class CoreNetwork implements CoreObserver {
     this.#stuckDisks.delete(id);
   }
 
-  /** Entries are handed to apply and wait there. */
+  /** Stalls a member's apply pipeline until `freeApply`. */
   stickApply(id: MemberId): void {
     this.#stuckApplies.add(id);
   }
@@ -300,7 +300,7 @@ export class CoreNetwork implements CoreObserver {
     this.#stuckApplies.delete(id);
   }
 
-  /** Ends a member; see `CoreMember.crash`. */
+  /** Crashes a member; see `CoreMember.crash`. */
   crash(id: MemberId, options: CrashOptions = {}): void {
     this.member(id).crash(options);
   }

@@ -1,6 +1,6 @@
 /**
- * A cluster in which one member needs what nobody holds any more: the start of every script about
- * snapshots. ONE leads.
+ * The starting point of the snapshot tests: a cluster led by ONE, in which one member needs entries
+ * that the others have released.
  */
 import { observeMarks } from '../../base/mark';
 import type { MemberId, MessageKind, ProgressStatus } from '../core';
@@ -16,7 +16,7 @@ export const LAGGARD_TIMING = {
   snapshotRetryTicks: 100,
 };
 
-/** ONE leads; THREE misses all but the first entry, and nobody holds these entries any more. */
+/** ONE leads; THREE misses all but the first entry, and the others have released them. */
 export function withLaggard(settings: object = {}): CoreNetwork {
   const network = new CoreNetwork({
     ids: memberIds(3),
@@ -31,7 +31,7 @@ export function withLaggard(settings: object = {}): CoreNetwork {
   return network;
 }
 
-/** The same; a snapshot for THREE is on its way and does not arrive by itself. */
+/** Like {@link withLaggard}, with a snapshot for THREE held in flight until `arrive`. */
 export function withSnapshotUnderWay(): {
   readonly network: CoreNetwork;
   readonly arrive: () => void;

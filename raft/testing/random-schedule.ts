@@ -1,13 +1,13 @@
 /**
- * Goal: no order of events breaks the safety of Raft, and a healed cluster goes on.
+ * Goal: no order of events breaks the safety of Raft, and a healed cluster makes progress.
  *
  * Method: from one seed, draw a cluster of 3 or 5 with small limits and its fault rates; then, one
- * at a time, random events: a tick, a message delivered (in any order, dropped, or given twice), a
+ * at a time, random events: a tick, a message delivered (in any order, dropped, or duplicated), a
  * write stored, an entry applied, a proposal, a read, a transfer, a change of the membership, the
  * log released up to what is applied, a crash that loses what is not durable, a restart, a cut
- * link, all healed. Whoever needs what was released gets a snapshot, which is lost, late or doubled
- * like a message. The checker watches each. At the end everything is healed and the cluster has to
- * elect, commit and apply on all its members.
+ * link, all healed. A member that needs released entries gets a snapshot, which can be lost,
+ * delayed or duplicated like a message. The checker runs after each event. At the end everything is
+ * healed and the cluster has to elect, commit and apply on all its members.
  */
 import type { Random } from '../../base/ports/random';
 import { membersOf, type MemberId, type Message, type RaftSettings } from '../core';
@@ -17,7 +17,7 @@ import { CoreNetwork } from './core-network';
 import type { CheckCounts } from './core-checker';
 import { memberId, memberIds } from './scenarios';
 
-/** How a run went, beyond that nothing broke. */
+/** Counts of what a successful run exercised. */
 export interface ScheduleReport extends CheckCounts {
   readonly crashes: number;
   readonly proposals: number;
@@ -26,7 +26,7 @@ export interface ScheduleReport extends CheckCounts {
   readonly changesApplied: number;
 }
 
-/** What a seed drew. */
+/** The fault rates drawn for a seed. */
 interface Rates {
   readonly drop: number;
   readonly duplicate: number;
@@ -37,11 +37,11 @@ interface Rates {
   readonly transfer: number;
   readonly churn: number;
   readonly release: number;
-  /** Of the appends to one member: it needs snapshots. */
+  /** The drop rate of appends to one member, so that it needs snapshots. */
   readonly lag: number;
 }
 
-/** Runs one seed; throws if an invariant breaks, or if the healed cluster does not go on. */
+/** Runs one seed; throws if an invariant breaks or the healed cluster makes no progress. */
 export function runSchedule(seed: string, events: number): ScheduleReport {
   return new Schedule(seed).run(events);
 }
@@ -80,7 +80,7 @@ class Schedule {
     this.#churn = new Churn(this.#network, random.fork('churn'));
   }
 
-  /** All that ever were: removed ones and new ones live on as long as they do. */
+  /** All members ever created; removed ones keep running. */
   get #ids(): readonly MemberId[] {
     return [...this.#network.members.keys()];
   }
@@ -135,13 +135,13 @@ class Schedule {
     else this.#deliver();
   }
 
-  /** To anybody: to itself and by a follower too, which is refused. */
+  /** Any member and any target, including combinations that are rejected. */
   #transfer(member: CoreMember): void {
     const targetId = this.#random.pick([undefined, ...this.#ids]);
     if (member.node.transferLeadership(targetId).kind === 'begun') this.#transfers += 1;
   }
 
-  /** Mostly of a leader: the others only forward it. */
+  /** Mostly at the leader, since the others only forward it. */
   #changeMembership(member: CoreMember): void {
     const { leaderId } = this.#network;
     const isOfLeader = leaderId !== undefined && this.#random.unit() < 0.7;
@@ -176,7 +176,7 @@ class Schedule {
     if (this.#random.unit() < (isLagging ? this.#rates.lag : this.#rates.drop)) {
       const sender = this.#network.member(message.from);
       if (!sender.isUp) return;
-      // The word that a snapshot did not arrive may get lost as well (R45).
+      // The report of a failed snapshot may be lost as well (R45).
       if (message.kind === 'installSnapshot' && this.#random.unit() < 0.5) {
         sender.node.reportSnapshot(message.to, 'failed');
       }
@@ -205,7 +205,7 @@ class Schedule {
     else this.#network.cut(this.#random.pick(this.#ids), this.#random.pick(this.#ids));
   }
 
-  /** Safety alone would be content with a cluster that does nothing. */
+  /** Checks liveness: a cluster that does nothing would satisfy safety. */
   #healAndGoOn(): void {
     const network = this.#network;
     network.heal();
@@ -221,14 +221,14 @@ class Schedule {
     network.checker.checkLogs([...network.members.values()]);
   }
 
-  /** All of the configuration have applied the same, and it is not about to be left. */
+  /** Whether all members have applied the last proposal, with no automatic leave pending. */
   #isSettled(): boolean {
     const { newest } = this.#network.checker.configurations;
     if (newest.autoLeave) return false;
     return membersOf(newest).every((id) => this.#network.data(id).includes('last'));
   }
 
-  /** What a leader knows to be removed is taken down: nothing may depend on them. */
+  /** Stops the members that the leader knows to be removed: nothing may depend on them. */
   #stopRemoved(): void {
     const network = this.#network;
     const { leaderId } = network;

@@ -21,7 +21,7 @@ export function memberIds(count: number): readonly MemberId[] {
   return Array.from({ length: count }, (_, place) => memberId(place + 1));
 }
 
-/** An entry whose data says its place. */
+/** An entry whose data defaults to its index and term. */
 export function entry(index: number, term: number, data = `${index}.${term}`): Entry {
   return { index: index as Index, term: term as Term, kind: 'normal', data: Buffer.from(data) };
 }
@@ -57,7 +57,7 @@ export function change(
   };
 }
 
-/** Messages of a kind, from and to whom it says. */
+/** Matches messages by kind, and optionally by sender and receiver. */
 export function ofKind(
   kind: MessageKind | readonly MessageKind[],
   ends: { readonly from?: MemberId; readonly to?: MemberId } = {},

@@ -11,10 +11,10 @@ import { RAFT_LIMITS } from '../limits';
 import * as proto from './generated/raft';
 import { messageFromProto, messageToProto } from './message-codec';
 
-/** Protocol versions that this build speaks. */
+/** Protocol versions that this build supports. */
 export const PROTOCOL_VERSIONS = { min: 1, max: 1 } as const;
 
-/** The first frame each way: who speaks, to whom, and with what log (T2). */
+/** The first frame in each direction: identifies the sender, its log and the recipient (T2). */
 export interface Hello {
   readonly versionMin: number;
   readonly versionMax: number;
@@ -25,7 +25,7 @@ export interface Hello {
   readonly incarnation: number;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number;
-  /** Where the speaker listens, for one that does not know it yet; empty if nowhere. */
+  /** The sender's listen address, for a peer that does not know it yet; may be empty. */
   readonly address: string;
 }
 
@@ -34,7 +34,7 @@ export interface DecodedBatch {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly messages: readonly Message[];
-  /** In place of messages: what the application says (T10). */
+  /** Application data, carried instead of messages (T10). */
   readonly application: Uint8Array | undefined;
 }
 
@@ -136,7 +136,7 @@ export function sealFrame(frame: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** For logs and addresses: what is not plain text does not get through. */
+/** Decodes untrusted text for logs and addresses: truncated, and printable ASCII only. */
 export function plainText(bytes: Uint8Array): string {
   const isPlain = (byte: number): boolean => byte >= 0x20 && byte < 0x7f;
   const chars = Array.from(bytes.subarray(0, TEXT_BYTES_MAX), (byte) =>

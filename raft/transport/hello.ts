@@ -1,6 +1,6 @@
 /**
- * Who may talk to this member (T1, T2; R66). Each check has a close code of its own, so that the
- * other end can say what is wrong; the certificate is looked at here and nowhere else.
+ * The peer handshake (T1, T2; R66). Each check has its own close code, so that the other end can
+ * report the cause. This is the only place that checks the certificate's names.
  */
 import { mark } from '../../base/mark';
 import type { MarkName } from '../../base/mark-names';
@@ -8,43 +8,43 @@ import type { MemberId } from '../core';
 import type { WalIdentity } from '../wal';
 import { PROTOCOL_VERSIONS, type Hello } from './codec';
 
-/** Why links between members end: WebSocket codes of the range for applications. */
+/** Close codes of peer links, from WebSocket's application range. */
 export const CLOSE_CODES = {
-  /** This end stops. */
+  /** This end is shutting down. */
   stopping: 4000,
-  /** A frame cannot be decoded, or says what its sender may not say (R93, T6). */
+  /** A frame is malformed, or its sender may not send it (R93, T6). */
   frameInvalid: 4001,
   /** No common protocol version. */
   version: 4002,
-  /** Another cluster. */
+  /** The cluster ids differ. */
   cluster: 4003,
-  /** The sender is no member that this end knows. */
+  /** The sender is not a known member. */
   unknownMember: 4004,
-  /** The sender meant to reach another member than this one. */
+  /** The sender meant to reach a different member. */
   otherMember: 4005,
-  /** The member has another log than at first contact: it was wiped (R66). */
+  /** The member's log id has changed since first contact: it was wiped (R66). */
   otherLog: 4006,
-  /** The member counts fewer starts than before: it runs on an old copy of its log (R66). */
+  /** The member's incarnation went down: it runs on an old copy of its log (R66). */
   oldIncarnation: 4007,
   /** The certificate does not name the member. */
   certificate: 4008,
-  /** The store's records have another version. */
+  /** The store schema versions differ. */
   storeSchema: 4009,
   /** A newer link of the same member took its place. */
   replaced: 4010,
   /** No hello came in time. */
   helloTimeout: 4011,
-  /** A snapshot has arrived, is not wanted, or its source gave up (T11). */
+  /** The snapshot transfer has completed, was declined or was aborted (T11). */
   snapshotOver: 4012,
-  /** The other end of a snapshot's link is silent: it is dialled again, and resumes. */
+  /** The receiver of a snapshot is not responding; the sender reconnects and resumes. */
   snapshotStalled: 4013,
-  /** This end has no such member any more. */
+  /** This end has dropped the member from its peer table. */
   removed: 4014,
-  /** The sender was removed from the cluster: it may end itself (R56). */
+  /** The sender was removed from the cluster and may shut down (R56). */
   removedMember: 4015,
 } as const;
 
-/** Why a hello is refused. */
+/** The close code and message for a rejected hello. */
 export interface Refusal {
   readonly code: number;
   readonly message: string;
@@ -58,7 +58,7 @@ export interface KnownPeer {
   incarnation: number;
   /** From its last accepted hello. */
   storeSchemaMax?: number;
-  /** Told the log id when it is first seen, and each later start with it (R66). */
+  /** Called with the log id when it is first seen, and after each restart of the peer (R66). */
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
 
@@ -68,7 +68,7 @@ export interface OwnSide {
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly isMutuallyAuthenticated: boolean;
-  /** Where others find this member; empty if it does not say. */
+  /** This member's advertised address; may be empty. */
   readonly address: string;
 }
 
@@ -97,8 +97,8 @@ const REFUSAL_MARKS: ReadonlyMap<number, MarkName> = new Map([
 ]);
 
 /**
- * Checks a hello; `peer` is the member that it must come from, undefined if it is none of ours.
- * An accepted one is remembered: log id and incarnation must never go back.
+ * Checks a hello from `peer`, which is undefined if the sender is unknown. Records an accepted one
+ * in `peer`: the log id must never change, nor the incarnation decrease.
  */
 export function checkHello(
   hello: Hello,

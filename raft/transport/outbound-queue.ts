@@ -1,7 +1,6 @@
 /**
- * What waits for a slow link (T5). Beyond its bounds appends are dropped first, the newest first:
- * they will be sent again, and the older ones are what the member needs next. Heartbeats and votes
- * go last.
+ * The send queue of a slow link (T5). On overflow, appends are dropped first, newest first: they
+ * will be resent, and the member needs the older ones next. Heartbeats and votes are dropped last.
  */
 import { mark } from '../../base/mark';
 import type { Message } from '../core';
@@ -41,7 +40,7 @@ export class OutboundQueue {
     return this.#waiting.length;
   }
 
-  /** Appends a message; returns how many were dropped for it, itself perhaps among them. */
+  /** Queues a message; returns how many were dropped to make room, possibly including it. */
   push(message: Message): number {
     const bytes = messageBytes(message);
     this.#waiting.push({ message, bytes });

@@ -1,6 +1,6 @@
 /**
- * `Transport` over `Network` (spec: raft 5): the table of peers, the links that arrive, and the
- * routing of a turn's messages.
+ * Implements `Transport` over `Network`: keeps the peer table, accepts incoming links, and routes
+ * each turn's messages.
  */
 import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
@@ -29,17 +29,17 @@ import {
 } from './snapshot-types';
 import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './transport';
 
-/** What a transport is made of. */
+/** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
 export interface PeerTransportOptions {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
   readonly identity: WalIdentity;
-  /** All other members; this one may be among them and is passed over. */
+  /** The other members. This member is ignored if listed. */
   readonly peers: readonly PeerOptions[];
   /** Whether peers prove their names by certificates (T1). */
   readonly isMutuallyAuthenticated: boolean;
-  /** Version of the store's records: members that differ do not talk. */
+  /** Version of the store's records. Peers with a different one are rejected. */
   readonly storeSchema: number;
   /** The newest version that this member could move to. Peers only note it. */
   readonly storeSchemaMax?: number;
@@ -49,15 +49,13 @@ export interface PeerTransportOptions {
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   /** Default 15,000. */
   readonly helloTimeoutMs?: number;
-  /**
-   * Where others find this member: told to peers that do not know it yet. Default: `listenAddress`.
-   */
+  /** The address advertised to peers that do not know it yet. Default: `listenAddress`. */
   readonly address?: string;
-  /** Whether a member was removed once: it is told so when it comes (R56). Default: nobody was. */
+  /** Whether a member was removed; it is notified when it connects (R56). Default: false. */
   readonly isRemovedMember?: (id: MemberId) => boolean;
-  /** A peer says that this member was removed. */
+  /** Called when a peer reports that this member was removed. */
   readonly onDismissed?: (message: string) => void;
-  /** What the applications of peers say (T10). The bytes are a view on the frame. */
+  /** Receives application data from peers (T10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
   /** Messages to a peer were dropped, or its link closed with some in transit. */
   readonly onUnreachable?: (id: MemberId) => void;
@@ -67,13 +65,13 @@ export interface PeerTransportOptions {
 }
 
 /**
- * There is nobody else to dial for a peer, and between busy processes a handshake takes seconds:
- * one that is given up and begun again keeps them busy, and takes for ever.
+ * Generous, because a peer has no other address to try and a handshake between busy processes takes
+ * seconds. Aborting and retrying would add load and might never succeed.
  */
 const HELLO_TIMEOUT_MS = 15_000;
-/** Links without an accepted hello, at most: beyond it new ones are refused. */
+/** Limit on links without an accepted hello; further ones are rejected. */
 const STRANGERS_MAX = 64;
-/** Members of the same cluster that the table does not name yet, at most. */
+/** Limit on peers of the same cluster that are not in the member table yet. */
 const NEWCOMERS_MAX = 8;
 
 /** The production transport. */
@@ -83,7 +81,7 @@ export class PeerTransport implements Transport {
   readonly #own: OwnSide;
   readonly #peers = new Map<MemberId, Peer>();
   readonly #strangers = new Set<Link>();
-  /** Peers that the table does not name: this member may lag behind it. */
+  /** Peers that are missing from the member table, which may be out of date here. */
   readonly #newcomers = new Set<MemberId>();
   #members: readonly PeerOptions[];
   #receiver: TransportReceiver | undefined;
@@ -142,7 +140,7 @@ export class PeerTransport implements Transport {
     });
     return {
       onFrame: (frame) => {
-        // On this link the peer says hello and nothing else: its messages come on the other one.
+        // The peer sends only its hello on this link; its messages come on the other one.
         if (peer === undefined) peer = this.#onHello(link, frame);
         else link.close(CLOSE_CODES.frameInvalid, 'Unexpected second frame on this connection');
       },
@@ -172,8 +170,8 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Says something to the application of a peer, or of all peers (T10). Best effort: dropped while
-   * messages of Raft wait for the same link.
+   * Sends application data to one peer, or to all (T10). Best effort: dropped while Raft messages
+   * are queued for the same link.
    */
   sendApplication(data: Uint8Array, to?: MemberId): void {
     const peers = to === undefined ? [...this.#peers.values()] : [this.#peers.get(to)];
@@ -209,7 +207,7 @@ export class PeerTransport implements Transport {
     await this.#listener?.close();
   }
 
-  /** Makes the table of peers what the list of members says. */
+  /** Reconciles the peer table with the member list. */
   #updatePeers(receiver: TransportReceiver): void {
     const { identity } = this.#options;
     const members = new Map<string, PeerOptions>(this.#members.map((each) => [each.id, each]));
@@ -222,7 +220,7 @@ export class PeerTransport implements Transport {
       this.#newcomers.delete(id);
       this.#peers.delete(id);
       peer.close(CLOSE_CODES.removed, 'the member was removed or changed address');
-      // Whatever its address is now, its log is the one that was seen (R66).
+      // A new address does not change which log the member must have (R66).
       if (member !== undefined && !isNewcomer) {
         const { incarnation } = peer.known;
         const logId = member.logId ?? peer.known.logId;
@@ -273,7 +271,7 @@ export class PeerTransport implements Transport {
     });
   }
 
-  /** Checks the hello of a link that arrived, and answers it. */
+  /** Checks the hello on an incoming link and responds to it. */
   #onHello(link: Link, frame: Uint8Array): Peer | undefined {
     let code: number = CLOSE_CODES.frameInvalid;
     let message = '';
@@ -305,22 +303,22 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * A member that the table does not name: it may have come while this member was away, and may be
-   * the leader that is to bring it up. So it is dialled at the address it says, until the table
-   * names it or says that it was removed.
+   * Admits a member that is missing from the table. It may have joined while this member was down,
+   * and may be the leader that must bring it up to date. It is dialled at its advertised address
+   * until the table lists it or records its removal.
    */
   #newcomer(link: Link, hello: Hello): Peer | undefined {
     const id = hello.memberId as MemberId;
     const receiver = this.#receiver;
     if (receiver === undefined || hello.address === '' || this.#wasRemoved(id)) return undefined;
     if (id === this.#own.identity.memberId || !this.#hasRoomForNewcomer()) return undefined;
-    // Its certificate is of this cluster's authority; whatever name it has, it keeps.
+    // The cluster's CA signed its certificate, so accept the name in it.
     const name = link.peerNames[0] ?? '';
     const known = { id, name, logId: undefined, incarnation: 0 };
     if (checkHello(hello, known, this.#own, link.peerNames) !== undefined) return undefined;
     mark('peer that the table does not name');
     const { address } = hello;
-    // The members table is told of nobody whom it does not name.
+    // Do not report first contacts with members that the table does not list.
     const peer = this.#newPeer({ id, address, name }, silent(receiver));
     this.#newcomers.add(id);
     this.#peers.set(id, peer);
@@ -355,7 +353,7 @@ export class PeerTransport implements Transport {
   }
 }
 
-/** Whether a peer needs no new links; takes over what the table says of its log (R66). */
+/** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
 function isSame(peer: Peer, member: PeerOptions): boolean {
   const { known } = peer;
   if (peer.address !== member.address || known.name !== member.name) return false;
@@ -366,7 +364,7 @@ function isSame(peer: Peer, member: PeerOptions): boolean {
   return isNews;
 }
 
-/** Takes messages, and tells nothing of logs. */
+/** Wraps a receiver without its `onFirstContact`. */
 function silent(receiver: TransportReceiver): TransportReceiver {
   return {
     receive: (messages) => {

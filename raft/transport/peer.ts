@@ -8,8 +8,9 @@
  * A frame is delivered only while its link is the current one (T9). A stale link keeps delivering
  * until the peer has switched to its replacement and closes it, so new certificates lose no frame.
  *
- * A link that breaks is dialled again at once, to tell a crash from a connection reset (R14).
- * Only a hello proves that the peer is alive: a proxy accepts connections for a dead process too.
+ * A link that breaks is dialled again at once, to distinguish a crash from a connection reset
+ * (R14). Only a hello proves that the peer is alive: a proxy accepts connections for a dead process
+ * too.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -29,7 +30,7 @@ import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from '
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerStatus, TransportReceiver } from './transport';
 
-/** What a peer is made of. */
+/** A peer's identity, and the dependencies that it shares with the transport. */
 export interface PeerContext {
   readonly id: MemberId;
   readonly address: string;
@@ -45,16 +46,16 @@ export interface PeerContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The peer says that this member was removed (R56). */
+  /** Called when the peer reports that this member was removed (R56). */
   readonly onDismissed?: (message: string) => void;
-  /** What the application of the peer says (T10). The bytes are a view on the frame. */
+  /** Receives the peer's application data (T10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
   readonly onUnreachable?: (id: MemberId) => void;
 }
 
 const RECONNECT_MIN_MS = 50;
 const LOG_EVERY_MS = 60_000;
-/** Close codes which say that the peer's process has ended or is ending. */
+/** Close codes which mean that the peer's process has ended or is ending. */
 const PEER_GONE: readonly number[] = [CLOSE_CODES.stopping, CLOSE_CODES.replaced];
 /** Above this much unsent on the link, messages wait in the queue, where they can be dropped. */
 const LINK_BUFFER_BYTES_MAX = 1024 * 1024;
@@ -62,7 +63,7 @@ const FRAME_BYTES_SOFT = 4 * 1024 * 1024;
 /** Bulk messages in one frame: with 2 MiB each at most, they stay below a frame's limit. */
 const BULK_PER_FRAME_MAX = 6;
 
-/** One of the other members. */
+/** The links and send queue for one other member. */
 export class Peer {
   readonly known: KnownPeer;
   readonly #context: PeerContext;
@@ -75,7 +76,7 @@ export class Peer {
   /** The stale link that `#inbound` replaces. */
   #retiring: Link | undefined;
   #isReceiving = false;
-  /** Which start of the peer the link that this end dialled belongs to. */
+  /** The peer's incarnation on the link that this end dialled. */
   #inboundIncarnation = 0;
   /** Whether the link broke, and the next dial decides if the peer has crashed. */
   #isSuspected = false;
@@ -139,17 +140,17 @@ export class Peer {
     });
   }
 
-  /** Takes a link that this peer dialled and whose hello was accepted: now messages can leave. */
+  /** Adopts a link that the peer dialled, after its hello was accepted, for sending. */
   attach(link: Link): void {
     const before = this.#outbound;
     this.#outbound = link;
     this.#reason = undefined;
     if (before !== undefined) before.close(CLOSE_CODES.replaced, 'replaced by a newer connection');
-    // The peer is there, so it can be dialled: no need to wait out the back-off.
+    // The peer is up, so skip the backoff.
     this.#attempts = 0;
     if (this.#inbound === undefined) this.dial();
     else if (this.#isReceiving && this.#inboundIncarnation < this.known.incarnation) {
-      // It has started anew, so the link to its earlier life is dead, whatever the system says.
+      // The peer restarted, so the old link is dead even if the OS has not noticed.
       mark('link of an earlier life replaced');
       this.#inbound.close(CLOSE_CODES.replaced, 'the peer restarted');
     }
@@ -164,7 +165,7 @@ export class Peer {
     this.#reportUnreachable();
   }
 
-  /** Sends what waits, as far as the link takes it. */
+  /** Sends queued messages until the link's buffer is full. */
   drain(link: Link): void {
     if (this.#outbound === link) this.#flush(link);
   }
@@ -190,8 +191,8 @@ export class Peer {
   }
 
   /**
-   * Sends what the application says (T10), or drops it while anything of Raft waits: it has the
-   * lowest priority, and whoever uses it says things again.
+   * Sends application data (T10), or drops it while Raft messages are queued. It has the lowest
+   * priority, and callers must retry.
    */
   sendApplication(data: Uint8Array): void {
     const link = this.#outbound;
@@ -213,7 +214,7 @@ export class Peer {
     this.#outbound = undefined;
   }
 
-  /** Says once a minute at most why this peer cannot be talked to (T2). */
+  /** Logs why the connection to this peer failed, at most once a minute (T2). */
   logRefusal(message: string): void {
     const { clock, logger, id, address } = this.#context;
     const now = clock.monotonicMs();
@@ -253,7 +254,7 @@ export class Peer {
     this.#reportUnreachable();
   }
 
-  /** Not from within `send`: the core that is told may be the one that sends. */
+  /** Deferred to a microtask, so that `send` never re-enters the core. */
   #reportUnreachable(): void {
     if (this.#isReportDue || this.#isClosed) return;
     this.#isReportDue = true;

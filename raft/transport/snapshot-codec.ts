@@ -9,7 +9,7 @@ import { openFrame, plainText, sealFrame } from './codec';
 import * as proto from './generated/raft';
 import { snapshotMetaFromProto, snapshotMetaToProto } from './message-codec';
 
-/** Says what follows; the first frame after the hellos. */
+/** Describes the snapshot; the first frame after the hellos. */
 export interface SnapshotHeader {
   readonly kind: 'header';
   readonly snapshotId: string;
@@ -26,7 +26,7 @@ export interface SnapshotChunk {
   readonly kind: 'chunk';
   /** From 0, without a gap. */
   readonly sequence: number;
-  /** The checksum of all payloads up to and with this one: shows order and loss. */
+  /** The checksum of all payloads up to and including this one; detects reordering and loss. */
   readonly hash: number;
   readonly payload: Uint8Array;
 }
@@ -38,13 +38,13 @@ export interface SnapshotTrailer {
   readonly hash: number;
 }
 
-/** The receiver has every chunk below `nextSequence`; also said as a sign of life. */
+/** The receiver has every chunk below `nextSequence`. Also sent as a keepalive. */
 export interface SnapshotAck {
   readonly kind: 'ack';
   readonly nextSequence: number;
 }
 
-/** How a stream ended, as the receiver says. */
+/** How a stream ended, as reported by the receiver. */
 export type SnapshotEndResult = 'complete' | 'unneeded' | 'refused';
 
 /** The receiver's last frame. */
@@ -54,7 +54,7 @@ export interface SnapshotEnd {
   readonly reason: string;
 }
 
-/** What travels on the link. */
+/** Any frame that follows the hellos on a snapshot link. */
 export type SnapshotFrame =
   SnapshotHeader | SnapshotChunk | SnapshotTrailer | SnapshotAck | SnapshotEnd;
 

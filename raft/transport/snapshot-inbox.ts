@@ -1,11 +1,11 @@
 /**
- * The receiving half of a snapshot's stream (T11): at most one at a time, whoever sends it (R46).
+ * The receiving half of a snapshot stream (T11): at most one at a time, across all senders (R46).
  *
  *   header -> wanted? -> sink -> chunks written, each acknowledged -> trailer -> finished -> end
  *
- * A link that breaks leaves the sink half-open for `resumeMs`: the same snapshot goes on where it
- * was. A newer one that is wanted replaces it. Whatever a link says against the rules closes it
- * with a `RangeError` (R93), and costs nothing that was written.
+ * If the link breaks, the sink stays open for `resumeMs` so that the transfer can resume. A newer
+ * wanted snapshot replaces it. A protocol violation throws a `RangeError` and closes the link
+ * (R93), but keeps what was written.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { copyBytes } from '../../base/encoding/bytes';
@@ -32,31 +32,31 @@ import type {
 interface Incoming {
   readonly offer: SnapshotOffer;
   readonly sink: SnapshotSink;
-  /** Where its chunks come from; undefined while the link is broken. */
+  /** The link that delivers its chunks; undefined while disconnected. */
   link: Link | undefined;
-  /** Chunks taken from the link, and those of them that the sink has. */
+  /** Chunks received from the link, and how many of them the sink has written. */
   accepted: number;
   written: number;
   hash: number;
-  /** What the sink is doing; never rejects. */
+  /** The sink's chain of jobs; never rejects. */
   work: Promise<void>;
   isFinishing: boolean;
   isOver: boolean;
-  /** What the link had received when the source was last given a sign. */
+  /** The link's received byte count at the last keepalive check. */
   received: number;
   cancelExpiry: Cancel | undefined;
   cancelSign: Cancel | undefined;
 }
 
-/** What arrives at one member. */
+/** Receives snapshot streams and writes them to sinks. */
 export class SnapshotInbox {
   readonly #receiver: SnapshotReceiver;
   readonly #settings: SnapshotStreamSettings;
   readonly #clock: Clock;
   #current: Incoming | undefined;
-  /** The last that arrived whole: its source may not have heard of it. */
+  /** The last completed snapshot, in case its source missed the end frame. */
   #completeId: string | undefined;
-  /** Offers are looked at one after the other, so there are never two sinks. */
+  /** Offers are handled one at a time, so there are never two sinks. */
   #offers: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -66,18 +66,18 @@ export class SnapshotInbox {
     this.#clock = clock;
   }
 
-  /** A frame of the member `from`; throws a `RangeError` if it breaks the rules. */
+  /** Handles a frame from member `from`; throws a `RangeError` on a protocol violation. */
   onFrame(link: Link, from: MemberId, frame: SnapshotFrame): void {
     if (frame.kind === 'header') this.#onHeader(link, from, frame);
     else if (frame.kind === 'chunk') this.#onChunk(this.#incomingOf(link), frame);
     else if (frame.kind === 'trailer') {
-      // Said again over a new link, while the sink finishes.
+      // The trailer is repeated if the source reconnects while the sink is finishing.
       const isFinishing = this.#current?.link === link && this.#current.isFinishing;
       if (!isFinishing) this.#onTrailer(this.#incomingOf(link), frame);
     } else throw new RangeError(`Unexpected ${frame.kind} frame from a snapshot sender`);
   }
 
-  /** The link has ended: what came over it waits for the next one. */
+  /** Keeps the partial snapshot of a closed link, for a resume. */
   onClose(link: Link): void {
     const incoming = this.#current;
     if (incoming?.link !== link) return;
@@ -85,13 +85,13 @@ export class SnapshotInbox {
     if (!incoming.isFinishing) this.#expireLater(incoming);
   }
 
-  /** The member is gone: what it was sending is not wanted any more. */
+  /** Discards the partial snapshot of a member that is no longer a peer. */
   async dropMember(id: MemberId): Promise<void> {
     const incoming = this.#current;
     if (incoming?.offer.from === id && !incoming.isFinishing) await this.#abandon(incoming);
   }
 
-  /** Deletes what is half received. */
+  /** Deletes any partial snapshot. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#offers;
@@ -161,7 +161,7 @@ export class SnapshotInbox {
     else if (!this.#acknowledge(incoming)) this.onClose(link);
   }
 
-  /** The same snapshot over a new link: what came over the old one is written first. */
+  /** Resumes on a new link, after writing the chunks that came over the old one. */
   async #resume(incoming: Incoming, link: Link): Promise<void> {
     const before = incoming.link;
     incoming.link = link;
@@ -170,7 +170,7 @@ export class SnapshotInbox {
     if (before !== link) before?.close(CLOSE_CODES.replaced, 'replaced by a newer connection');
     incoming.cancelExpiry?.();
     if (!incoming.isFinishing) await incoming.work;
-    // Of one that failed or finished meanwhile, the end has been said on the new link already.
+    // If it failed or finished meanwhile, the end frame already went out on the new link.
     if (incoming.isOver) return;
     if (!this.#acknowledge(incoming)) this.onClose(link);
   }
@@ -215,7 +215,7 @@ export class SnapshotInbox {
     });
   }
 
-  /** Gives the sink its next job; a failure of the sink ends the snapshot, nothing else. */
+  /** Queues a job for the sink. A failure aborts only this snapshot. */
   #work(incoming: Incoming, job: () => Promise<void>): void {
     this.#signLater(incoming);
     incoming.work = incoming.work.then(async () => {
@@ -232,8 +232,8 @@ export class SnapshotInbox {
   }
 
   /**
-   * While the sink works, or a part of a chunk comes in on a slow line, the source hears of it: it
-   * would take silence for a dead link.
+   * Sends keepalives while the sink is busy or a chunk trickles in over a slow link, since the
+   * source would treat silence as a dead link.
    */
   #signLater(incoming: Incoming): void {
     if (incoming.cancelSign !== undefined) return;
@@ -273,7 +273,7 @@ export class SnapshotInbox {
     if (this.#current === incoming) this.#current = undefined;
   }
 
-  /** Deletes what came of it. A sink that cannot even do that leaves it to the next start (R46). */
+  /** Deletes the partial snapshot. If that fails, the next start cleans it up (R46). */
   async #abandon(incoming: Incoming): Promise<void> {
     this.#forget(incoming);
     await incoming.sink.abort().catch(() => undefined);

@@ -4,8 +4,8 @@
  *   dial -> hello -> hello -> header -> ack (where to begin) -> chunks, acks -> trailer -> end
  *      ^________________________ the link broke: after a pause ______________________|
  *
- * At most `chunksInFlight` chunks are not acknowledged; they are kept here, so that a new link goes
- * on where the receiver stands. The view they come from is read once and never goes back.
+ * At most `chunksInFlight` chunks are unacknowledged. They are kept here so that a new link can
+ * resume at the receiver's position, since the snapshot is read only once, front to back.
  */
 import { assert } from '../../base/assert';
 import type { Cancel, Clock } from '../../base/ports/clock';
@@ -20,11 +20,11 @@ import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotEnd } from './sn
 import type { SnapshotSendResult, SnapshotStreamSettings, StateSnapshot } from './snapshot-types';
 import type { TokenBucket } from './token-bucket';
 
-/** What a stream is made of. */
+/** The snapshot, recipient and dependencies of a {@link SnapshotSource}. */
 export interface SnapshotSourceOptions {
   readonly snapshot: StateSnapshot;
   readonly term: Term;
-  /** The member it goes to, as known now; undefined once it is gone. */
+  /** The recipient's current identity and address; undefined once it is no longer a peer. */
   readonly peer: () => { readonly known: KnownPeer; readonly address: string } | undefined;
   readonly own: OwnSide;
   readonly settings: SnapshotStreamSettings;
@@ -42,16 +42,16 @@ interface KeptChunk {
 
 const RECONNECT_MIN_MS = 50;
 
-/** One snapshot on its way to one member. */
+/** Streams one snapshot to one member. */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #resolve: (result: SnapshotSendResult) => void;
-  /** Ends with the stream. */
+  /** Resolves when the stream ends. */
   readonly result: Promise<SnapshotSendResult>;
   #isOver = false;
   #link: Link | undefined;
   #phase: 'down' | 'greeting' | 'asking' | 'streaming' = 'down';
-  /** Not acknowledged, from `#acknowledged` on. */
+  /** Unacknowledged chunks, starting at sequence `#acknowledged`. */
   readonly #kept: KeptChunk[] = [];
   #acknowledged = 0;
   /** The next chunk to be sent on this link. */
@@ -80,7 +80,7 @@ export class SnapshotSource {
     this.#watch();
   }
 
-  /** Gives up. */
+  /** Ends the stream as failed. */
   abort(reason: string): void {
     this.#end({ kind: 'failed', reason });
   }
@@ -163,14 +163,14 @@ export class SnapshotSource {
     else {
       if (next > this.#unsent)
         throw new RangeError('Acknowledgement of a snapshot chunk that was not sent');
-      // An ack also says that the receiver is alive and works on what it has.
+      // Any ack counts as progress: the receiver is alive and working.
       this.#progressMs = this.#options.clock.monotonicMs();
     }
     this.#release(next);
     this.#pump();
   }
 
-  /** The receiver says where it stands: at 0, or where an earlier link broke. */
+  /** Starts from the receiver's position: 0, or where an earlier link broke. */
   #begin(next: number): void {
     if (next > this.#read)
       throw new RangeError('Acknowledgement of a snapshot chunk that was not sent');
@@ -205,7 +205,7 @@ export class SnapshotSource {
     for (;;) {
       const chunk = this.#kept[this.#unsent - this.#acknowledged];
       if (chunk === undefined) break;
-      // What the link has not given to the system yet goes first: `onDrain` comes back here.
+      // Wait until the link has flushed its buffer; `onDrain` calls this again.
       if (link.bufferedBytes >= settings.chunkBytesMax) return;
       const waitMs = bucket.waitMs();
       if (waitMs > 0) {
@@ -215,7 +215,7 @@ export class SnapshotSource {
       }
       bucket.spend(chunk.payload.length);
       const sequence = this.#unsent;
-      // Nobody owed an answer before: the silence is counted from here.
+      // No response was outstanding until now, so the stall timer starts here.
       if (sequence === this.#acknowledged) this.#heard();
       this.#unsent += 1;
       if (!link.send(encodeSnapshotFrame({ kind: 'chunk', sequence, ...chunk }))) return;
@@ -271,7 +271,7 @@ export class SnapshotSource {
     this.#cancelRedial = clock.after(random.unit() * limit, () => this.#dial());
   }
 
-  /** Looks now and then whether anything moves. */
+  /** Periodically checks for a stalled link or a transfer that has timed out. */
   #watch(): void {
     const { clock, settings } = this.#options;
     const { resumeMs, stallMs } = settings;

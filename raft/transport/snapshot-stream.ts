@@ -1,6 +1,6 @@
 /**
- * Snapshots on links of their own (T7): heartbeats never wait behind them. The source dials, both
- * ends say hello as on any other link between members, and the stream of T11 follows.
+ * Snapshots use dedicated links (T7), so heartbeats never queue behind them. The source dials, both
+ * ends exchange hellos as on any peer link, and the snapshot stream follows (T11).
  */
 import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
@@ -20,17 +20,17 @@ import type {
 } from './snapshot-types';
 import { TokenBucket } from './token-bucket';
 
-/** A member that snapshots go to and come from. */
+/** A member that snapshots are sent to or received from. */
 export interface SnapshotPeer {
   readonly known: KnownPeer;
   readonly address: string;
 }
 
-/** What the streams of one member are made of. */
+/** The settings and dependencies of {@link SnapshotStreams}. */
 export interface SnapshotStreamOptions {
   readonly own: OwnSide;
   readonly peerOf: (id: MemberId) => SnapshotPeer | undefined;
-  /** Undefined for a member that takes none. */
+  /** Undefined if this member accepts no snapshots. */
   readonly receiver: SnapshotReceiver | undefined;
   readonly settings: SnapshotStreamSettings;
   readonly network: Network;
@@ -40,7 +40,7 @@ export interface SnapshotStreamOptions {
   readonly random: Random;
 }
 
-/** Links without an accepted hello, at most. */
+/** Limit on links without an accepted hello. */
 const STRANGERS_MAX = 16;
 
 /** All streams of one member. */
@@ -87,7 +87,7 @@ export class SnapshotStreams {
     return result;
   }
 
-  /** Takes a link of protocol `snapshot` that arrived. */
+  /** Accepts an incoming link of protocol `snapshot`. */
   accept(link: Link): LinkHandler | undefined {
     const isFull = this.#strangers.size >= STRANGERS_MAX;
     if (this.#isClosed || this.#inbox === undefined || isFull) return undefined;
@@ -109,7 +109,7 @@ export class SnapshotStreams {
           if (!(error instanceof RangeError)) throw error;
           mark('snapshot frame invalid');
           link.close(CLOSE_CODES.frameInvalid, error.message);
-          // What still arrives over it is not looked at.
+          // Frames that still arrive on it are ignored.
           this.#forget(link);
         }
       },
@@ -120,7 +120,7 @@ export class SnapshotStreams {
     };
   }
 
-  /** Members that are gone neither give nor take snapshots. */
+  /** Aborts the transfers to and from members that are no longer peers. */
   dropMembers(isGone: (id: MemberId) => boolean): void {
     for (const [source, id] of this.#sources)
       if (isGone(id)) source.abort('the member is no longer a peer');
@@ -131,7 +131,7 @@ export class SnapshotStreams {
     }
   }
 
-  /** Ends all streams and deletes what is half received. */
+  /** Ends all streams and deletes any partial snapshot. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const source of this.#sources.keys()) source.abort('member is shutting down');
@@ -148,7 +148,7 @@ export class SnapshotStreams {
   }
 
   #onHello(link: Link, bytes: Uint8Array): void {
-    // A second frame after a refused hello.
+    // A second frame after a rejected hello.
     if (!this.#strangers.has(link)) return;
     const { own, peerOf } = this.#options;
     const hello = decodeHello(bytes);

@@ -1,14 +1,14 @@
 /**
- * A snapshot as the transport carries it (Raft §5; T11): what the source reads from, and what the
- * receiver writes into. The state machine makes both; nobody between them looks into the bytes.
+ * The transport's view of a snapshot (Raft §5; T11): a source to read from and a sink to write to.
+ * The state machine provides both; the bytes are opaque in between.
  */
 import type { MemberId, SnapshotMeta, Term } from '../core';
 
-/** A frozen view of a state machine, read from begin to end once. */
+/** A frozen view of a state machine, read once from start to end. */
 export interface StateSnapshot {
   /** 16 hex digits, new with each snapshot: a stream is resumed by it (T11). */
   readonly id: string;
-  /** What it stands for. */
+  /** The log position and configuration that it covers. */
   readonly meta: SnapshotMeta;
   /** What the receiving state machine must know before the first piece; its own format. */
   readonly header: Uint8Array;
@@ -17,36 +17,36 @@ export interface StateSnapshot {
    * has settled; the bytes belong to the caller.
    */
   next(bytesMax: number): Promise<Uint8Array | undefined>;
-  /** Releases what the view holds. May be called twice, and while `next` is under way. */
+  /** Releases the view. Idempotent, and safe while `next` is pending. */
   close(): void;
 }
 
 /**
- * Where a received snapshot goes: beside the state in use, invisible (R46). Calls come one at a
- * time, except `abort`.
+ * Stages a received snapshot beside the current state, without affecting it (R46). Calls come one
+ * at a time, except `abort`.
  */
 export interface SnapshotSink {
   /** Takes the next piece; resolves when more may come. The bytes belong to the sink. */
   write(chunk: Uint8Array): Promise<void>;
   /**
-   * All is there: checks it and syncs it, still beside the state in use. Rejects if it is not what
-   * it should be; it is then deleted as by `abort`.
+   * Verifies and syncs the complete snapshot, still without switching to it. Rejects if it is
+   * invalid, and then deletes it as `abort` does.
    */
   finish(): Promise<void>;
-  /** It is not wanted: deletes it. May be called at any time, also after `finish`, also twice. */
+  /** Deletes the snapshot. Idempotent, and allowed at any time, even after `finish`. */
   abort(): Promise<void>;
 }
 
-/** How snapshots are streamed (spec: raft 6). */
+/** Chunk size, flow control and timeouts of snapshot streams. */
 export interface SnapshotStreamSettings {
-  /** One chunk; what the source keeps for a resume is `chunksInFlight` of them. */
+  /** The size of one chunk. The source keeps `chunksInFlight` of them for a resume. */
   readonly chunkBytesMax: number;
   readonly chunksInFlight: number;
-  /** Of all streams of this member together; undefined for as fast as it goes. */
+  /** Rate limit across all of this member's streams; undefined for none. */
   readonly bytesPerSecond: number | undefined;
-  /** Without progress for so long a stream has failed; so long a half-received one is kept. */
+  /** A stream fails after this long without progress; a partial snapshot is kept as long. */
   readonly resumeMs: number;
-  /** A link that is silent for so long is dialled anew. */
+  /** A link that is silent for this long is reconnected. */
   readonly stallMs: number;
 }
 
@@ -59,19 +59,19 @@ export const DEFAULT_SNAPSHOT_STREAM: SnapshotStreamSettings = {
   stallMs: 10_000,
 };
 
-/** How the streaming of a snapshot ended: a value, since all of it is expected. */
+/** How a snapshot transfer ended. Returned rather than thrown, since failure is expected. */
 export type SnapshotSendResult =
-  /** The member has it, or needs none: its answer to Raft comes as a message of its own. */
+  /** The member has it or does not need it. Its Raft response arrives as a separate message. */
   { readonly kind: 'delivered' } | { readonly kind: 'failed'; readonly reason: string };
 
 /** A snapshot that a member would like to send to this one. */
 export interface SnapshotOffer {
   readonly from: MemberId;
-  /** The sender's, which was leader of it when it began. */
+  /** The term in which the sender was leader when it began. */
   readonly term: Term;
   readonly id: string;
   readonly meta: SnapshotMeta;
-  /** The state machine's own. */
+  /** The state machine's own header. */
   readonly header: Uint8Array;
 }
 
@@ -79,11 +79,11 @@ export interface SnapshotOffer {
 export type SnapshotVerdict =
   { readonly kind: 'wanted' | 'unneeded' } | { readonly kind: 'refused'; readonly reason: string };
 
-/** Who takes snapshots: the driver. Calls come one at a time. */
+/** The driver's handler for incoming snapshots. Calls come one at a time. */
 export interface SnapshotReceiver {
   judge(offer: SnapshotOffer): Promise<SnapshotVerdict>;
-  /** A wanted one begins; no sink of an earlier one is open. */
+  /** Opens a sink for a wanted snapshot; no earlier sink is still open. */
   open(offer: SnapshotOffer): Promise<SnapshotSink>;
-  /** All of it is there and its sink has finished. */
+  /** Called when the snapshot is fully received and its sink has finished. */
   complete(offer: SnapshotOffer, sink: SnapshotSink): void;
 }

@@ -1,14 +1,14 @@
-/** A rate that is kept on average (T7): what is sent beyond it is paid back by waiting. */
+/** Limits the average rate of snapshot streams (T7). Sending too much is paid back by waiting. */
 import type { Clock } from '../../base/ports/clock';
 
-/** Allows so many bytes a second, and a burst of what a tenth of a second allows. */
+/** Allows a number of bytes per second, with bursts of a tenth of a second's worth. */
 export class TokenBucket {
   readonly #clock: Clock;
   readonly #bytesPerMs: number | undefined;
   #tokens = 0;
   #atMs: number;
 
-  /** Undefined for no bound. */
+  /** An undefined rate means no limit. */
   constructor(clock: Clock, bytesPerSecond: number | undefined) {
     this.#clock = clock;
     this.#bytesPerMs = bytesPerSecond === undefined ? undefined : bytesPerSecond / 1_000;
@@ -25,7 +25,7 @@ export class TokenBucket {
     return this.#tokens >= 0 ? 0 : -this.#tokens / this.#bytesPerMs;
   }
 
-  /** So many bytes leave. */
+  /** Charges the bucket for bytes that are sent. */
   spend(bytes: number): void {
     if (this.#bytesPerMs !== undefined) this.#tokens -= bytes;
   }

@@ -23,7 +23,7 @@ export const SEAL_BYTES = 64;
 export interface Seal {
   readonly batch: number;
   readonly recordCount: number;
-  /** The log's bounds after the batch; lastIndex = firstIndex - 1 for an empty log. */
+  /** The batch's lowest entry index; lastIndex + 1 if it has no entries. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
