@@ -1,29 +1,29 @@
 /**
- * Alarms: states of the whole cluster that refuse requests until they are over (S27, S52). They are
- * replicated, so every member refuses the same commands; whoever raised one clears it again.
+ * Alarms are cluster-wide conditions that reject requests until they are cleared (S27, S52). They
+ * are replicated, so all members reject the same commands. The member that raised one clears it.
  */
 
 /** `noSpace`: a member is over its quota. `corrupt`: no majority has a verified state. */
 export type AlarmKind = 'noSpace' | 'corrupt';
 
-/** One alarm. */
+/** An alarm, identified by its kind and member. */
 export interface Alarm {
   readonly kind: AlarmKind;
-  /** Whom it is about, or who raised it. */
+  /** The member that the alarm concerns, or that raised it. */
   readonly memberId: string;
 }
 
-/** All alarms that are up, each once. */
+/** The active alarms, without duplicates. */
 export type Alarms = readonly Alarm[];
 
-/** Whether one of this kind is up, of `memberId` or, without it, of anybody. */
+/** Whether an alarm of this kind is active for `memberId`, or for any member if that is omitted. */
 export function hasAlarm(alarms: Alarms, kind: AlarmKind, memberId?: string): boolean {
   return alarms.some(
     (each) => each.kind === kind && (memberId === undefined || each.memberId === memberId),
   );
 }
 
-/** `alarms` with `alarm` up or cleared; the same table if it was so already. */
+/** Returns `alarms` with `alarm` raised or cleared, or the same array if nothing changes. */
 export function withAlarm(alarms: Alarms, alarm: Alarm, isRaised: boolean): Alarms {
   const { kind, memberId } = alarm;
   if (hasAlarm(alarms, kind, memberId) === isRaised) return alarms;

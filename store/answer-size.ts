@@ -1,17 +1,17 @@
-/** About what pairs take in an answer: known before it is encoded, and the same for every face. */
+/** Estimates the size of a response before it is encoded, the same way for every protocol. */
 import type { KeyValue, TxnResult } from './kv';
 
-/** Numbers, lengths and the rest of a pair. */
+/** Allowance for a pair's revisions, lengths and framing. */
 const PAIR_OVERHEAD_BYTES = 64;
 
-/** Of one pair; 0 for none. */
+/** The estimated encoded size of a pair; 0 for undefined. */
 export function pairBytes(pair: KeyValue | undefined): number {
   return pair === undefined ? 0 : pair.key.length + pair.value.length + PAIR_OVERHEAD_BYTES;
 }
 
 /**
- * Of the answer to a transaction. A pair that several operations give is in memory once, and in the
- * answer as often as they give it. Counting ends with the operation that comes above `bytesMax`.
+ * The estimated size of a transaction's response. A pair that several operations return is in
+ * memory once, but counts each time. Counting stops after the operation that exceeds `bytesMax`.
  */
 export function txnAnswerBytes({ results }: Pick<TxnResult, 'results'>, bytesMax: number): number {
   let bytes = 0;

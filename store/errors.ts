@@ -1,4 +1,4 @@
-/** The closed table of the store's failures (spec: store 9.2), shared by all that are a `Kv`. */
+/** The closed table of error codes that all `Kv` implementations share. */
 import { KeelsonError, type KeelsonErrorOptions, type Outcome } from '../base/error';
 
 /** What each code means: whether a retry may help, and what is then known about a write. */
@@ -6,7 +6,7 @@ export const STORE_ERRORS = {
   STORE_COMPACTED: { retriable: false, outcome: 'none' },
   STORE_FUTURE_REVISION: { retriable: true, outcome: 'none' },
   STORE_TOO_LARGE: { retriable: false, outcome: 'none' },
-  /** The request was worked on as any other; only what it gave cannot be told. */
+  /** The request was executed as usual, but its response cannot be sent. */
   STORE_ANSWER_TOO_LARGE: { retriable: false, outcome: 'unknown' },
   STORE_TOO_MANY_OPERATIONS: { retriable: false, outcome: 'none' },
   STORE_INVALID: { retriable: false, outcome: 'none' },
@@ -33,19 +33,19 @@ export const STORE_ERRORS = {
   RAFT_LEADER_CHANGED: { retriable: true, outcome: 'unknown' },
 } as const satisfies Record<string, { readonly retriable: boolean; readonly outcome: Outcome }>;
 
-/** A code of the table. */
+/** A key of {@link STORE_ERRORS}. */
 export type StoreErrorCode = keyof typeof STORE_ERRORS;
 
-/** A failure of the store. */
+/** An error with one of the store's codes. */
 export type StoreError = KeelsonError<StoreErrorCode>;
 
-/** What to do about a state that is damaged (S7): one text for all such messages. */
+/** The advice appended to every message about a corrupt state (S7). */
 export const DAMAGED_STATE_REMEDY =
   'Nothing was changed. Restart the member to rebuild its state from a peer. In a ' +
   'single-member cluster, restore the latest backup (keelson snapshot restore). Run keelson ' +
   'verify for details';
 
-/** Makes a failure; retriable and outcome come from the table. */
+/** Creates a store error, taking `retriable` and `outcome` from {@link STORE_ERRORS}. */
 export function storeError(
   code: StoreErrorCode,
   message: string,
@@ -54,7 +54,7 @@ export function storeError(
   return new KeelsonError(code, message, { ...STORE_ERRORS[code], ...options });
 }
 
-/** The failure of a state whose files cannot be trusted: `what` says which, and what is wrong. */
+/** The error for corrupt state files. `what` names the file or record and the defect. */
 export function damagedState(location: string, what: string, cause?: unknown): StoreError {
   return storeError(
     'STORE_CORRUPT',
@@ -63,7 +63,7 @@ export function damagedState(location: string, what: string, cause?: unknown): S
   );
 }
 
-/** Whether `error` is one of the store's, with any code of the table. */
+/** Whether `error` has one of the codes in {@link STORE_ERRORS}. */
 export function isStoreError(error: unknown): error is StoreError {
   return error instanceof KeelsonError && Object.hasOwn(STORE_ERRORS, String(error.code));
 }

@@ -1,4 +1,4 @@
-/** The store's contract: `Kv` and its types, error codes, limits. Nothing here does work. */
+/** The store's contract: `Kv` and its types, error codes and limits. No implementation. */
 export type { Alarm, AlarmKind, Alarms } from './alarm';
 export type * from './kv';
 export type * from './membership';

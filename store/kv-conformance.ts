@@ -1,7 +1,7 @@
 /**
- * What every `TxnKv` must pass: the store called directly, over the wire, without a log, and later
- * others. Run on a factory of fresh, empty stores; an implementation adds only what is special to
- * it. Rules shown: S20 to S25, S31, S32, S34 to S37, S44, S45, S50.
+ * The conformance suite for every `TxnKv`: called directly, over the wire, or without a log. It
+ * runs on a factory of empty stores, so an implementation tests only what is specific to it. Covers
+ * S20 to S25, S31, S32, S34 to S37, S44, S45 and S50.
  */
 import type { Test } from 'tap';
 import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../base/encoding/bytes';
@@ -15,7 +15,7 @@ import { readWatch as reader } from './testing/watch-reader';
 import type { Ability, WithKv } from './testing/with-kv';
 import { watchFilterConformance } from './watch-filter-conformance';
 
-/** A store for one subtest; its time must pass by itself. */
+/** A store for one subtest. Its clock must advance on its own. */
 export interface KvUnderTest {
   readonly kv: TxnKv;
   readonly close: () => Promise<void>;
@@ -24,7 +24,7 @@ export interface KvUnderTest {
 const ALL = { start: new Uint8Array(0), end: undefined };
 const LATEST = 0 as Revision;
 
-/** Runs the suite as subtests of `t`, but for those about what the store `lacks`. */
+/** Runs the suite as subtests of `t`, skipping those for abilities that the store `lacks`. */
 export async function kvConformance(
   t: Test,
   open: () => Promise<KvUnderTest>,
@@ -336,7 +336,7 @@ async function leases(withKv: WithKv): Promise<void> {
   });
 }
 
-/** Makes a first event, so that a watch has something to break its loop with. */
+/** Writes a key, so that a watch loop receives an event and can exit. */
 async function first(kv: TxnKv): Promise<object> {
   await put(kv, 'first', '');
   return {};

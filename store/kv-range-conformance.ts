@@ -1,7 +1,7 @@
 /**
- * The part of `kv-conformance.ts` about ranges and puts as etcd means them: order, bounds, limit
- * and count; what failures say of revisions; puts that keep something. Each list is also asked for
- * as an operation of a transaction, which must give the same.
+ * The part of `kv-conformance.ts` for etcd's range and put semantics: sorting, revision bounds,
+ * limit and count, revisions in errors, `ignoreValue` and `ignoreLease`. Each list is repeated as a
+ * transaction operation, which must return the same result.
  */
 import type { Test } from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
@@ -15,7 +15,7 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 const LATEST = 0 as Revision;
 type Put = Extract<Operation, { kind: 'put' }>;
 
-/** Runs the subtests. */
+/** Runs the range and put subtests, each on a fresh store. */
 export async function rangeConformance(withKv: WithKv): Promise<void> {
   await withKv('a list is sorted and bounded as in etcd, the count is whole', sortedLists);
   const isCut = 'cuts answers by their size';
@@ -55,7 +55,7 @@ const ROWS: readonly Row[] = [
   { selection: { minCreateRevision: at(3), maxModRevision: at(3) }, keys: 'b' },
   { selection: { minCreateRevision: at(9) }, limit: 1, keys: '' },
   { selection: { sortBy: 'value', minModRevision: at(1) }, limit: 2, keys: 'cb', more: true },
-  // With neither order nor bounds: of the first keys alone, one more than the limit.
+  // Without order or bounds, only the first limit + 1 keys are sorted.
   { selection: { sortBy: 'value' }, keys: 'cbda' },
   { selection: { sortBy: 'value' }, limit: 1, keys: 'b', more: true },
   { selection: { sortBy: 'value' }, limit: 2, keys: 'cb', more: true },
@@ -150,7 +150,7 @@ async function deepTransactions(t: Test, kv: TxnKv): Promise<void> {
   await t.rejects(tooDeep, { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 129/ });
 }
 
-/** Puts, whatever is there; the answer shows what was. */
+/** Puts unconditionally, and returns the previous state. */
 async function put(kv: TxnKv, given: Pick<Put, 'key' | 'value'> & Partial<Put>): Promise<unknown> {
   const operation = { kind: 'put', leaseId: NO_ID, withPrevious: true, ...given } as const;
   const { results } = await kv.txn({ compare: [], success: [operation], failure: [] });

@@ -1,16 +1,17 @@
 /**
- * The one seam between the API server and the store (etcd's data model: a flat ordered map from
+ * The interface between the API server and the store (etcd's data model: a flat ordered map from
  * byte keys to values, with history). Implemented by `replica/replicated-store.ts`, and over the
- * network by `wire/kv-client.ts`; `kv-conformance.ts` is what every implementation must pass.
+ * network by `wire/client/kv-client.ts`; `kv-conformance.ts` is what every implementation must
+ * pass.
  *
  * Expected outcomes are values (`succeeded: false`); failures are `KeelsonError`s of `errors.ts`.
- * Byte strings given to a call must not be changed until it ends; those in answers are the
- * receiver's. Every answer carries the store's revision at which it is true.
+ * The caller must not modify byte arguments until the call settles, and owns the bytes in
+ * responses. Every response carries the store revision at which it is valid.
  */
 import type { Brand } from '../base/brand';
 import type { Alarms } from './alarm';
 
-/** Rises by one per mutating transaction. An empty store has 1, the first write makes 2. */
+/** Increases by one per mutating transaction. An empty store has 1; the first write makes 2. */
 export type Revision = Brand<number, 'Revision'>;
 
 /** A key's current or past state. For the client of `connectStore`, `Bytes` is `Buffer`. */
@@ -25,7 +26,7 @@ export interface KeyValue<Bytes extends Uint8Array = Uint8Array> {
   readonly leaseId: string;
 }
 
-/** Keys from `start` up to but without `end`; without `end`, up to the end of the key space. */
+/** Keys from `start` (inclusive) to `end` (exclusive), or to the end of the keyspace. */
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
@@ -35,7 +36,7 @@ export interface KeyRange {
 export interface ReadOptions {
   /** Read the state as of this revision; 0 or absent means the latest. */
   readonly revision?: Revision;
-  /** Read what this replica has, a real past state, instead of asking the leader. */
+  /** Read this replica's local state, which may be stale, without contacting the leader. */
   readonly serializable?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -44,15 +45,14 @@ export interface ReadOptions {
 export type SortTarget = 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
 
 /**
- * Which pairs of a range a read gives, and in which order: by key unless something else is asked
- * for; what is equal comes in key order. The limit takes the first pairs of that order, and the
- * count is of the whole range all the same. As in etcd, a `sortBy` with neither `order` nor bounds
- * is ascending, and sorts only the first keys of the range: one more than the limit.
+ * Filters and sorts the pairs of a range. The default order is by key, which also breaks ties. The
+ * limit applies after sorting, and the count always covers the whole range. As in etcd, `sortBy`
+ * without `order` or bounds is ascending and sorts only the first limit + 1 keys of the range.
  */
 export interface Selection {
   readonly sortBy?: SortTarget;
   readonly order?: 'ascending' | 'descending';
-  /** Bounds are themselves included; 0 or absent means none. */
+  /** Bounds are inclusive; 0 or absent means unbounded. */
   readonly minModRevision?: Revision;
   readonly maxModRevision?: Revision;
   readonly minCreateRevision?: Revision;
@@ -61,7 +61,7 @@ export interface Selection {
 
 /** Options of a list. */
 export interface ListOptions extends ReadOptions {
-  /** The most pairs wanted; 0 or absent means all. An answer may hold fewer and say `more`. */
+  /** The maximum number of pairs; 0 or absent means all. A page may have fewer and set `more`. */
   readonly limit?: number;
   /** Leave the values out. */
   readonly keysOnly?: boolean;
@@ -70,51 +70,51 @@ export interface ListOptions extends ReadOptions {
   readonly selection?: Selection;
 }
 
-/** An answer about one key. */
+/** The result of a get. `keyValue` is undefined if the key does not exist. */
 export interface GetResult<Bytes extends Uint8Array = Uint8Array> {
   readonly revision: Revision;
   readonly keyValue: KeyValue<Bytes> | undefined;
 }
 
-/** An answer about a range: pairs in the order asked for, all of one revision. */
+/** The result of a list: pairs in the requested order, all read at one revision. */
 export interface ListResult<Bytes extends Uint8Array = Uint8Array> {
   /** The store's current revision, not the one read at. */
   readonly revision: Revision;
   readonly keyValues: readonly KeyValue<Bytes>[];
   /**
-   * More pairs follow the last one. In key order go on at `keyAfter` of it, at the same revision;
-   * in another order only a larger limit or a narrower selection shows them.
+   * More pairs follow. In key order, continue at `keyAfter` of the last key, at the same revision.
+   * In any other order, only a larger limit or a narrower selection returns them.
    */
   readonly more: boolean;
-  /** All keys of the range, if asked for. */
+  /** The number of keys in the whole range, with `withCount`. */
   readonly count: number | undefined;
 }
 
-/** A number of keys. */
+/** The number of keys in a range. */
 export interface CountResult {
   readonly revision: Revision;
   readonly count: number;
 }
 
-/** The outcome of a compare-and-set: done, or the state that was found instead. */
+/** The result of a compare-and-set: success, or the key's actual state. */
 export type OptimisticResult<Bytes extends Uint8Array = Uint8Array> =
   | {
       readonly succeeded: true;
       readonly revision: Revision;
-      /** What was there before; undefined if nothing was. */
+      /** The state before the write; undefined if the key did not exist. */
       readonly previous: KeyValue<Bytes> | undefined;
     }
   | {
       readonly succeeded: false;
       readonly revision: Revision;
-      /** What is there instead; undefined if the key does not exist. */
+      /** The current state; undefined if the key does not exist. */
       readonly keyValue: KeyValue<Bytes> | undefined;
     };
 
 /** A change of a key. */
 export interface WatchEvent<Bytes extends Uint8Array = Uint8Array> {
   readonly kind: 'put' | 'delete';
-  /** After a put the new state; after a delete key and modRevision of the deletion, no value. */
+  /** For a put, the new state. For a delete, only the key and the deletion's modRevision. */
   readonly keyValue: KeyValue<Bytes>;
   /** The state before: present for every event but a creation (S31), unless filtered out. */
   readonly previous: KeyValue<Bytes> | undefined;
@@ -126,7 +126,7 @@ export type WatchBatch<Bytes extends Uint8Array = Uint8Array> =
       readonly kind: 'events';
       readonly revision: Revision;
       readonly events: readonly WatchEvent<Bytes>[];
-      /** The rest of the same batch follows: only where {@link WatchOptions.fragments} allow it. */
+      /** The batch continues in the next one. Only with {@link WatchOptions.fragments}. */
       readonly more?: boolean;
     }
   /** Every event up to `revision` was delivered before this. */
@@ -134,20 +134,20 @@ export type WatchBatch<Bytes extends Uint8Array = Uint8Array> =
 
 /** What a watch leaves out; nothing by default. */
 export interface WatchFilter {
-  /** No puts: deletions alone. */
+  /** Deliver only deletes. */
   readonly noPuts?: boolean;
   readonly noDeletes?: boolean;
-  /** No state of before: for whom the change alone is enough, it can halve what travels. */
+  /** Omit the previous state, which can halve the traffic. */
   readonly noPrevious?: boolean;
 }
 
 /** Options of a watch. */
 export interface WatchOptions extends WatchFilter {
-  /** The first revision wanted, itself included; 0 or absent: what follows the present. */
+  /** The first revision to deliver, inclusive; 0 or absent means the next one. */
   readonly startRevision?: Revision;
   /**
-   * A large revision may come in parts, each as it arrives: for consumers that take event by event,
-   * and need not hold all that one transaction has changed.
+   * Allows a large revision to be delivered in parts as they arrive. For consumers that process one
+   * event at a time and need not hold a whole transaction's changes.
    */
   readonly fragments?: boolean;
   readonly signal?: AbortSignal;
@@ -172,7 +172,7 @@ export interface KvWatch extends AsyncIterable<WatchBatch> {
 export interface LeaseGrant {
   readonly revision: Revision;
   readonly leaseId: string;
-  /** May be more than was asked for: the minimum covers an election. */
+  /** May exceed the requested TTL, because the minimum covers an election. */
   readonly ttlSeconds: number;
 }
 
@@ -192,7 +192,7 @@ export interface Kv {
   optimisticDelete(key: Uint8Array, expectedModRevision: Revision): Promise<OptimisticResult>;
   watch(range: KeyRange, options?: WatchOptions): KvWatch;
   grantLease(ttlSeconds: number): Promise<LeaseGrant>;
-  /** Forgets history below `revision`: reads and watches below it then fail, at it they work. */
+  /** Discards history below `revision`. Reads and watches then fail below it, but work at it. */
   compact(revision: Revision): Promise<{ readonly revision: Revision }>;
   /** The revision that a linearizable read would see. */
   currentRevision(): Promise<Revision>;
@@ -216,9 +216,9 @@ export type Operation =
       readonly value: Uint8Array;
       readonly leaseId: string;
       readonly withPrevious: boolean;
-      /** Keep the key's value, and give none; the key must exist. */
+      /** Keep the key's value. `value` must be empty, and the key must exist. */
       readonly ignoreValue?: boolean;
-      /** Keep the key's lease, and name none; the key must exist. */
+      /** Keep the key's lease. `leaseId` must be `NO_ID`, and the key must exist. */
       readonly ignoreLease?: boolean;
     }
   | {
@@ -238,14 +238,14 @@ export type Operation =
     }
   | { readonly kind: 'txn'; readonly txn: Txn };
 
-/** If all of `compare` hold, then `success`, else `failure` (§ S20 to S25). */
+/** Runs `success` if all of `compare` hold, else `failure` (S20 to S25). */
 export interface Txn {
   readonly compare: readonly Compare[];
   readonly success: readonly Operation[];
   readonly failure: readonly Operation[];
 }
 
-/** The answer to one operation, in the order of the operations. */
+/** The result of one operation of a transaction. */
 export type OperationResult<Bytes extends Uint8Array = Uint8Array> =
   | { readonly kind: 'put'; readonly previous: KeyValue<Bytes> | undefined }
   | {
@@ -261,37 +261,37 @@ export type OperationResult<Bytes extends Uint8Array = Uint8Array> =
     }
   | { readonly kind: 'txn'; readonly result: TxnResult<Bytes> };
 
-/** The answer to a transaction. */
+/** The result of a transaction: the branch taken, and its operations' results in order. */
 export interface TxnResult<Bytes extends Uint8Array = Uint8Array> {
   readonly revision: Revision;
   readonly succeeded: boolean;
   readonly results: readonly OperationResult<Bytes>[];
 }
 
-/** Why leadership did not move (Raft §3.10). */
+/** Why a leadership transfer failed (Raft §3.10). */
 export type TransferReason =
-  /** The member asked does not lead. */
+  /** The contacted member is not the leader. */
   | 'notLeader'
-  /** The member wanted leads already. */
+  /** The target is already the leader. */
   | 'alreadyLeader'
-  /** The member wanted is no voter. */
+  /** The target is not a voter. */
   | 'notVoter'
   /** There is no other voter. */
   | 'noTarget'
-  /** A transfer to another member is under way. */
+  /** A transfer to another member is in progress. */
   | 'busy'
-  /** The member wanted did not take over within an election timeout. */
+  /** The target did not take over within an election timeout. */
   | 'timeout'
   /** The old leader stepped down, and no new one is known yet. */
   | 'noLeader'
-  /** The member asked stops. */
+  /** The contacted member is shutting down. */
   | 'stopped';
 
-/** What became of a transfer of leadership. */
+/** The result of a leadership transfer. */
 export interface TransferResult {
-  /** Undefined: another member leads now. */
+  /** Undefined on success: another member is now the leader. */
   readonly reason: TransferReason | undefined;
-  /** Who leads, as far as the member asked knows. */
+  /** The leader, as far as the contacted member knows. */
   readonly leaderId: string | undefined;
   readonly term: number;
 }
@@ -301,7 +301,7 @@ export interface MemberStatus {
   readonly name: string;
   readonly memberId: string;
   readonly clusterId: string;
-  /** `rebuilding`: its state was damaged, and it takes a new one from another member (S7). */
+  /** `rebuilding`: its state was corrupt, and it is fetching a new one from a peer (S7). */
   readonly role: 'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner' | 'rebuilding';
   readonly leaderId: string | undefined;
   readonly term: number;
@@ -310,15 +310,15 @@ export interface MemberStatus {
   readonly revision: number;
   readonly databaseBytes: number;
   readonly address: string;
-  /** Of the whole cluster, as this member knows them. */
+  /** The cluster's alarms, as this member knows them. */
   readonly alarms: Alarms;
-  /** When its state was last built anew: milliseconds since 1970; 0 for never. */
+  /** When its state was last rebuilt, in milliseconds since 1970; 0 for never. */
   readonly rebuiltMs: number;
 }
 
 /**
- * 32 bits over all changes up to a revision: equal on all members that have the same ones behind
- * them. `compactRevision` says from where on the history is there.
+ * A 32-bit hash of all changes up to a revision, equal on members that applied the same changes.
+ * History is available from `compactRevision` on.
  */
 export interface HistoryHash {
   readonly revision: Revision;
@@ -327,10 +327,10 @@ export interface HistoryHash {
   readonly compactRevision: Revision;
 }
 
-/** What became of a renewal. */
+/** The result of a lease keep-alive. */
 export interface LeaseRenewal {
   readonly revision: Revision;
-  /** The full TTL again; 0 if there is no such lease (S44). */
+  /** The lease's full TTL; 0 if there is no such lease (S44). */
   readonly ttlSeconds: number;
 }
 
@@ -340,22 +340,22 @@ export interface LeaseTimeToLive<Bytes extends Uint8Array = Uint8Array> {
   readonly leaseId: string;
   /** As granted; 0 if there is no such lease. */
   readonly ttlSeconds: number;
-  /** Whole seconds until it ends, at least; -1 if there is no such lease (S44). */
+  /** Seconds until expiry, rounded down; -1 if there is no such lease (S44). */
   readonly remainingSeconds: number;
-  /** The keys attached to it, in their order; none if they were not asked for. */
+  /** The attached keys in key order. Empty without `withKeys`. */
   readonly keys: readonly Bytes[];
 }
 
-/** All leases. */
+/** The IDs of all leases. */
 export interface LeaseList {
   readonly revision: Revision;
-  /** The first to end first. */
+  /** Earliest expiry first. */
   readonly leaseIds: readonly string[];
 }
 
 /**
- * What only the leader can tell about leases, since it alone measures time (S46). Any member may be
- * asked: it asks the leader, which answers after it has confirmed that it still leads (S42).
+ * Lease operations that need the leader, because only it measures time (S46). Any member forwards
+ * them to the leader, which responds after confirming its leadership (S42).
  */
 export interface LeaseClocks {
   keepAliveLease(leaseId: string): Promise<LeaseRenewal>;
@@ -366,13 +366,13 @@ export interface LeaseClocks {
   leaseList(): Promise<LeaseList>;
 }
 
-/** `Kv` and the general operations under it, for other faces and for the command line. */
+/** `Kv` plus the general operations beneath it, for the etcd API and the command line. */
 export interface TxnKv extends Kv, LeaseClocks {
   txn(txn: Txn): Promise<TxnResult>;
-  /** Under an id of the caller's choice, if it names one: `STORE_LEASE_EXISTS` if that is taken. */
+  /** Uses `options.leaseId` if given, and fails with `STORE_LEASE_EXISTS` if that is taken. */
   grantLease(ttlSeconds: number, options?: { readonly leaseId?: string }): Promise<LeaseGrant>;
   /** Ends a lease and deletes its keys in one revision. */
   revokeLease(leaseId: string): Promise<{ readonly revision: Revision }>;
-  /** About the member that answers. */
+  /** The status of the member that serves the call. */
   status(): Promise<MemberStatus>;
 }

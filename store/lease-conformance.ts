@@ -1,4 +1,4 @@
-/** What every `TxnKv` does with leases beyond granting and ending them (S44, S46). */
+/** The conformance tests for leases beyond grant and revoke (S44, S46). */
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { NO_ID } from '../base/encoding/hex-id';
 import type { Revision, TxnKv } from './kv';
@@ -7,7 +7,7 @@ import type { WithKv } from './testing/with-kv';
 const MINE = '00000000000000aa';
 const NONE = 0 as Revision;
 
-/** Runs the suite. */
+/** Runs the lease subtests, each on a fresh store. */
 export async function leaseConformance(withKv: WithKv): Promise<void> {
   await withKv('a lease is granted under the id that the caller chose, once', async (t, kv) => {
     const granted = await kv.grantLease(60, { leaseId: MINE });
@@ -71,7 +71,7 @@ export async function leaseConformance(withKv: WithKv): Promise<void> {
       const first = await take();
       t.notOk((await kv.optimisticPut(lock, utf8(''), NONE)).succeeded, 'taken');
       t.ok(await write('of the first', first.fence));
-      // As its time ends while the holder sleeps.
+      // As if the lease expired while its holder was paused.
       await kv.revokeLease(first.leaseId);
       const second = await take();
       t.ok(await write('of the second', second.fence));

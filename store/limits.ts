@@ -1,20 +1,20 @@
-/** The store's limits (spec: store 5). Each is tested at the limit and one beyond. */
+/** The store's limits. Each is tested at the limit and one beyond. */
 export const STORE_LIMITS = {
-  /** Operations of a transaction, with those of the longest way into nested ones, as in etcd. */
+  /** Operations of a transaction plus those on its longest nested path, as etcd counts them. */
   operationsPerTxnMax: 128,
-  /** Operations of all its branches: etcd has no such limit, but each member does this work. */
+  /** Operations in all branches together. Bounds each member's work; etcd has no such limit. */
   operationsInAllMax: 1_024,
   /** Keys in the ranges of a transaction that writes, reads and deletions alike. */
   rangeKeysPerTxnMax: 500_000,
-  /** Key, value and all else of one request. */
+  /** The total size of one request, including keys and values. */
   requestBytesMax: 1_572_864,
   keyBytesMax: 64 * 1024,
-  /** One list answer is cut at this size and says `more`. */
+  /** A list response is truncated at this size, and sets `more`. */
   listBytesMax: 4 * 1024 * 1024,
   leaseTtlSecondsMax: 9_000_000_000,
-  /** What one slow watcher may hold in memory before it is fed from the engine again. */
+  /** Bytes queued for a slow watcher before it has to catch up from the engine. */
   watchQueueBytesMax: 8 * 1024 * 1024,
   watchQueueBatchesMax: 128,
-  /** New requests are refused while this many entries wait for apply. */
+  /** New requests are rejected while this many entries wait for apply. */
   commitApplyGapMax: 5_000,
 } as const;

@@ -1,6 +1,6 @@
 /**
- * Who belongs to the cluster, and the calls that change it (Raft §4). Answered by the leader alone
- * but for the list: any member has that, without what only a leader knows.
+ * The cluster's members, and the calls that change them (Raft §4). Only the leader serves changes.
+ * Any member serves the list, without the fields that only the leader knows.
  */
 
 /** What a member may do. `leaving`: it votes until the joint configuration is left (§4.3). */
@@ -13,29 +13,29 @@ export interface MemberInfo {
   /** `host:port`, for peers and clients alike. */
   readonly address: string;
   readonly role: MemberRole;
-  /** Of its log at first contact (R66); undefined before that. */
+  /** The ID of its log at first contact (R66); undefined before that. */
   readonly logId: string | undefined;
-  /** The last index that the leader knows it to hold; undefined if another member answers. */
+  /** The last index known to be replicated to it; undefined unless the leader responds. */
   readonly matchIndex: number | undefined;
   /** It needs a snapshot, or is receiving one. */
   readonly isSnapshotting: boolean;
-  /** Heard of within the last election timeout. */
+  /** The leader received a message from it within the last election timeout. */
   readonly isActive: boolean;
 }
 
 /** The cluster as one member knows it. */
 export interface MemberList {
-  /** Who answered. */
+  /** The responding member. */
   readonly memberId: string;
   readonly leaderId: string | undefined;
   readonly term: number;
-  /** The last index in the log of the member that answered. */
+  /** The last index in the responding member's log. */
   readonly lastIndex: number;
-  /** In the order of their ids. */
+  /** Sorted by ID. */
   readonly members: readonly MemberInfo[];
 }
 
-/** How a new member is found. */
+/** The identity and address of a member to add. */
 export interface MemberAddress {
   readonly memberId: string;
   readonly name: string;
@@ -43,17 +43,16 @@ export interface MemberAddress {
 }
 
 /**
- * Changes of the membership. Each resolves when the change is applied at the leader, with the list
- * after it, and may be repeated: what is already so succeeds. Refusals are `STORE_MEMBER_REFUSED`,
- * or `STORE_MEMBER_BUSY` for those that pass by themselves.
+ * Membership changes. Each resolves with the new member list once the leader has applied it, and is
+ * idempotent. A rejection is `STORE_MEMBER_REFUSED`, or `STORE_MEMBER_BUSY` if it is temporary.
  */
 export interface Membership {
   memberList(): Promise<MemberList>;
   /** Adds a learner (§4.2.1). */
   memberAdd(member: MemberAddress): Promise<MemberList>;
-  /** Gives a learner its vote, once it is caught up (R58). */
+  /** Promotes a learner to voter, provided that it has caught up (R58). */
   memberPromote(memberId: string): Promise<MemberList>;
   memberRemove(memberId: string): Promise<MemberList>;
-  /** Says where a member is found from now on; its role stays what it is (R58). */
+  /** Changes a member's address, but not its role (R58). */
   memberMove(memberId: string, address: string): Promise<MemberList>;
 }

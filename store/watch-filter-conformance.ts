@@ -1,4 +1,4 @@
-/** What every `TxnKv` does with the filter of a watch, and with one that cannot be (S32, S37). */
+/** The conformance tests for watch filters and invalid watches (S32, S37). */
 import { utf8 } from '../base/encoding/bytes';
 import type { Revision, TxnKv, WatchOptions } from './kv';
 import { readWatch } from './testing/watch-reader';
@@ -6,7 +6,7 @@ import type { WithKv } from './testing/with-kv';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 
-/** Runs the suite. */
+/** Runs the watch filter subtests, each on a fresh store. */
 export async function watchFilterConformance(withKv: WithKv): Promise<void> {
   await withKv('a watch leaves out what its filter names, old or new', async (t, kv) => {
     const filters: readonly WatchOptions[] = [
@@ -46,7 +46,7 @@ export async function watchFilterConformance(withKv: WithKv): Promise<void> {
   });
 }
 
-/** Revisions 2 to 5: a key is made, changed and deleted, another one made. */
+/** Writes revisions 2 to 5: creates, updates and deletes one key, then creates another. */
 async function change(kv: TxnKv): Promise<void> {
   await kv.optimisticPut(utf8('a'), utf8('1'), 0 as Revision);
   await kv.optimisticPut(utf8('a'), utf8('2'), 2 as Revision);

@@ -1,13 +1,13 @@
-/** What changes users and roles, with etcd's rules: pure, and the same on every member (S2). */
+/** Changes to users and roles, by etcd's rules. Pure, so all members get the same result (S2). */
 import { assertNever } from '../../base/assert';
 import { compareBytes, equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
 import type { AuthRefusal } from './auth-refusal';
 import { ROOT, type AuthTable, type Permission, type Role, type User } from './auth-table';
 
-/** One change. */
+/** A replicated change to the auth table. */
 export type AuthChange =
-  /** Clients have to say who they are from now on; tokens are signed with the secret. */
+  /** Requires clients to authenticate from now on. The secret signs their tokens. */
   | { readonly kind: 'enable'; readonly tokenSecret: string }
   | { readonly kind: 'disable' }
   | { readonly kind: 'userAdd'; readonly user: string; readonly passwordHash: string }
@@ -27,7 +27,7 @@ export type AuthChange =
 type UserChange = Extract<AuthChange, { readonly user: string }>;
 type RoleChange = Exclude<AuthChange, UserChange | { readonly kind: 'enable' | 'disable' }>;
 
-/** The table after a change, or why there is none. What changes nothing gives the same table. */
+/** Returns the changed table, or the reason for rejection. A no-op returns the same table. */
 export function changeAuth(auth: AuthTable, change: AuthChange): AuthTable | AuthRefusal {
   switch (change.kind) {
     case 'enable': {
@@ -35,7 +35,7 @@ export function changeAuth(auth: AuthTable, change: AuthChange): AuthTable | Aut
       const root = auth.users.get(ROOT);
       if (root === undefined) return 'rootUserMissing';
       if (!root.roles.includes(ROOT)) return 'rootRoleMissing';
-      // etcd does not count this one.
+      // As in etcd, enabling does not increment the auth revision.
       return { ...auth, isEnabled: true, tokenSecret: change.tokenSecret };
     }
     case 'disable':
@@ -51,7 +51,7 @@ export function changeAuth(auth: AuthTable, change: AuthChange): AuthTable | Aut
   }
 }
 
-/** Names in the order of their bytes. */
+/** Sorts names by their UTF-8 bytes. */
 export function sortedNames(names: Iterable<string>): string[] {
   return [...names].sort((a, b) => compareBytes(utf8(a), utf8(b)));
 }
@@ -64,7 +64,7 @@ function changeUser(auth: AuthTable, change: UserChange): AuthTable | AuthRefusa
     if (user !== undefined) return 'userExists';
     return withUser(auth, { name, passwordHash: change.passwordHash, roles: [] });
   }
-  // While authentication is on somebody must be able to switch it off.
+  // Root must remain while authentication is enabled, or it could never be disabled.
   const isRoot = auth.isEnabled && name === ROOT;
   if (isRoot && change.kind === 'userDelete') return 'invalidManagement';
   if (isRoot && change.kind === 'userRevokeRole' && change.role === ROOT) {
@@ -78,13 +78,13 @@ function changeUser(auth: AuthTable, change: UserChange): AuthTable | AuthRefusa
       return changed(auth, { users });
     }
     case 'userChangePassword': {
-      // Who was made without a password never gets one.
+      // A user created without a password never gets one.
       const passwordHash = user.passwordHash === '' ? '' : change.passwordHash;
       return withUser(auth, { ...user, passwordHash });
     }
     case 'userGrantRole': {
       const { role } = change;
-      // The role root needs no permissions, and so need not be there.
+      // The root role needs no permissions, so it need not exist.
       if (role !== ROOT && !auth.roles.has(role)) return 'roleNotFound';
       if (user.roles.includes(role)) return auth;
       return withUser(auth, { ...user, roles: sortedNames([...user.roles, role]) });
@@ -130,7 +130,7 @@ function changeRole(auth: AuthTable, change: RoleChange): AuthTable | AuthRefusa
   }
 }
 
-/** One permission for each range: the last one given counts. */
+/** A role has one permission per range, so a new grant replaces an earlier one. */
 function granted({ permissions }: Role, permission: Permission): readonly Permission[] {
   const at = permissions.findIndex(({ range }) => isSame(range, permission.range));
   if (at >= 0) return permissions.map((each, index) => (index === at ? permission : each));

@@ -1,7 +1,6 @@
-/** Why users, roles and rights do not admit a request: etcd's reasons, and a message for each. */
+/** The reasons for which auth rejects a request. They are etcd's, each with a message. */
 import { storeError, type StoreError } from '../errors';
 
-/** What each reason means. */
 const REASONS = {
   rootUserMissing: 'user root does not exist',
   rootRoleMissing: 'user root does not have the root role',
@@ -20,10 +19,10 @@ const REASONS = {
   authRevisionOld: 'users or roles changed after the request was authorized',
 } as const;
 
-/** A reason. */
+/** The reason for an auth rejection. */
 export type AuthRefusal = keyof typeof REASONS;
 
-/** The failure of a request that is not admitted; `details.reason` says why. */
+/** Creates the error for a request that auth rejects, with the cause in `details.reason`. */
 export function authRefused(reason: AuthRefusal, received: string): StoreError {
   return storeError('STORE_AUTH_REFUSED', `Request rejected: ${REASONS[reason]} (${received})`, {
     details: { reason },

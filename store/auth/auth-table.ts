@@ -1,41 +1,41 @@
 /**
- * Who may use the store by name, as in etcd: users have roles, roles have permissions on keys. The
- * whole table is replicated, and one value that never changes: a change makes another one.
+ * etcd's access control model: users have roles, and roles have permissions on keys. The table is
+ * replicated and immutable: each change produces a new one.
  */
 import type { RangeOrKey } from '../key-range';
 
 /** What a permission allows with its keys. */
 export type PermissionKind = 'read' | 'write' | 'readWrite';
 
-/** A right of a role. */
+/** Access to a key or range, granted to a role. */
 export interface Permission {
   readonly kind: PermissionKind;
   readonly range: RangeOrKey;
 }
 
-/** A user. */
+/** An account with its password hash and roles. */
 export interface User {
   readonly name: string;
-  /** Bcrypt's form (`$2b$10$…`); empty for who has no password, and proves itself otherwise. */
+  /** In bcrypt format (`$2b$10$…`). Empty for a user who authenticates without a password. */
   readonly passwordHash: string;
-  /** By name, in the order of their bytes. */
+  /** Role names in byte order. */
   readonly roles: readonly string[];
 }
 
-/** A role. */
+/** A named set of permissions. */
 export interface Role {
   readonly name: string;
-  /** By their first key. */
+  /** Sorted by start key. */
   readonly permissions: readonly Permission[];
 }
 
-/** All of it. */
+/** All users and roles, and the authentication settings. */
 export interface AuthTable {
-  /** Whether clients have to say who they are. */
+  /** Whether clients must authenticate. */
   readonly isEnabled: boolean;
-  /** Rises with each change; a command says under which one it was admitted (S51). */
+  /** Increases with each change. A command carries the revision it was authorized at (S51). */
   readonly revision: number;
-  /** 64 hex digits, drawn anew when authentication is switched on: tokens are signed with it. */
+  /** The key that signs tokens: 64 hex digits, regenerated whenever authentication is enabled. */
   readonly tokenSecret: string;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, Role>;
@@ -50,16 +50,16 @@ export const EMPTY_AUTH_TABLE: AuthTable = {
   roles: new Map(),
 };
 
-/** The user without whom authentication cannot be on, and the role that may do everything. */
+/** The name of the user required to enable authentication, and of the role with full access. */
 export const ROOT = 'root';
 
-/** On whose behalf something is asked. */
+/** The user on whose behalf a request is made. */
 export interface Caller {
-  /** Empty for who has not said it. */
+  /** Empty for an anonymous client. */
   readonly user: string;
-  /** {@link AuthTable.revision} when the caller was recognised. */
+  /** {@link AuthTable.revision} when the caller was authenticated. */
   readonly authRevision: number;
 }
 
-/** A client that has not said who it is. */
+/** The caller of an unauthenticated request. */
 export const NOBODY: Caller = { user: '', authRevision: 0 };

@@ -1,4 +1,4 @@
-/** Users and roles with etcd's rules, and what the roles of a user let it do. */
+/** Changes to users and roles by etcd's rules, and the permissions that roles give a user. */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
@@ -31,7 +31,7 @@ function after(changes: readonly AuthChange[], from = EMPTY_AUTH_TABLE): AuthTab
   }, from);
 }
 
-t.test('what is refused, and why', (t) => {
+t.test('invalid changes are rejected with the right reason', (t) => {
   const cases: readonly (readonly [readonly AuthChange[], AuthChange, reason: string])[] = [
     [[], { kind: 'enable', tokenSecret: '' }, 'rootUserMissing'],
     [WITH_ROOT.slice(0, 1), { kind: 'enable', tokenSecret: '' }, 'rootRoleMissing'],
@@ -63,7 +63,7 @@ t.test('what is refused, and why', (t) => {
   t.end();
 });
 
-t.test('each change raises the revision, what changes nothing does not', (t) => {
+t.test('each change increments the auth revision, and a no-op does not', (t) => {
   const on = after(ON);
   t.equal(on.revision, 3, 'switching it on is not counted, as in etcd');
   t.equal(changeAuth(on, ON.at(-1)!), on);
@@ -74,19 +74,22 @@ t.test('each change raises the revision, what changes nothing does not', (t) => 
   t.end();
 });
 
-t.test('a role goes from all users; who has no password never gets one', (t) => {
-  const auth = after([
-    ...ROLE,
-    { kind: 'userAdd', user: 'eve', passwordHash: '' },
-    { kind: 'userGrantRole', user: 'eve', role: 'some' },
-    { kind: 'userChangePassword', user: 'eve', passwordHash: 'hash' },
-    { kind: 'roleDelete', role: 'some' },
-  ]);
-  t.same(auth.users.get('eve'), { name: 'eve', passwordHash: '', roles: [] });
-  t.end();
-});
+t.test(
+  'a deleted role is revoked from all users; a passwordless user never gets a password',
+  (t) => {
+    const auth = after([
+      ...ROLE,
+      { kind: 'userAdd', user: 'eve', passwordHash: '' },
+      { kind: 'userGrantRole', user: 'eve', role: 'some' },
+      { kind: 'userChangePassword', user: 'eve', passwordHash: 'hash' },
+      { kind: 'roleDelete', role: 'some' },
+    ]);
+    t.same(auth.users.get('eve'), { name: 'eve', passwordHash: '', roles: [] });
+    t.end();
+  },
+);
 
-t.test('the permissions of all roles count together, on the range really used', (t) => {
+t.test('the permissions of all roles combine, and must cover the whole requested range', (t) => {
   const auth = after([
     ...USER,
     ...ROLE,
@@ -123,7 +126,7 @@ t.test('the permissions of all roles count together, on the range really used', 
   t.end();
 });
 
-t.test('who was recognised under older users is not believed any more (S51)', (t) => {
+t.test('a caller authenticated at an older auth revision is rejected (S51)', (t) => {
   const auth = after(USER);
   t.equal(rightsOf(auth, { user: 'eve', authRevision: auth.revision - 1 }), 'authRevisionOld');
   t.equal(rightsOf(auth, { user: '', authRevision: 0 }), 'userNameEmpty');

@@ -1,4 +1,4 @@
-/** Users, roles and their rights. Pure. */
+/** Users, roles and permissions. Pure. */
 export { changeAuth, sortedNames, type AuthChange } from './auth-change';
 export { authRefused, type AuthRefusal } from './auth-refusal';
 export {

@@ -1,10 +1,10 @@
-/** A set of keys made of ranges: answers whether it has all keys of another range. */
+/** A union of key ranges, for checking that permissions cover a requested range. */
 import { compareBytes } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
 
-/** Ranges that overlap or touch count as one. */
+/** A set of keys. Overlapping and adjacent ranges are merged. */
 export class KeySet {
-  /** In order, with a gap between any two. */
+  /** Sorted, with a gap between any two. */
   readonly #ranges: readonly KeyRange[];
 
   constructor(ranges: readonly KeyRange[]) {
@@ -28,12 +28,12 @@ export class KeySet {
   }
 }
 
-/** Whether a range with that end has no key from `start` on, nor ends right there. */
+/** Whether a range with this end leaves a gap before `start`. */
 function endsBefore(end: Uint8Array | undefined, start: Uint8Array): boolean {
   return end !== undefined && compareBytes(end, start) < 0;
 }
 
-/** The later one of two ends; the first if they are equal. */
+/** The later of two ends; the first if they are equal. */
 function laterEnd(
   first: Uint8Array | undefined,
   second: Uint8Array | undefined,

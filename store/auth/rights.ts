@@ -1,24 +1,25 @@
-/** What a caller may do with keys: the permissions of all its roles together. */
+/** A caller's effective permissions: the union of those of all its roles. */
 import { asRange, type RangeOrKey } from '../key-range';
 import type { AuthRefusal } from './auth-refusal';
 import { ROOT, type AuthTable, type Caller, type PermissionKind, type User } from './auth-table';
 import { KeySet } from './key-set';
 
-/** The rights of a user. */
+/** The keys that a user may read and write. */
 export interface Rights {
   readonly user: User;
-  /** Has the role root: may do everything. */
+  /** The user has the root role, which permits everything. */
   readonly isRoot: boolean;
   mayRead(range: RangeOrKey): boolean;
   mayWrite(range: RangeOrKey): boolean;
 }
 
-/** Of the users who have asked since the table is what it is: another table begins anew (S51). */
+/** Caches permissions by user. Keyed by table, so any auth change invalidates the cache (S51). */
 const RIGHTS = new WeakMap<AuthTable, Map<string, Rights>>();
 
 /**
- * The rights of a caller while authentication is on, or why it has none. Who was recognised before
- * users or roles changed has to be recognised again: it may be somebody else by now (S51).
+ * Returns a caller's permissions while authentication is enabled, or the reason for rejection. A
+ * caller authenticated before users or roles changed must authenticate again, because the name may
+ * now belong to a different user (S51).
  */
 export function rightsOf(auth: AuthTable, caller: Caller): Rights | AuthRefusal {
   if (caller.user === '') return 'userNameEmpty';
@@ -27,8 +28,9 @@ export function rightsOf(auth: AuthTable, caller: Caller): Rights | AuthRefusal 
 }
 
 /**
- * Why a caller may not do what is only for root. Changes of users follow each other, often several
- * at once, and each asks who its caller is now: they do not get old.
+ * Returns the reason why a caller may not perform a root-only operation, if any. Auth changes often
+ * come in concurrent bursts, so this checks the caller's current roles and ignores its auth
+ * revision.
  */
 export function refusedAsAdmin(auth: AuthTable, { user }: Caller): AuthRefusal | undefined {
   if (user === '') return 'userNameEmpty';

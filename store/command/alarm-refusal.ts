@@ -1,6 +1,6 @@
 /**
- * What the alarms forbid. Apply asks, with replicated state alone (S2, S27); the front asks too,
- * to spare the log what apply would refuse.
+ * Decides which commands the alarms reject. Apply checks, using only replicated state (S2, S27).
+ * The member that receives a request checks too, to keep doomed commands out of the log.
  */
 import { hasAlarm, type Alarms } from '../alarm';
 import { storeError, type StoreError } from '../errors';
@@ -10,7 +10,7 @@ import type { CommandBody } from './command';
 /** What a client's command does to the keys; undefined for what no alarm concerns. */
 type Effect = 'grows' | 'writes' | undefined;
 
-/** The failure of a command while these alarms are up; undefined if it is admitted. */
+/** The error for a command that these alarms reject; undefined if it is allowed. */
 export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError | undefined {
   if (alarms.length === 0) return undefined;
   const effect = effectOf(body);
@@ -25,7 +25,7 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
   );
 }
 
-/** The members have different states, and no majority of them the same (S52). */
+/** The error under a CORRUPT alarm: the members' states differ, and no majority agrees (S52). */
 export function disagreement(verb: 'read' | 'write'): StoreError {
   return storeError(
     'STORE_CORRUPT',
@@ -49,7 +49,7 @@ function effectOf(body: CommandBody): Effect {
   }
 }
 
-/** Both branches count, whichever is taken: so does etcd, and the answer is known at the front. */
+/** As in etcd, both branches count, so the verdict is known before the command is proposed. */
 function effectOfTxn({ success, failure }: Txn): Effect {
   const effects = [...success, ...failure].map((operation): Effect => {
     if (operation.kind === 'txn') return effectOfTxn(operation.txn);

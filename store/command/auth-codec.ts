@@ -6,7 +6,7 @@ import type { RangeOrKey } from '../key-range';
 import type * as proto from './generated/store';
 import { rangeFromProto } from './txn-codec';
 
-/** One message serves all kinds of change. */
+/** Converts any kind of change to the single protobuf message that covers them all. */
 export function authChangeToProto(change: AuthChange): Given<proto.AuthChange> {
   if (change.kind !== 'roleGrantPermission') return { action: change.kind, ...change };
   const { kind, role, permission } = change;

@@ -1,4 +1,6 @@
-/** The bytes of commands against their .proto, by protobufjs; what decoding refuses; S21 and S25. */
+/**
+ * Checks the command encoding against protobufjs, and that invalid input is rejected (S21, S25).
+ */
 import protobuf from 'protobufjs';
 import t from 'tap';
 import { loadProto } from '../../base/testing/load-proto';
@@ -124,7 +126,7 @@ function authChanges(): readonly AuthChange[] {
   ];
 }
 
-t.test('each command survives its bytes, and protobufjs writes the same ones', (t) => {
+t.test('every command round-trips, and protobufjs encodes the same bytes', (t) => {
   for (const body of bodies) {
     const caller = body.kind === 'txn' ? { user: 'é', authRevision: 2 ** 53 - 1 } : NOBODY;
     const command: Command = { ...body, requestId, ...(body.kind !== 'put' && { caller }) };
@@ -146,7 +148,7 @@ t.test('field numbers and types are those of the .proto', (t) => {
   t.end();
 });
 
-t.test('a command that this version does not know whole is refused, not skipped', (t) => {
+t.test('a truncated command or one with unknown fields is rejected, not skipped', (t) => {
   const bytes = encodeCommand({ ...(bodies[0] as CommandBody), requestId });
   const unknownBody = Buffer.concat([bytes, Buffer.from([0x7a, 0])]);
   t.throws(() => decodeCommand(unknownBody), RangeError);
@@ -161,7 +163,7 @@ t.test('a command that this version does not know whole is refused, not skipped'
   t.end();
 });
 
-t.test('transactions nested without end are refused before the stack is', (t) => {
+t.test('deeply nested transactions are rejected before the stack overflows', (t) => {
   let nested: Txn = { compare: [], success: [], failure: [] };
   for (let depth = 0; depth < 200; depth++) {
     nested = { compare: [], success: [{ kind: 'txn', txn: nested }], failure: [] };

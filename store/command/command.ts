@@ -1,7 +1,7 @@
 /**
- * What the log carries: the closed union of replicated commands, and what applying each gives
- * (spec: store 3.2). Apply is a function of the log alone (S2), so a command holds everything that
- * decides about its effect. Optimistic puts and deletes are transactions (`optimistic.ts`).
+ * The closed union of commands in the Raft log, and their results. Apply is a function of the log
+ * alone (S2), so a command contains everything that determines its effect. Optimistic puts and
+ * deletes are transactions (`optimistic.ts`).
  */
 import type { Alarm } from '../alarm';
 import type { AuthChange, Caller } from '../auth';
@@ -10,10 +10,10 @@ import type { StoreError } from '../errors';
 import type { WriteOutcome } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 
-/** Which member asked, in which of its lives, and which of its requests: never used twice. */
+/** Identifies a proposal by member, incarnation and counter. Never reused. */
 export interface RequestId {
   readonly memberId: string;
-  /** Rises with each start of the member. */
+  /** Increases with each start of the member. */
   readonly incarnation: number;
   readonly counter: number;
 }
@@ -24,14 +24,14 @@ export interface LeaseCheckpoint {
   readonly remainingSeconds: number;
 }
 
-/** A member as a change of the membership introduces it. */
+/** The identity and address of a member that a membership change adds. */
 export interface OfferedMember {
   readonly memberId: string;
   readonly name: string;
   readonly address: string;
 }
 
-/** What a command does, without who asked. */
+/** A command without its request ID and origin. */
 export type CommandBody =
   | {
       readonly kind: 'put';
@@ -43,25 +43,25 @@ export type CommandBody =
     }
   | { readonly kind: 'deleteRange'; readonly range: KeyRange; readonly withPrevious: boolean }
   | { readonly kind: 'txn'; readonly txn: Txn }
-  /** Sets the compact revision and nothing else; records are removed later (spec: store 2.4). */
+  /** Only sets the compact revision. The compactor removes the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
-  /** The front draws a 63-bit id; if it exists, `STORE_LEASE_EXISTS` and the front draws again. */
+  /** The proposer picks a random 63-bit ID, and picks another after `STORE_LEASE_EXISTS`. */
   | { readonly kind: 'leaseGrant'; readonly leaseId: string; readonly ttlSeconds: number }
-  /** By a client. */
+  /** Requested by a client. */
   | { readonly kind: 'leaseRevoke'; readonly leaseId: string }
-  /** By the leader: counts only if `term` is the term of the entry that carries it (S40). */
+  /** Proposed by the leader. Ignored unless `term` is the term of its log entry (S40). */
   | { readonly kind: 'leaseExpire'; readonly leaseIds: readonly string[]; readonly term: number }
-  /** By the leader, as `leaseExpire`: what a new leader starts from (S41). */
+  /** Remaining TTLs for the next leader to resume from (S41). Fenced like `leaseExpire`. */
   | {
       readonly kind: 'leaseCheckpoint';
       readonly checkpoints: readonly LeaseCheckpoint[];
       readonly term: number;
     }
-  /** Goes with a change of the configuration, as its context: who the new members are. */
+  /** The context of a configuration change: describes the members that it adds. */
   | { readonly kind: 'memberChange'; readonly members: readonly OfferedMember[] }
-  /** A member is found elsewhere from now on; its role is not touched (R58). */
+  /** Changes a member's address, but not its role (R58). */
   | { readonly kind: 'memberMove'; readonly memberId: string; readonly address: string }
-  /** First contact with a member, or with a later start of it (R66). */
+  /** Records the first contact with a member, or with a later incarnation of it (R66). */
   | {
       readonly kind: 'logId';
       readonly memberId: string;
@@ -70,14 +70,13 @@ export type CommandBody =
     }
   /** Raises an alarm, or clears it (S27, S52). */
   | { readonly kind: 'alarm'; readonly isRaised: boolean; readonly alarm: Alarm }
-  /** Users and roles. */
   | { readonly kind: 'auth'; readonly change: AuthChange }
   /** Adds a client to the session table (S54). */
   | { readonly kind: 'openSession'; readonly token: number; readonly sessionsMax: number };
 
 /** The client behind a command. */
 export interface CommandOrigin {
-  /** Whose rights count (S51); absent for members and the store's own clients. */
+  /** The user to authorize (S51). Absent for members and native clients. */
   readonly caller?: Caller;
   /** Present if the client may repeat the write (S54). */
   readonly writeId?: WriteId | undefined;
@@ -86,12 +85,12 @@ export interface CommandOrigin {
 /** One replicated command. */
 export type Command = CommandBody & CommandOrigin & { readonly requestId: RequestId };
 
-/** What applying a command gave. A refused command changed nothing, on any member. */
+/** The result of applying a command. A rejected command changes nothing on any member. */
 export type CommandResult =
   | {
       readonly kind: 'put';
       readonly revision: Revision;
-      /** Only if asked for. */
+      /** Only with `withPrevious`. */
       readonly previous: KeyValue | undefined;
     }
   | {
@@ -112,7 +111,7 @@ export type CommandResult =
   | {
       readonly kind: 'leaseExpire';
       readonly revision: Revision;
-      /** Those that existed and are gone now; none if the term did not fit. */
+      /** The leases that were removed. Empty if the term did not match. */
       readonly expired: readonly string[];
     }
   | { readonly kind: 'leaseCheckpoint'; readonly revision: Revision }

@@ -1,4 +1,4 @@
-/** The replicated commands, their bytes, and the transactions behind the optimistic forms. */
+/** The replicated commands, their encoding, and the transactions behind optimistic writes. */
 export type {
   Command,
   CommandBody,

@@ -1,6 +1,6 @@
 /**
- * The compare-and-set forms that an API server needs, as general transactions and back: shapes 1
- * to 3 of spec: store 8. A failed expectation is a value that carries what was found instead.
+ * Converts the API server's compare-and-set operations to transactions, and their results back. A
+ * failed comparison is not an error: the result carries the key's actual state.
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, OptimisticResult, Revision, Txn, TxnResult } from '../kv';
@@ -28,7 +28,7 @@ export function optimisticDeleteTxn(key: Uint8Array, expectedModRevision: Revisi
   };
 }
 
-/** The answer to one of the two. */
+/** Converts the result of an optimistic put or delete transaction. */
 export function optimisticResult(result: TxnResult): OptimisticResult {
   const { revision, succeeded } = result;
   const answer = result.results[0];

@@ -1,8 +1,7 @@
 /**
- * What users may not do (S51). Apply asks, with replicated state alone (S2); whoever takes requests
- * asks too, to spare the log what apply would refuse. All ranges count that are really used: those
- * of both branches, of nested transactions, of what was there before, and of keys that go or stay
- * with a lease.
+ * Authorizes commands (S51). Apply checks, using only replicated state (S2). The member that
+ * receives a request checks too, to keep doomed commands out of the log. The check covers both
+ * branches, nested transactions, previous values, and the keys attached to an affected lease.
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import {
@@ -23,7 +22,7 @@ type Put = Extract<Operation, { readonly kind: 'put' }>;
 /** The keys attached to a lease. */
 type KeysOfLease = (leaseId: string) => readonly Uint8Array[];
 
-/** The failure of a command that its caller may not give; undefined if it is admitted. */
+/** The error for a command that its caller may not run; undefined if it is allowed. */
 export function refusedByRights(
   auth: AuthTable,
   command: AskedCommand,
@@ -36,9 +35,9 @@ export function refusedByRights(
 }
 
 /**
- * Names the leases whose keys {@link refusedByRights} will ask for, given the table before the
- * batch. Root has no need of them; but whether the caller is root is sure only if nobody has
- * changed users since it was recognised.
+ * Reports the leases whose keys {@link refusedByRights} will need, given the table before the
+ * batch. Root needs none, but the caller is certainly root only if the table has not changed since
+ * it was authenticated.
  */
 export function leasesOfRights(
   auth: AuthTable,
@@ -92,8 +91,8 @@ function mayDo(
 }
 
 /**
- * Whether rights are enough for a transaction, whichever path it takes; without `keysOfLease` as
- * far as leases are not concerned.
+ * Whether the permissions cover every branch of a transaction. Without `keysOfLease`, keys attached
+ * to leases are not checked.
  */
 export function mayTxn(rights: Rights, txn: Txn, keysOfLease: KeysOfLease = () => []): boolean {
   return (
@@ -117,7 +116,7 @@ function mayOperate(rights: Rights, operation: Operation, keysOfLease: KeysOfLea
   }
 }
 
-/** Whose key goes with a lease must be able to end it. */
+/** Attaching a key to a lease requires permission to revoke the lease. */
 function mayPut(rights: Rights, put: Put, keysOfLease: KeysOfLease): boolean {
   const { key, withPrevious, leaseId } = put;
   return (
@@ -127,7 +126,7 @@ function mayPut(rights: Rights, put: Put, keysOfLease: KeysOfLease): boolean {
   );
 }
 
-/** Its keys are deleted with it. */
+/** Revoking a lease deletes its keys, so it requires write access to all of them. */
 function mayEnd(rights: Rights, leaseId: string, keysOfLease: KeysOfLease): boolean {
   return keysOfLease(leaseId).every((key) => rights.mayWrite({ key }));
 }

@@ -23,7 +23,7 @@ export function outcomeOf(result: CommandResult, revisionBefore: Revision): Writ
   }
 }
 
-/** The failure of a write whose outcome the cluster can no longer tell. */
+/** The error for a write whose outcome the cluster no longer knows. */
 export function sessionExpired(why: string): StoreError {
   return storeError('STORE_SESSION_EXPIRED', `Write outcome unknown: ${why}`);
 }

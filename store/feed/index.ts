@@ -1,3 +1,3 @@
-/** Watches of any store that has its events in order, new ones and old ones. */
+/** Serves watches for any store that can publish new events and read old ones in order. */
 export { openLocalWatch, type LocalWatchHost } from './local-watch';
 export { WatchFeed, type WatchFeedOptions, type WatchFeedState } from './watch-feed';

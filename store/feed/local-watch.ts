@@ -1,18 +1,18 @@
-/** A watch of a store in the same process: what is pushed to it can be iterated. */
+/** An in-process watch: turns the batches that the store pushes into an async iterable. */
 import { BoundedQueue } from '../../base/async/bounded-queue';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, KvWatch, Revision, WatchBatch, WatchOptions } from '../kv';
 import { STORE_LIMITS } from '../limits';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
 
-/** What the watch asks of its store beyond pushing. */
+/** What a local watch needs from its store. */
 export interface LocalWatchHost {
   readonly source: WatchSource;
   /** Linearizable. */
   currentRevision(): Promise<Revision>;
 }
 
-/** Opens a watch. */
+/** Opens a watch on a store in the same process. Aborting the signal closes it. */
 export function openLocalWatch(
   host: LocalWatchHost,
   range: KeyRange,
@@ -38,7 +38,7 @@ class LocalWatch implements KvWatch, WatchSink {
 
   constructor(host: LocalWatchHost) {
     this.#host = host;
-    // Full: refuse. The store keeps the position and offers again after `resume` (S33, S38).
+    // A full queue rejects the batch. The store offers it again after `resume` (S33, S38).
     this.#queue = new BoundedQueue({
       capacity: STORE_LIMITS.watchQueueBytesMax,
       weigh: batchBytes,
@@ -67,7 +67,7 @@ class LocalWatch implements KvWatch, WatchSink {
     return {
       next: async () => {
         const step = await inner.next();
-        // Half empty, not one free place: each round through the history costs a read.
+        // Resume only when half empty, because each catch-up costs a history read.
         if (this.#isRefused && this.#queue.length * 2 <= STORE_LIMITS.watchQueueBatchesMax) {
           this.#isRefused = false;
           this.#handle?.resume();
@@ -95,7 +95,7 @@ class LocalWatch implements KvWatch, WatchSink {
     this.#isClosed = true;
     this.#handle?.close();
     this.#queue.end();
-    // Nobody wants what is still queued.
+    // Discard the batches still queued.
     void this.#queue[Symbol.asyncIterator]().return?.();
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Joins the watch hub, which knows who needs which events, with whoever has the new ones (in a
- * replica the applier), and a reader of the old ones. One loop reads history for all who are
- * behind; dispatch never waits for anybody (S38).
+ * Connects the watch hub to the source of new events (the applier, in a replica) and to the history
+ * reader. One loop reads history for all lagging watchers, and dispatch never blocks on a watcher
+ * (S38).
  */
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
@@ -11,7 +11,7 @@ import type { ApplyOutcome, EventReader } from '../state';
 import { checkWatch, WatchHub, type Watcher } from '../watch';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
 
-/** One read of history: small enough to let other work in between. */
+/** Limits of one history read, small enough to let other work run in between. */
 const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000 } as const;
 
 /** What a feed needs of the store. */
@@ -21,20 +21,20 @@ export interface WatchFeedState {
   compactRevision(): Revision;
 }
 
-/** What a feed is made of. */
+/** The dependencies and settings of a {@link WatchFeed}. */
 export interface WatchFeedOptions {
   readonly state: WatchFeedState;
   readonly clock: Clock;
   readonly random: Random;
-  /** How often idle watches are told their progress, give or take a tenth. */
+  /** Interval between progress notifications to idle watches, with 10% jitter. */
   readonly progressMs: number;
-  /** Told of a failure to read history: the process must end (R95). */
+  /** Called when reading history fails. The process must then exit (R95). */
   readonly fail: (error: unknown) => void;
 }
 
 const PROGRESS_MS_MIN = 100;
 
-/** All watches of a store. */
+/** Opens and serves all watches of a store. */
 export class WatchFeed implements WatchSource {
   readonly #options: WatchFeedOptions;
   readonly #state: WatchFeedState;
@@ -58,12 +58,12 @@ export class WatchFeed implements WatchSource {
     });
   }
 
-  /** Open watches. */
+  /** The number of open watches. */
   get size(): number {
     return this.#sinks.size;
   }
 
-  /** How many of them have not got all events yet. */
+  /** The number of watches that are catching up or blocked. */
   get slow(): number {
     return this.#hub.slow;
   }
@@ -76,7 +76,7 @@ export class WatchFeed implements WatchSource {
     return this.#compactRevision;
   }
 
-  /** A batch is visible to reads: its events go to all who are up to date. */
+  /** Sends an applied batch's events to the synced watchers, once reads can see the batch. */
   publish(outcome: Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'>): void {
     this.#hub.publish(outcome.changes, outcome.revision);
     if (outcome.compactRevision > this.#compactRevision) {
@@ -87,8 +87,8 @@ export class WatchFeed implements WatchSource {
   }
 
   /**
-   * A snapshot has taken the place of the state: all go on from their own cursors, or hear that
-   * their history is gone (S35).
+   * Called after a snapshot has replaced the state. Each watcher continues from its cursor, or ends
+   * with `STORE_COMPACTED` if that history is gone (S35).
    */
   restored(): void {
     this.#compactRevision = this.#state.compactRevision();
@@ -145,7 +145,7 @@ export class WatchFeed implements WatchSource {
     this.#sinks.clear();
   }
 
-  /** What the owner of a watch holds; it does nothing once the watch has ended. */
+  /** Creates the watch's handle, whose methods do nothing once the watch has ended. */
   #handle(watcher: Watcher | undefined, startRevision: Revision): WatchHandle {
     const ifOpen = (act: (watcher: Watcher) => void) => (): void => {
       if (watcher === undefined || !this.#sinks.has(watcher)) return;
@@ -155,7 +155,7 @@ export class WatchFeed implements WatchSource {
     return {
       startRevision,
       resume: ifOpen((each) => this.#hub.unblock(each)),
-      // What was confirmed is applied here, so the present covers the revision asked for.
+      // The requested revision is already applied here, so the current revision covers it.
       progressAt: ifOpen((each) => this.#hub.requestProgress(each)),
       close: ifOpen((each) => {
         this.#sinks.delete(each);
@@ -165,8 +165,8 @@ export class WatchFeed implements WatchSource {
   }
 
   /**
-   * A watch that has nothing to get hears now and then how far it is: after a change of replica it
-   * then goes on there, and not from a revision whose history may be gone (S34).
+   * Schedules progress notifications for idle watches. After a failover, a watch then resumes from
+   * a recent revision and not from one that may have been compacted (S34).
    */
   #tellIdleLater(): void {
     if (this.#cancelProgress !== undefined || this.#sinks.size === 0) return;
@@ -202,7 +202,7 @@ export class WatchFeed implements WatchSource {
         const remaining = this.#replayEnd - slice.throughRevision;
         if (remaining > SLICE.eventsMax) await delay(this.#options.clock, 0);
       } catch (error) {
-        // Compacted while it was being asked for: the hub then tells those who are too far behind.
+        // A compaction overtook the read. The hub ends the watchers that are too far behind.
         if (!isStoreError(error) || error.code !== 'STORE_COMPACTED') throw error;
         this.#compactRevision = this.#state.compactRevision();
         this.#hub.compact(this.#compactRevision);

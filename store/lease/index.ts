@@ -1,4 +1,4 @@
-/** Leases: what they are, and the leader's clock over them. */
+/** Leases, and the leader's expiry timers for them. */
 export type { Lease } from './lease';
 export { checkLeaseId, checkLeaseTtl } from './lease-check';
 export { Lessor, type Renewal, type TimeLeft } from './lessor';

@@ -1,16 +1,16 @@
-/** What a lease may be asked for; without any state, so whoever asks can check it too. */
+/** Validates lease requests. Stateless, so clients can use it too. */
 import { isHexId } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { STORE_LIMITS } from '../limits';
 
-/** The failure of what is no id; undefined if it is one. */
+/** The error for a malformed lease ID; undefined if it is valid. */
 export function checkLeaseId(leaseId: string): StoreError | undefined {
   if (isHexId(leaseId)) return undefined;
   const message = 'Invalid lease ID: expected 16 hex digits, got';
   return storeError('STORE_INVALID', `${message} ${JSON.stringify(leaseId)}`);
 }
 
-/** The failure of a TTL that no lease can have; undefined if it can be granted. */
+/** The error for a TTL that is out of range; undefined if it is valid. */
 export function checkLeaseTtl(ttlSeconds: number): StoreError | undefined {
   const isWhole = Number.isSafeInteger(ttlSeconds) && ttlSeconds > 0;
   if (isWhole && ttlSeconds <= STORE_LIMITS.leaseTtlSecondsMax) return undefined;

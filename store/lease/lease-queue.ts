@@ -1,7 +1,7 @@
 /**
- * Leases by the moment something is due about them. A deadline that moves back, as each renewal
- * makes it, costs no place of its own in the heap: the old place is looked at when its time comes,
- * and put where it belongs by then. So a lease that is renewed every second for a year has one.
+ * A priority queue of lease deadlines. Postponing a deadline, as each renewal does, adds no heap
+ * entry: the old entry is moved when it reaches the top. A lease therefore has one entry however
+ * often it is renewed.
  */
 import { Heap } from 'heap-js';
 
@@ -12,11 +12,11 @@ interface Place {
 
 interface Deadline {
   atMs: number;
-  /** Its one valid place in the heap. Invariant: place.atMs <= atMs. */
+  /** The lease's one valid heap entry. Invariant: place.atMs <= atMs. */
   place: Place;
 }
 
-/** Invalid places that may lie in the heap beside as many as are valid. */
+/** The heap is rebuilt when stale entries outnumber valid ones by more than this. */
 const SPARE_PLACES = 100;
 
 const newHeap = (): Heap<Place> => new Heap<Place>((a, b) => a.atMs - b.atMs);
@@ -26,7 +26,7 @@ export class LeaseQueue {
   #heap = newHeap();
   readonly #deadlines = new Map<string, Deadline>();
 
-  /** Places in the heap, valid or not. */
+  /** The number of heap entries, including stale ones. */
   get places(): number {
     return this.#heap.length;
   }
@@ -61,7 +61,7 @@ export class LeaseQueue {
     }
   }
 
-  /** Takes the first lease whose deadline is at or before `nowMs`; it then has none. */
+  /** Removes and returns the first lease whose deadline is at or before `nowMs`. */
   takeDue(nowMs: number): string | undefined {
     const firstMs = this.firstMs();
     if (firstMs === undefined || firstMs > nowMs) return undefined;
@@ -75,7 +75,7 @@ export class LeaseQueue {
     this.#heap.clear();
   }
 
-  /** Leases that were granted for years and revoked at once would keep their places for years. */
+  /** Drops stale entries. Those of revoked leases with long TTLs could otherwise stay for years. */
   #tidy(): void {
     this.#heap = newHeap();
     for (const [leaseId, deadline] of this.#deadlines) {

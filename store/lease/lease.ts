@@ -1,7 +1,7 @@
-/** A lease as every member knows it; only the leader knows when it ends (S46). */
+/** The replicated part of a lease. Only the leader knows when it expires (S46). */
 export interface Lease {
   readonly leaseId: string;
   readonly ttlSeconds: number;
-  /** What was left of it at the last checkpoint; the TTL if there was none. */
+  /** The remaining TTL at the last checkpoint; the full TTL if there was none. */
   readonly remainingSeconds: number;
 }

@@ -18,7 +18,7 @@ function leader(now = 0, ...leases: readonly ReturnType<typeof lease>[]): Lessor
   return lessor;
 }
 
-t.test('S40 a lease is not taken before its TTL, and is at it', (t) => {
+t.test('S40 a lease expires at its TTL, and not before', (t) => {
   const lessor = leader();
   lessor.granted(500, lease(A, 10));
   t.equal(lessor.nextExpiryMs(), 10_500);
@@ -38,19 +38,22 @@ t.test('S41 a new leader gives the full or checkpointed time plus an election ti
   t.end();
 });
 
-t.test('S42, S44 a renewal gives the full TTL; an unknown lease is a value', (t) => {
-  const lessor = leader();
-  lessor.granted(0, lease(A, 10));
-  t.same(lessor.renew(9_000, A), { kind: 'renewed', ttlSeconds: 10 });
-  t.same(lessor.timeLeft(12_100, A), { ttlSeconds: 10, remainingSeconds: 6 }, 'at least');
-  t.same(lessor.takeExpired(18_999, 10), []);
-  t.same(lessor.takeExpired(19_000, 10), [A]);
-  t.same(lessor.renew(0, B), { kind: 'unknown' });
-  t.equal(lessor.timeLeft(0, B), undefined);
-  t.end();
-});
+t.test(
+  'S42, S44 a renewal restores the full TTL; an unknown lease is a result, not an error',
+  (t) => {
+    const lessor = leader();
+    lessor.granted(0, lease(A, 10));
+    t.same(lessor.renew(9_000, A), { kind: 'renewed', ttlSeconds: 10 });
+    t.same(lessor.timeLeft(12_100, A), { ttlSeconds: 10, remainingSeconds: 6 }, 'at least');
+    t.same(lessor.takeExpired(18_999, 10), []);
+    t.same(lessor.takeExpired(19_000, 10), [A]);
+    t.same(lessor.renew(0, B), { kind: 'unknown' });
+    t.equal(lessor.timeLeft(0, B), undefined);
+    t.end();
+  },
+);
 
-t.test('S43 a renewal that meets a proposed end waits for its outcome', (t) => {
+t.test('S43 a renewal waits for the outcome of a proposed expiry or revoke', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 1));
   lessor.granted(0, lease(B, 100));
@@ -65,7 +68,7 @@ t.test('S43 a renewal that meets a proposed end waits for its outcome', (t) => {
   t.end();
 });
 
-t.test('S43 an end that failed says nothing of another one that is proposed', (t) => {
+t.test('S43 a failed revoke does not clear another proposed revoke or expiry', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 1));
   t.same(lessor.takeExpired(1000, 10), [A]);
@@ -85,7 +88,7 @@ t.test('S43 an end that failed says nothing of another one that is proposed', (t
   t.end();
 });
 
-t.test('a failed proposal of expiry is offered again', (t) => {
+t.test('a lease is offered for expiry again after the proposal failed', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 1));
   t.same(lessor.takeExpired(1000, 10), [A]);
@@ -96,7 +99,7 @@ t.test('a failed proposal of expiry is offered again', (t) => {
   t.end();
 });
 
-t.test('a proposal holds at most as many leases as asked for', (t) => {
+t.test('an expiry proposal holds at most the requested number of leases', (t) => {
   const lessor = leader();
   for (let i = 0; i < 5; i++) lessor.granted(i, lease(`00000000000000f${String(i)}`, 1));
   t.equal(lessor.takeExpired(5000, 3).length, 3);
@@ -104,7 +107,7 @@ t.test('a proposal holds at most as many leases as asked for', (t) => {
   t.end();
 });
 
-t.test('S46 without leadership no clock runs', (t) => {
+t.test('S46 lease timers run only on the leader', (t) => {
   const lessor = leader(0, lease(A, 1));
   lessor.demote();
   t.equal(lessor.isPromoted, false);
@@ -117,7 +120,7 @@ t.test('S46 without leadership no clock runs', (t) => {
   t.end();
 });
 
-t.test('S41 what long leases have left is recorded now and then, short ones are not', (t) => {
+t.test('S41 long leases are checkpointed periodically, and short ones are not', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 600));
   lessor.granted(0, lease(B, 60));
@@ -135,14 +138,14 @@ t.test('S41 what long leases have left is recorded now and then, short ones are 
   t.end();
 });
 
-t.test('S41 a lease whose time is over has nothing left, and not less', (t) => {
+t.test('S41 the checkpoint of an overdue lease is 0, never negative', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 600));
   t.same(lessor.takeCheckpoints(603_000, 10), [{ leaseId: A, remainingSeconds: 0 }]);
   t.end();
 });
 
-t.test('S41 a renewal never promises more than the log would give', (t) => {
+t.test('S41 a renewal never promises more time than the log records', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 600));
   const taken = lessor.takeCheckpoints(100_000, 10);
@@ -160,7 +163,7 @@ t.test('S41 a renewal never promises more than the log would give', (t) => {
   t.end();
 });
 
-t.test('leases are listed as they end, their time as it is', (t) => {
+t.test('leases are listed by expiry, and an expiring one has 0 seconds left', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 100));
   lessor.granted(0, lease(B, 10));
@@ -171,7 +174,7 @@ t.test('leases are listed as they end, their time as it is', (t) => {
   t.end();
 });
 
-t.test('a deadline that moves has one place in the queue, however often', (t) => {
+t.test('a deadline keeps one heap entry however often it is postponed', (t) => {
   const queue = new LeaseQueue();
   for (let i = 0; i < 1_000; i++) queue.set(A, 10_000 + i);
   queue.set(B, 10_500);
@@ -187,7 +190,7 @@ t.test('a deadline that moves has one place in the queue, however often', (t) =>
   t.end();
 });
 
-t.test('leases that are revoked long before their time leave no places behind', (t) => {
+t.test('leases revoked long before their deadline do not leak heap entries', (t) => {
   const queue = new LeaseQueue();
   queue.set(A, 1_000);
   queue.set(B, 5_000);

@@ -1,12 +1,12 @@
 /**
- * Who decides when a lease ends: the leader alone, by its own monotonic clock (S46). It proposes an
- * expiry with its term; at apply that counts only in an entry of the same term (S40). A new leader
- * knows nothing of the renewals before it, so it gives every lease its full time again, or what the
- * log says was left of it (S41): a lease may live longer than its TTL, never shorter.
+ * Decides when leases expire. Only the leader does so, by its own monotonic clock (S46). It
+ * proposes an expiry with its term, and apply ignores the expiry unless its entry has the same term
+ * (S40). A new leader does not know about earlier renewals, so it gives every lease its full TTL,
+ * or the remaining TTL of its last checkpoint (S41). A lease may outlive its TTL, but never expires
+ * early.
  *
- * Hence what the log says must never be less than what a client was promised. While a checkpoint is
- * on its way no renewal is answered, and a lease that the log says less of has its full time
- * recorded before it is renewed.
+ * The log must therefore never record less time than a client was promised. Renewals wait while a
+ * checkpoint is in flight, and a checkpointed lease has its full TTL recorded before it is renewed.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -14,46 +14,46 @@ import type { LeaseCheckpoint } from '../command';
 import type { Lease } from './lease';
 import { LeaseQueue } from './lease-queue';
 
-/** What a renewal found. */
+/** The result of an attempt to renew a lease. */
 export type Renewal =
   /** Renewed for its full TTL. */
   | { readonly kind: 'renewed'; readonly ttlSeconds: number }
-  /** No such lease: answer TTL 0 (S44). */
+  /** No such lease: respond with TTL 0 (S44). */
   | { readonly kind: 'unknown' }
-  /** An expiry or revoke is proposed: wait for its outcome and ask again (S43). */
+  /** An expiry or revoke is proposed: wait for its outcome and retry (S43). */
   | { readonly kind: 'ending' }
-  /** What is left of it is being recorded: wait for that and ask again. */
+  /** A checkpoint is in flight: wait for it and retry. */
   | { readonly kind: 'recording' }
-  /** A checkpoint left it less than its TTL: record this one first, then ask again (S41). */
+  /** The last checkpoint has less than the TTL: record `full` first, then retry (S41). */
   | { readonly kind: 'shortened'; readonly full: LeaseCheckpoint };
 
-/** What is left of a lease, as the leader sees it. */
+/** A lease's remaining time by the leader's clock. */
 export interface TimeLeft {
   readonly ttlSeconds: number;
-  /** Whole seconds, rounded down; 0 while its end is proposed. */
+  /** Whole seconds, rounded down; 0 while an expiry or revoke is proposed. */
   readonly remainingSeconds: number;
 }
 
 interface RunningLease {
   readonly ttlSeconds: number;
-  /** How many clients' revokes of it are proposed. */
+  /** The number of client revokes in flight. */
   revokes: number;
-  /** When it was due, if its time is over and an expiry was proposed. */
+  /** The missed deadline, while an expiry is proposed. */
   dueMs: number | undefined;
-  /** The log says that less than its TTL is left, or may say so. */
+  /** The log records, or may record, less than the full TTL. */
   isShortened: boolean;
-  /** A checkpoint of it is proposed. */
+  /** A checkpoint is in flight. */
   isRecording: boolean;
 }
 
-/** How leases run. */
+/** The timing settings of a {@link Lessor}. */
 export interface LessorOptions {
   readonly electionTimeoutMs: number;
-  /** How often what is left of a lease is recorded, if that is more than this. */
+  /** Interval between checkpoints. Leases with less time left are not checkpointed. */
   readonly checkpointMs: number;
 }
 
-/** The leader's clocks for all leases. Pure: time comes in as monotonic milliseconds. */
+/** The leader's timers for all leases. Pure: time is passed in as monotonic milliseconds. */
 export class Lessor {
   readonly #electionTimeoutMs: number;
   readonly #checkpointMs: number;
@@ -67,15 +67,15 @@ export class Lessor {
     this.#checkpointMs = options.checkpointMs;
   }
 
-  /** Whether clocks run here. */
+  /** Whether this member runs the lease timers. */
   get isPromoted(): boolean {
     return this.#isPromoted;
   }
 
   /**
-   * Starts all clocks; call it after the leader applied its first entry of the term, so that every
-   * end that was committed before is known. Each lease gets what the last checkpoint left it, its
-   * full TTL without one, and an election timeout for the time nobody led (S41).
+   * Starts all timers. Call it after the leader has applied the first entry of its term, so that
+   * all earlier revokes and expiries are known. Each lease gets its checkpointed time (its full TTL
+   * without a checkpoint), plus an election timeout for the period without a leader (S41).
    */
   promote(nowMs: number, leases: Iterable<Lease>): void {
     this.demote();
@@ -88,7 +88,7 @@ export class Lessor {
     }
   }
 
-  /** No longer leader: no clock runs here. */
+  /** Stops all timers when leadership is lost. */
   demote(): void {
     this.#isPromoted = false;
     this.#leases.clear();
@@ -96,20 +96,20 @@ export class Lessor {
     this.#checkpoints.clear();
   }
 
-  /** A grant was applied. */
+  /** Starts the timer of a lease whose grant was applied. */
   granted(nowMs: number, lease: Lease): void {
     if (!this.#isPromoted) return;
     this.#run(nowMs, lease, nowMs + lease.ttlSeconds * 1000, false);
   }
 
-  /** A revoke or expiry was applied. */
+  /** Forgets a lease whose revoke or expiry was applied. */
   ended(leaseId: string): void {
     this.#leases.delete(leaseId);
     this.#queue.delete(leaseId);
     this.#checkpoints.delete(leaseId);
   }
 
-  /** Renews; the caller has confirmed its leadership after the request came in (S42). */
+  /** Renews a lease. The caller must have confirmed leadership since the request arrived (S42). */
   renew(nowMs: number, leaseId: string): Renewal {
     assert(this.#isPromoted, 'only a leader renews leases (S46)');
     const lease = this.#leases.get(leaseId);
@@ -125,20 +125,20 @@ export class Lessor {
   }
 
   /**
-   * Marks a client's revoke as proposed, so that renewals wait for it (S43). Returns what to call
-   * once if that certainly failed: another one, or the end of the lease's time, may be proposed.
+   * Marks a client's revoke as proposed, so that renewals wait for it (S43). Returns a function to
+   * call once if the proposal definitely failed. Other revokes or an expiry may still be in flight.
    */
   revoking(leaseId: string): () => void {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) return () => undefined;
     lease.revokes += 1;
-    // Of this leadership: a later one has clocks of its own, and counts anew.
+    // Affects only this term's record: a later promotion creates new ones.
     return () => (lease.revokes -= 1);
   }
 
   /**
-   * At most `limit` leases whose time is over, marked as ending until `ended` or `giveBack`. The
-   * caller proposes them in one command with its term.
+   * Returns at most `limit` expired leases, and marks them as ending until `ended` or `giveBack`.
+   * The caller proposes them in one command with its term.
    */
   takeExpired(nowMs: number, limit: number): readonly string[] {
     const expired: string[] = [];
@@ -154,7 +154,7 @@ export class Lessor {
     return expired;
   }
 
-  /** The proposal to end these certainly failed: `takeExpired` offers them again. */
+  /** Requeues leases whose expiry proposal definitely failed, for `takeExpired` to return again. */
   giveBack(leaseIds: readonly string[]): void {
     for (const leaseId of leaseIds) {
       const lease = this.#leases.get(leaseId);
@@ -164,19 +164,19 @@ export class Lessor {
     }
   }
 
-  /** When `takeExpired` may next have something; undefined if nothing is running. */
+  /** The earliest deadline; undefined if no lease is waiting to expire. */
   nextExpiryMs(): number | undefined {
     return this.#queue.firstMs();
   }
 
-  /** When `takeCheckpoints` may next have something; undefined if no lease runs for that long. */
+  /** When the next checkpoint is due; undefined if no lease is long enough to need one. */
   nextCheckpointMs(): number | undefined {
     return this.#checkpoints.firstMs();
   }
 
   /**
-   * What is left of at most `limit` leases whose last checkpoint is long ago. The caller proposes
-   * them in one command with its term, and says `recorded` when that has ended.
+   * Returns the remaining TTLs of at most `limit` leases that are due for a checkpoint. The caller
+   * proposes them in one command with its term, and calls `recorded` when the proposal settles.
    */
   takeCheckpoints(nowMs: number, limit: number): readonly LeaseCheckpoint[] {
     const taken: LeaseCheckpoint[] = [];
@@ -197,13 +197,13 @@ export class Lessor {
     return taken;
   }
 
-  /** A renewal has the full time of a lease recorded, as if `takeCheckpoints` had given it. */
+  /** Marks a checkpoint as in flight, for a renewal that is recording the full TTL. */
   recording(leaseId: string): void {
     const lease = this.#leases.get(leaseId);
     if (lease !== undefined) lease.isRecording = true;
   }
 
-  /** The proposal of these checkpoints has ended: applied, or in doubt. */
+  /** Called when the proposal of these checkpoints was applied, or its outcome is unknown. */
   recorded(checkpoints: readonly LeaseCheckpoint[], isApplied: boolean): void {
     for (const { leaseId, remainingSeconds } of checkpoints) {
       const lease = this.#leases.get(leaseId);
@@ -213,7 +213,7 @@ export class Lessor {
     }
   }
 
-  /** What is left of a lease; undefined if there is none. */
+  /** The remaining time of a lease; undefined if there is no such lease. */
   timeLeft(nowMs: number, leaseId: string): TimeLeft | undefined {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) return undefined;
@@ -222,7 +222,7 @@ export class Lessor {
     return { ttlSeconds: lease.ttlSeconds, remainingSeconds };
   }
 
-  /** All leases, the first to end first. */
+  /** All lease IDs, earliest expiry first. */
   byExpiry(): readonly string[] {
     const atMs = (leaseId: string): number => this.#queue.deadline(leaseId) ?? 0;
     return [...this.#leases.keys()].sort((a, b) => atMs(a) - atMs(b));
@@ -242,7 +242,7 @@ export class Lessor {
   }
 }
 
-/** An end of it is proposed: no renewal may be promised (S43). */
+/** Whether an expiry or revoke is proposed, in which case no renewal may succeed (S43). */
 function isEnding({ revokes, dueMs }: RunningLease): boolean {
   return revokes > 0 || dueMs !== undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * The alarms that are up, as the engine holds them: written by apply alone.
+ * The engine records of active alarms. Only apply writes them.
  *
  *   key    78 ‖ u8(kind) ‖ u64(memberId)
  *   body   nothing
@@ -8,10 +8,10 @@ import type { Alarm, Alarms } from '../alarm';
 import { corrupt, decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { alarmKey, alarmOfKey, NAMESPACE } from './keyspace';
 
-/** In the order of their numbers in keys, from 1 on; etcd has the same numbers. */
+/** A kind's number in keys is its position here, from 1. etcd uses the same numbers. */
 const KINDS = ['noSpace', 'corrupt'] as const;
 
-/** Writes what differs between the table before a batch and after it. */
+/** Writes the difference between the alarms before and after a batch. */
 export function putAlarms(
   writer: RecordWriter,
   sink: RecordSink,

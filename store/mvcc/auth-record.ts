@@ -1,20 +1,20 @@
 /**
- * Users, roles and whether they count, as the engine holds them: written by apply alone, and part
- * of the state hash. Without a record there never was a user.
+ * The engine records of users, roles and auth settings. Only apply writes them, and the state hash
+ * covers them. A store that never had a user or role has none.
  *
  *   key    60 ‖ "meta"    body   u8 isEnabled · varint revision · text tokenSecret
  *   key    61 ‖ name      body   text passwordHash · texts roles
  *   key    62 ‖ name      body   permissions: u8 kind · u8 form · bytes key · [bytes end]
  *
- * Texts and bytes have their length before them, lists their count. Form 1 is one key, 2 a range, 3
- * a range to the end of all keys.
+ * Texts and bytes are prefixed with their length, lists with their count. Form 1 is one key, 2 a
+ * range, 3 a range to the end of all keys.
  */
 import { copyBytes, utf8 } from '../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, type AuthTable, type Permission, type Role, type User } from '../auth';
 import { corrupt, decodeBody, type BodyReader, type RecordWriter } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';
 
-/** A record with bytes of its own. */
+/** An encoded record that owns its bytes. */
 export interface AuthRecord {
   readonly engineKey: Uint8Array;
   readonly engineValue: Uint8Array;
@@ -24,7 +24,7 @@ const META = 'meta';
 const KINDS = ['read', 'write', 'readWrite'] as const;
 const FORMS = { key: 1, range: 2, toEnd: 3 } as const;
 
-/** What differs between two tables, record by record: as it was, and as it is. */
+/** Yields the old and new encoding of each record that differs between two tables. */
 export function* authDifferences(
   writer: RecordWriter,
   before: AuthTable,
@@ -119,7 +119,7 @@ function readText(body: BodyReader): string {
   return textOf(body.raw(body.next()));
 }
 
-/** Keeps a mark of byte order, which is a character of a name like any other. */
+/** Preserves a leading byte order mark, which is part of the name. */
 function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }

@@ -1,7 +1,7 @@
 /**
- * Records of the engine: value = body ‖ crc32(full key ‖ body), so that rot is found, and also a
- * good value that turned up under the wrong key (spec: store 2.1, 6). The engine checks nothing
- * of this: with classic-level a flipped byte in a table file is returned as a good value.
+ * Checksummed engine records: value = body ‖ crc32(full key ‖ body). The checksum detects bit rot,
+ * and also a valid value under the wrong key. The engine detects neither: classic-level returns a
+ * table file's flipped byte as a valid value.
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
@@ -20,8 +20,8 @@ export interface RecordSink {
 }
 
 /**
- * Builds key and value of one record after the other in one buffer: `key`, its fields, `body`, its
- * fields, then `putInto`. One pass of the checksum covers both, and nothing is allocated.
+ * Builds a record's key and value in one reused buffer: call `key`, write its fields, call `body`,
+ * write its fields, then call `putInto`. One checksum pass covers both, and nothing is allocated.
  */
 export class RecordWriter {
   #bytes = new Uint8Array(4096);
@@ -107,7 +107,7 @@ export class RecordWriter {
     return this.#bytes.subarray(this.#bodyStart, this.#length);
   }
 
-  /** Adds the checksum and hands the record over. */
+  /** Appends the checksum and writes the record to `sink`. */
   putInto(sink: RecordSink): void {
     const { key, value } = this.finish();
     sink.put(key, value);
@@ -167,15 +167,15 @@ export class BodyReader extends VarintReader {
     return this.bytes.subarray(start, this.offset);
   }
 
-  /** All that is left, a view. */
+  /** The remaining bytes, a view. */
   rest(): Uint8Array {
     return this.raw(this.bytes.length - this.offset);
   }
 }
 
 /**
- * Checks a record as it came from the engine at `location` and returns its body, a view. Throws
- * `STORE_CORRUPT`, saying where and what to do, if key and value do not belong together.
+ * Verifies a record read from the engine at `location`, and returns a view of its body. Throws
+ * `STORE_CORRUPT`, with the location and the remedy, on a checksum mismatch.
  */
 export function checkedBody(location: string, key: Uint8Array, value: Uint8Array): Uint8Array {
   const length = value.length - CRC_BYTES;
@@ -192,7 +192,7 @@ export function checkedBody(location: string, key: Uint8Array, value: Uint8Array
   throw corrupt(location, `checksum mismatch in record ${describeKey(key)}`);
 }
 
-/** Reads a checked body; bytes that do not decode are damage too. */
+/** Verifies and decodes a record. A body that cannot be decoded is corruption too. */
 export function decodeBody<T>(
   location: string,
   key: Uint8Array,
@@ -208,7 +208,7 @@ export function decodeBody<T>(
   }
 }
 
-/** The failure of a damaged engine directory. Never repaired in place: guessing hides loss. */
+/** The error for a corrupt engine directory. An in-place repair could hide data loss. */
 export function corrupt(location: string, what: string, cause?: unknown): StoreError {
   return storeError(
     'STORE_CORRUPT',

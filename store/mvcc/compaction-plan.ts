@@ -1,15 +1,15 @@
 /**
- * What compaction at R removes (spec: store 2.4): the revision log **below** R, since no watch may
- * start there, and with each change the version that it superseded. No read at R or above sees that
- * one, and every event at R or above has another one as its previous. Everything at R itself stays,
- * tombstones too, since a watch from R must see it (S30).
+ * Determines what compaction at R removes: the revision log below R, since no watch may start
+ * there, and the version that each of those changes superseded. No read at or above R sees such a
+ * version, and no event at or above R has it as its previous state. Everything at R itself stays,
+ * including tombstones, since a watch from R must see it (S30).
  */
 import { assert } from '../../base/assert';
 import type { Revision } from '../kv';
 import { historyKey, NAMESPACE, revisionBounds, type Bounds } from './keyspace';
 import type { LoggedChange } from './revision-log';
 
-/** The records of the revision log that are due, if the log was compacted at `compactDone`. */
+/** The revision log records to remove, given that removal has finished up to `compactDone`. */
 export function dueRevisions(compactDone: Revision, compactRevision: Revision): Bounds {
   assert(compactDone <= compactRevision, 'compaction never goes back', {
     compactDone,
@@ -18,7 +18,7 @@ export function dueRevisions(compactDone: Revision, compactRevision: Revision): 
   return revisionBounds(NAMESPACE.revisionLog, compactDone, compactRevision);
 }
 
-/** Where in the history the version lies that a change has superseded; undefined for none. */
+/** The history key of the version that a change superseded; undefined if there is none. */
 export function supersededKey(change: LoggedChange): Uint8Array | undefined {
   const { key, previousMain, previousSub } = change;
   return previousMain === 0 ? undefined : historyKey(key, previousMain, previousSub);

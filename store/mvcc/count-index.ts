@@ -1,28 +1,27 @@
 /**
- * How many current keys there are, block by block: boundary keys in memory with the number of keys
- * between them, so that counting a large range reads only the blocks at its edges (spec: store
- * 2.3). Pure: whoever owns the engine reads the keys of the block {@link CountIndex.next} names and
- * gives them to {@link CountIndex.learn}; the apply path tells of each key that came or went.
+ * Counts current keys per block. Block boundaries and counts are in memory, so counting a large
+ * range reads only the blocks at its edges. Pure: the engine's owner reads the keys of the block
+ * that {@link CountIndex.next} returns and passes them to {@link CountIndex.learn}, and apply
+ * reports each created or deleted key.
  *
  *   start '' ········· 'b/7' ········ 'f' ······················ 'x' ·············· end
  *   count    256             311          not known yet              901: too large
- *                                         ^ due                      ^ due: to be cut
+ *                                         ^ due                      ^ due: to be split
  *
  * Keys are `bytesId` strings, one character a byte: they compare as the bytes do.
  *
- * A key that is created costs an addition here; cutting a block costs a read of all its keys, so it
- * is left to its owner when that happens. Until then a count reads larger edges, and says that it
- * wants them cut.
+ * Creating a key costs one addition. Splitting a block requires reading all its keys, so the owner
+ * decides when to do it. Until then a count reads larger edges, and marks those blocks as wanted.
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
 
-/** A block with more keys is due to be cut. */
+/** A block with more keys is due to be split. */
 const BLOCK_KEYS_MAX = 512;
-/** How many keys a new block gets: it has room to grow. */
+/** The target size of a new block, which leaves room to grow. */
 const NEW_BLOCK_KEYS = 256;
-/** Neighbours with no more keys than this together become one: boundaries do not outlive keys. */
+/** Neighbours with at most this many keys in total are merged, so that empty blocks disappear. */
 const MERGED_KEYS_MAX = 128;
 
 /** Keys from `start` up to the start of the next block. */
@@ -30,23 +29,23 @@ interface Block {
   readonly start: string;
   /** Undefined until its keys were read. */
   count: number | undefined;
-  /** A count had to read it, though it is due. */
+  /** A count had to scan this block while it was due. */
   isWanted: boolean;
 }
 
-/** What is known of the number of keys in a range: a sum, and the parts that have to be read. */
+/** How to count a range: the sum of the known blocks, and the parts that must be scanned. */
 export interface CountPlan {
   readonly counted: number;
   readonly unread: readonly KeyRange[];
 }
 
-/** A block whose keys have to be read; `count` of them, if that is known. */
+/** A block whose keys must be read, with their number if it is known. */
 export interface DueBlock {
   readonly range: KeyRange;
   readonly count: number | undefined;
 }
 
-/** Counts of the current keys. */
+/** An in-memory index of key counts, by block of the current column. */
 export class CountIndex {
   /** In key order, without gaps: the first starts below every key. */
   readonly #blocks: Block[] = [{ start: '', count: undefined, isWanted: false }];
@@ -58,17 +57,17 @@ export class CountIndex {
     return this.#due.size > 0;
   }
 
-  /** Whether a count had to read more than it will once that is done. */
+  /** Whether a count had to scan a block that is still due. */
   get isWanted(): boolean {
     return this.#nextDue()?.isWanted === true;
   }
 
-  /** How many blocks there are. */
+  /** The number of blocks. */
   get size(): number {
     return this.#blocks.length;
   }
 
-  /** All keys; undefined while some were never read. */
+  /** The number of keys; undefined until every block has been read. */
   get total(): number | undefined {
     let total = 0;
     for (const { count } of this.#blocks) {
@@ -78,7 +77,7 @@ export class CountIndex {
     return total;
   }
 
-  /** A key came into being (1) or was deleted (-1). */
+  /** Records that a key was created (1) or deleted (-1). */
   change(id: string, difference: 1 | -1): void {
     const at = this.#find(id);
     const block = this.#blocks[at] as Block;
@@ -94,7 +93,7 @@ export class CountIndex {
     }
   }
 
-  /** How to count a range as it is now. */
+  /** Plans a count of the range at the current revision. */
   plan({ start, end }: KeyRange): CountPlan {
     const unread: KeyRange[] = [];
     const [from, to] = [bytesId(start), end === undefined ? undefined : bytesId(end)];
@@ -118,7 +117,7 @@ export class CountIndex {
     return { counted, unread };
   }
 
-  /** The block to read next, if there is one: what counts want goes first. */
+  /** The block to read next, if any. Blocks that a count had to scan come first. */
   next(): DueBlock | undefined {
     const block = this.#nextDue();
     if (block === undefined) return undefined;
@@ -128,8 +127,9 @@ export class CountIndex {
   }
 
   /**
-   * Replaces the block of {@link next}, in which nothing has changed since. `ids` are its first
-   * keys, all of them if `isWhole`; else what follows them stays due.
+   * Splits the block that {@link next} returned, which must not have changed since. `ids` are its
+   * first keys, or all of them if `isWhole`. The remainder stays due if it is uncounted or too
+   * large.
    */
   learn({ range, count }: DueBlock, ids: readonly string[], isWhole: boolean): void {
     const start = bytesId(range.start);
@@ -164,7 +164,7 @@ export class CountIndex {
     return first;
   }
 
-  /** The place of the block that `id` belongs to. */
+  /** The index of the block that contains `id`. */
   #find(id: string): number {
     let [low, high] = [0, this.#blocks.length - 1];
     while (low < high) {
@@ -175,7 +175,7 @@ export class CountIndex {
     return low;
   }
 
-  /** Joins a block and the one behind it if both are small. */
+  /** Merges a block with its successor if both are small. */
   #merge(at: number): void {
     const [left, right] = [this.#blocks[at], this.#blocks[at + 1]];
     if (left?.count === undefined || right?.count === undefined) return;

@@ -14,7 +14,7 @@ import type { KeyValue, Revision } from '../kv';
 import { decodeBody } from './checked-record';
 import { NAMESPACE } from './keyspace';
 
-/** A live key as the engine has it. */
+/** A live key, decoded and as engine bytes. */
 export interface CurrentRecord {
   readonly keyValue: KeyValue;
   /** Which change of its revision wrote it. */
@@ -23,7 +23,7 @@ export interface CurrentRecord {
   readonly engineValue: Uint8Array;
 }
 
-/** What a record says, before it has bytes. */
+/** The fields of a record before it is encoded. */
 export type CurrentFields = KeyValue & { readonly modSub: number };
 
 /** Four varints of at most 8 bytes, a lease, a checksum. */
@@ -31,8 +31,8 @@ const OVERHEAD_BYTES_MAX = 4 * 8 + 9 + 4;
 const SLAB_BYTES = 32 * 1024;
 
 /**
- * Makes records whose bytes are their own: they outlive the log entry that brought them, in caches
- * and watch queues. Small ones share slabs that hold nothing else (R94).
+ * Encodes records that own their bytes, because they outlive their log entry in caches and watch
+ * queues. Small records share slabs that hold nothing else (R94).
  */
 export class CurrentRecordMaker {
   #slab = new Uint8Array(0);
@@ -117,7 +117,7 @@ const lanes: Hash128 = new Int32Array(4);
 /** A record that the state hash covers: a live key, a user, a role or a session. */
 export type HashedRecord = Pick<CurrentRecord, 'engineKey' | 'engineValue'>;
 
-/** Adds a record to a state hash (spec: store 6, point 3). */
+/** Adds a record to a state hash. */
 export function addToStateHash(sum: Hash128, record: HashedRecord): void {
   hashRecord(record);
   addHash128(sum, lanes);

@@ -22,7 +22,7 @@ export interface HistoryRecord {
   readonly supersededSub: number;
 }
 
-/** Moves `old` into the history: change {main, sub} has taken its place. */
+/** Writes `old` to the history as superseded by the change {main, sub}. */
 export function putSuperseded(
   writer: RecordWriter,
   sink: RecordSink,

@@ -1,13 +1,13 @@
 /**
  * The journal: one record per applied batch, each linked to the one before by a checksum. LevelDB
- * can lose batches from the middle of its own log without an error (spec: store 6); the links show
- * the hole at the next start.
+ * can lose batches from the middle of its own log without an error; the links reveal the gap at the
+ * next start.
  *
  *   key    01 ‖ u64(lastIndex)
  *   body   varint firstIndex · varint lastTerm · varint revisionAfter · varint changeCount ·
  *          u32 prevLink · u32 link
  *
- * link = crc32 over prevLink and all that stands before it, key included.
+ * link = crc32 over prevLink and all preceding fields, key included.
  */
 import { crc32 } from '../../base/encoding/crc32';
 import { readU64 } from '../../base/encoding/safe-integer';
@@ -21,7 +21,7 @@ export interface JournalRecord {
   readonly lastIndex: number;
   readonly lastTerm: number;
   readonly revisionAfter: Revision;
-  /** Engine changes of the batch before this record: a hint for people who look at a damage. */
+  /** The batch's engine changes before this record. Only for diagnosing corruption. */
   readonly changeCount: number;
   readonly previousLink: number;
   readonly link: number;
@@ -44,9 +44,9 @@ export function putJournal(
 }
 
 /**
- * Begins the journal of a state that was received or restored: one record stands for all that came
- * before. The record of the last flush is then always there, and its absence says that the flush is
- * gone. Returns its link, which the state has from now on.
+ * Starts the journal of a received or restored state with one record for all earlier entries. The
+ * record of the last flush therefore always exists, and its absence means that the flush was lost.
+ * Returns the state's new link.
  */
 export function beginJournal(
   writer: RecordWriter,

@@ -38,7 +38,7 @@ export const NAMESPACE = {
   session: 0x80,
 } as const;
 
-/** What an engine range is made of; as `EngineRange`, which lives a floor above. */
+/** A range of engine keys. The same shape as `EngineRange`, which is in a higher layer. */
 export interface Bounds {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
@@ -64,8 +64,8 @@ export function journalKey(lastIndex: number): Uint8Array {
 }
 
 /**
- * `10 key`. Out of Node's pool, since each read begins with one: an array of a few bytes has no
- * buffer of its own until native code looks at it, and making that costs as much as the look-up.
+ * `10 key`. Allocated from Node's buffer pool, since every read needs one: a small typed array gets
+ * a backing buffer only when native code accesses it, which costs as much as the lookup.
  */
 export function currentKey(key: Uint8Array): Uint8Array {
   const engineKey = Buffer.allocUnsafe(1 + key.length);
@@ -79,7 +79,7 @@ export function keyOfCurrent(engineKey: Uint8Array): Uint8Array {
   return engineKey.subarray(1);
 }
 
-/** The engine's part that holds the current column of a range of keys. */
+/** The engine range that holds the current column of a key range. */
 export function currentBounds(range: KeyRange): Bounds {
   return {
     start: currentKey(range.start),
@@ -118,7 +118,7 @@ export function historyKey(key: Uint8Array, main: number, sub: number): Uint8Arr
   return engineKey;
 }
 
-/** The engine's part that holds the history of a range of keys. */
+/** The engine range that holds the history of a key range. */
 export function historyBounds(range: KeyRange): Bounds {
   return {
     start: escapedPrefix(range.start),
@@ -162,7 +162,7 @@ export function leaseAttachmentKey(leaseId: string, key: Uint8Array): Uint8Array
   return engineKey;
 }
 
-/** The engine's part that names the keys attached to a lease. */
+/** The engine range that lists the keys attached to a lease. */
 export function leaseAttachmentBounds(leaseId: string): Bounds {
   const start = leaseAttachmentKey(leaseId, new Uint8Array(0));
   return { start, end: prefixRangeEnd(start) };
@@ -277,7 +277,7 @@ function after(namespace: number): Uint8Array {
   return Uint8Array.of(namespace + 1);
 }
 
-/** Bytes one by one: making a `DataView` for each key costs more than writing the key. */
+/** Writes byte by byte: creating a `DataView` for each key costs more than writing the key. */
 function writeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;

@@ -1,5 +1,5 @@
 /**
- * Who belongs to the cluster, as the engine holds it. This is the only place that keeps it (R59):
+ * The engine records of the cluster's members. Membership is stored only in the engine (R59):
  * names, addresses and log ids here, roles in the configuration of `meta.applied`, which is written
  * by the same batches.
  *
@@ -16,13 +16,13 @@ import { memberIdOfKey, NAMESPACE } from './keyspace';
 /** A member as it is stored. */
 export interface MemberRecord {
   readonly memberId: string;
-  /** What its certificate carries as a DNS name. */
+  /** The DNS name in its certificate. */
   readonly name: string;
   /** `host:port`, for peers and clients alike. */
   readonly address: string;
-  /** Of the log it had at first contact; `NO_ID` before that (R66). */
+  /** The ID of its log at first contact; `NO_ID` before that (R66). */
   readonly logId: string;
-  /** The highest number of starts it was seen with (R66). */
+  /** The highest incarnation seen (R66). */
   readonly incarnation: number;
 }
 

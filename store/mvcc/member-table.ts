@@ -1,7 +1,4 @@
-/**
- * The members as a value: each change gives another table. Changes come from apply alone (R59), so
- * every function here depends on its arguments alone (S2).
- */
+/** The immutable member table. Only apply changes it (R59), so every function here is pure (S2). */
 import { assert } from '../../base/assert';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { MemberRecord, RemovedMember } from './member-record';
@@ -13,34 +10,34 @@ export interface MemberTable {
   readonly removed: ReadonlyMap<string, RemovedMember>;
 }
 
-/** How a new member is found. */
+/** The identity and address of a member to add. */
 export type NewMember = Pick<MemberRecord, 'memberId' | 'name' | 'address'>;
 
-/** Nobody. */
+/** A table without members. */
 export const EMPTY_MEMBER_TABLE: MemberTable = { members: new Map(), removed: new Map() };
 
-/** The members that a cluster begins with: the same on all of them. */
+/** The table of a new cluster, identical on all founding members. */
 export function initialMemberTable(members: readonly NewMember[]): MemberTable {
   const fresh = members.map((member) => freshMember(member));
   return { members: new Map(fresh.map((each) => [each.memberId, each])), removed: new Map() };
 }
 
-/** Their configuration: voters all. */
+/** The configuration of a new cluster, in which all members are voters. */
 export function initialConfiguration(members: readonly NewMember[]): Configuration {
   const voters = members.map(({ memberId }) => memberId);
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
-/** Everybody whom a configuration names in any role. */
+/** The IDs of all members of a configuration, in any role. */
 export function memberIdsOf(configuration: Configuration): ReadonlySet<string> {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext]);
 }
 
 /**
- * The table after a configuration took effect: who is in it no more is removed for good (R56), who
- * is new in it gets its record from `offered`. A change that Raft refused leaves the configuration
- * as it was, and so the table.
+ * The table after a configuration takes effect. Members missing from it are removed permanently
+ * (R56), and new members get their records from `offered`. A change that Raft rejected leaves both
+ * the configuration and the table unchanged.
  */
 export function afterConfiguration(
   table: MemberTable,
@@ -60,28 +57,28 @@ export function afterConfiguration(
       memberId,
     });
     if (members.has(memberId)) continue;
-    // Without a record it is a member that nobody can reach: its address may still be told.
+    // A member without an offered record is unreachable until its address is set.
     const record = offered.find((each) => each.memberId === memberId);
     members.set(memberId, freshMember(record ?? { memberId, name: memberId, address: '' }));
   }
   return { members, removed };
 }
 
-/** The log of a member was seen: first contact, or a later start on the same log (R66). */
+/** Records a member's log ID at first contact, or a later incarnation on the same log (R66). */
 export function afterContact(
   table: MemberTable,
   seen: Pick<MemberRecord, 'memberId' | 'logId' | 'incarnation'>,
 ): MemberTable {
   const member = table.members.get(seen.memberId);
   if (member === undefined) return table;
-  // Another log than the first one never becomes the known one.
+  // The first log ID is never replaced.
   if (member.logId !== NO_ID && member.logId !== seen.logId) return table;
   if (member.logId === seen.logId && member.incarnation >= seen.incarnation) return table;
   const { logId, incarnation } = seen;
   return withMember(table, { ...member, logId, incarnation });
 }
 
-/** A member is found elsewhere from now on; its role is not touched (R58). */
+/** Changes a member's address, but not its role (R58). */
 export function afterMove(table: MemberTable, memberId: string, address: string): MemberTable {
   const member = table.members.get(memberId);
   if (member === undefined || member.address === address) return table;

@@ -8,11 +8,11 @@
  *                  16 bytes state hash · u32 fold · u32 link · configuration
  *   00 flushed     varint index · varint term · varint revision · u32 fold · u32 link
  *   00 compactDone varint revision: physical compaction has finished for it
- *   00 baseRevision varint revision: what the cluster began with, if it began with a backup;
+ *   00 baseRevision varint revision: the initial revision of a cluster restored from a backup;
  *                  nothing up to it is in the revision log
  *   00 installed   varint index · varint term · configuration: the snapshot that this state was
  *                  received as, until Raft's log has its mark (R44)
- *   00 damaged     text: the failure by which this state was found damaged while it was in use (S7)
+ *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
  *                  learners, learnersNext; then u8 autoLeave
@@ -26,7 +26,7 @@ import { metaKey, NAMESPACE } from './keyspace';
 /** The layout of a state without client sessions, and of every backup. */
 export const SCHEMA_VERSION = 1;
 
-/** The layout from the first session on. Older releases refuse to open it (S57). */
+/** The layout from the first session on. Older releases cannot open it (S57). */
 export const SESSION_SCHEMA_VERSION = 2;
 
 /** Whether this version reads the layout. */
@@ -55,7 +55,7 @@ export interface Configuration {
   readonly autoLeave: boolean;
 }
 
-/** Nobody. */
+/** A configuration without members. */
 export const EMPTY_CONFIGURATION: Configuration = {
   voters: [],
   votersOutgoing: [],
@@ -64,7 +64,7 @@ export const EMPTY_CONFIGURATION: Configuration = {
   autoLeave: false,
 };
 
-/** Everything about the state that is not a record of its own. */
+/** The state's applied position, hashes and configuration. */
 export interface AppliedRecord {
   readonly index: number;
   readonly term: number;
@@ -76,7 +76,7 @@ export interface AppliedRecord {
   readonly configuration: Configuration;
 }
 
-/** Up to where a power cut can take nothing back; where the open check begins. */
+/** The last position that survives a power failure. The check at open starts here. */
 export interface FlushedRecord {
   readonly index: number;
   readonly term: number;
@@ -85,7 +85,7 @@ export interface FlushedRecord {
   readonly link: number;
 }
 
-/** The snapshot that a state was received as. */
+/** Identifies the snapshot from which a state was installed. */
 export type InstalledRecord = Pick<AppliedRecord, 'index' | 'term' | 'configuration'>;
 
 /** The revision of an empty store, and of `baseRevision` where there is no such record. */
@@ -179,7 +179,7 @@ export function putMetaCounter(
   writer.varint(value).putInto(sink);
 }
 
-/** Checks and reads one. */
+/** Checks and reads a meta record that is one counter. */
 export function decodeMetaCounter(location: string, key: Uint8Array, value: Uint8Array): number {
   return decodeBody(location, key, value, (body) => body.next());
 }

@@ -1,4 +1,4 @@
-/** What a batch reads of ranges: each key once, however many of its operations name it. */
+/** A batch fetches each key of its ranges once, however many operations address it. */
 import t from 'tap';
 import fc from 'fast-check';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -6,7 +6,7 @@ import type { KeyRange, KeyValue, Revision } from '../kv';
 import { isInRange, joinRanges, ReadSet } from './read-set';
 
 const REVISION = 5 as Revision;
-/** Short, and of few bytes: ranges that touch, nest and repeat are likely. */
+/** Short keys over a small alphabet, so that ranges often touch, nest and repeat. */
 const KEY = fc.uint8Array({ maxLength: 2, max: 3 });
 const RANGE: fc.Arbitrary<KeyRange> = fc.record({
   start: KEY,
@@ -25,7 +25,7 @@ const ALL: readonly KeyValue[] = [0, 1, 2, 3]
 const within = (range: KeyRange): readonly KeyValue[] =>
   ALL.filter(({ key }) => isInRange(key, range));
 
-t.test('every range finds what it holds, and no key is fetched twice', (t) => {
+t.test('every range returns its keys, and no key is fetched twice', (t) => {
   fc.assert(
     fc.property(fc.array(RANGE, { minLength: 1, maxLength: 8 }), (wanted) => {
       const readSet = new ReadSet();
@@ -53,7 +53,7 @@ t.test('every range finds what it holds, and no key is fetched twice', (t) => {
   t.end();
 });
 
-t.test('a range that was not fetched is not taken for an empty one', (t) => {
+t.test('a range that was not fetched is not mistaken for an empty one', (t) => {
   const readSet = new ReadSet();
   const [a, b, c] = [1, 2, 3].map((byte) => Uint8Array.of(byte)) as [
     Uint8Array,

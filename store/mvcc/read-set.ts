@@ -1,7 +1,7 @@
 /**
- * Which ranges a command reads: fetched from the engine before the command is evaluated, so that
- * evaluation never waits (style: async, rule 2). Single keys at the latest revision are not listed;
- * they are looked up at once during evaluation.
+ * The ranges that a command reads. They are fetched from the engine before evaluation, so that
+ * evaluation is synchronous. Single keys at the latest revision are not listed, because evaluation
+ * looks them up synchronously.
  */
 import { keyAfter } from '../../base/encoding/bytes';
 import { asRange } from '../key-range';
@@ -11,11 +11,11 @@ import type { CurrentRecord } from './current-column';
 /** A range that must be fetched. */
 export interface RangeNeed {
   readonly range: KeyRange;
-  /** 0: the records of the current column. Else what the keys were at this revision. */
+  /** The revision to read at; 0 for the current column. */
   readonly revision: Revision;
 }
 
-/** Fetched ranges that do not overlap, in key order, each with what it holds. */
+/** Disjoint fetched ranges in key order, each with its contents. */
 class Spans<Item> {
   readonly #keyOf: (item: Item) => Uint8Array;
   readonly #spans: { readonly range: KeyRange; readonly items: readonly Item[] }[] = [];
@@ -28,7 +28,7 @@ class Spans<Item> {
     this.#spans.push({ range, items });
   }
 
-  /** What a range holds, which may be a part of one that was fetched; undefined if none was. */
+  /** The contents of a range that lies within a fetched one; undefined for any other. */
   of(range: KeyRange): readonly Item[] | undefined {
     if (isEmptyRange(range)) return [];
     const span = this.#spans[countBelow(this.#spans, keyAfter(range.start), startOf) - 1];
@@ -39,7 +39,7 @@ class Spans<Item> {
   }
 }
 
-/** What was fetched, each kind in the order of {@link joinRanges}. */
+/** The ranges fetched for a batch. Add them in the order that {@link joinRanges} returns. */
 export class ReadSet {
   readonly #current = new Spans<CurrentRecord>(({ keyValue }) => keyValue.key);
   readonly #past = new Map<Revision, Spans<KeyValue>>();
@@ -76,8 +76,8 @@ export class ReadSet {
 }
 
 /**
- * The same keys in ranges that do not overlap, in key order. A transaction may name the whole key
- * space in each of its operations, and no member would survive to hold it so many times.
+ * Merges ranges into disjoint ones in key order. Every operation of a transaction may address the
+ * whole keyspace, and fetching it once per operation would exhaust every member's memory.
  */
 export function joinRanges(ranges: readonly KeyRange[]): readonly KeyRange[] {
   const joined: KeyRange[] = [];
@@ -100,7 +100,7 @@ function startOf({ range }: { readonly range: KeyRange }): Uint8Array {
   return range.start;
 }
 
-/** Whether a range goes on up to `end`. */
+/** Whether a range extends at least to `end`. */
 function reaches(range: KeyRange, end: Uint8Array | undefined): boolean {
   return range.end === undefined || (end !== undefined && Buffer.compare(end, range.end) <= 0);
 }
@@ -136,7 +136,7 @@ function isRead(operation: Operation): boolean {
   return operation.kind === 'txn' ? isReadOnly(operation.txn) : operation.kind === 'range';
 }
 
-/** The ranges of both branches of a transaction: which one is taken is decided later. */
+/** Reports the ranges of both branches, because the branch is chosen only after the fetch. */
 export function needsOfTxn(txn: Txn, add: (need: RangeNeed) => void): void {
   for (const { range } of txn.compare) {
     if (!('key' in range)) add({ range, revision: 0 as Revision });

@@ -35,7 +35,7 @@ export interface LoggedChange {
 
 /** A record of the log. */
 export interface RevisionLogRecord extends LoggedChange {
-  /** Sub 0 only: how many changes the revision has, and the fold behind all of them. */
+  /** Sub 0 only: the number of changes in the revision, and the fold after all of them. */
   readonly head: { readonly changeCount: number; readonly fold: number } | undefined;
   /** What the fold covers; a view on the engine's value. */
   readonly folded: Uint8Array;

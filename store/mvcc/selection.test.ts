@@ -1,4 +1,4 @@
-/** Picking pairs against a model that holds and sorts all of them. */
+/** Compares `pairPicker` with a model that sorts all pairs in memory. */
 import { deepStrictEqual } from 'node:assert';
 import t from 'tap';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -11,7 +11,7 @@ const TARGETS = ['key', 'version', 'createRevision', 'modRevision', 'value'] as 
 function drawPairs(random: Random): KeyValue[] {
   return Array.from({ length: random.below(40) }, (_, i) => ({
     key: Buffer.from([i >> 4, i & 15]),
-    // A pair counts for 100, 200 or 300 bytes: sums often are the bound itself.
+    // A pair counts as 100, 200 or 300 bytes, so sums often equal the byte limit.
     value: Buffer.from(random.pick(['x', 'y']).repeat(random.pick([34, 134, 234]))),
     createRevision: (1 + random.below(5)) as Revision,
     modRevision: (1 + random.below(9)) as Revision,
@@ -65,7 +65,7 @@ function expected(pairs: readonly KeyValue[], wanted: ReturnType<typeof drawWant
   return { keyValues, more: keyValues.length < sorted.length };
 }
 
-t.test('a sorted answer is the beginning of the whole order, whatever cuts it', (t) => {
+t.test('a sorted result is a prefix of the full order, whichever limit truncates it', (t) => {
   let cut = 0;
   for (let seed = 0; seed < 2000; seed++) {
     const random = new SeededRandom(`selection ${seed}`);

@@ -1,10 +1,10 @@
 /**
- * Picks from the pairs of a range those that a read wants: bounds on revisions, order, limit, and a
- * bound of bytes. The one place for it, used by lists and by the range reads of transactions.
+ * Applies revision bounds, sort order, limit and byte limit to the pairs of a range. Lists and the
+ * range reads of transactions both use it.
  *
- * Memory stays bounded, sorted or not: an answer is cut behind the pair that reaches `bytesMax` and
- * says `more`. A sorted one keeps the first pairs of its order in a heap and lets go of the last as
- * soon as those before it fill the answer; what comes later in the order could never enter it.
+ * Memory is bounded with or without sorting: a result ends after the pair that reaches `bytesMax`,
+ * and sets `more`. A sorted read keeps the leading pairs in a heap, and drops the last one as soon
+ * as those before it fill the result.
  */
 import { assertNever } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
@@ -21,19 +21,19 @@ export type OnPart = (part: {
 /** Small enough to stay in the CPU cache between reading and sending. */
 const PART_BYTES = 192 * 1024;
 
-/** What of a range is wanted. */
+/** The options that select pairs from a range. */
 export interface WantedPairs {
   /** 0: all, as far as `bytesMax` allows. */
   readonly limit?: number;
   readonly keysOnly?: boolean;
-  /** The answer is cut behind the pair that reaches it. */
+  /** The result ends after the pair that reaches this size. */
   readonly bytesMax?: number;
   readonly selection?: Selection;
   /** Streams a long result that is in key order. The result then holds only the rest. */
   readonly onPart?: OnPart;
 }
 
-/** What was picked. */
+/** The selected pairs, and whether a limit truncated them. */
 export interface PickedPairs {
   readonly keyValues: readonly KeyValue[];
   readonly more: boolean;
@@ -41,21 +41,21 @@ export interface PickedPairs {
   readonly offset?: number;
 }
 
-/** Is given the pairs of a range in key order. */
+/** Receives the pairs of a range in key order, and keeps the selected ones. */
 export interface PairPicker {
-  /** False: whatever follows, it would not be picked. */
+  /** Returns false once no later pair can be selected. */
   take(keyValue: KeyValue): boolean;
   finish(): PickedPairs;
 }
 
-/** Makes what picks the wanted pairs. */
+/** Creates a picker, which sorts only if the order is not ascending by key. */
 export function pairPicker(wanted: WantedPairs): PairPicker {
   const { sortBy = 'key', order } = wanted.selection ?? {};
   const isInKeyOrder = sortBy === 'key' && order !== 'descending';
   return isInKeyOrder ? new PickerInKeyOrder(wanted) : new SortingPicker(wanted);
 }
 
-/** A pair whose value was not asked for. */
+/** Returns a copy of the pair with an empty value, for `keysOnly`. */
 export function withoutValue(keyValue: KeyValue): KeyValue {
   return { ...keyValue, value: EMPTY_BYTES };
 }
@@ -106,7 +106,7 @@ class SortingPicker implements PairPicker {
   readonly #compare: (a: KeyValue, b: KeyValue) => number;
   /** The last in the order comes out first. */
   readonly #kept: Heap<KeyValue>;
-  /** Values are only held if they decide about the order. */
+  /** With `keysOnly`, values are kept only to sort by them. */
   readonly #holdsValues: boolean;
   #bytes = 0;
   #left: number;
@@ -118,8 +118,8 @@ class SortingPicker implements PairPicker {
     this.#compare = comparison(selection);
     this.#kept = new Heap((a, b) => this.#compare(b, a));
     this.#holdsValues = !keysOnly || selection.sortBy === 'value';
-    // etcd reads one pair more than the limit where neither order nor bounds are given, and sorts
-    // those: its clients see that, so it is the same here.
+    // Without order or bounds, etcd reads limit + 1 pairs and sorts only those. Clients can observe
+    // that, so keelson does the same.
     const looksAtAll = limit === 0 || selection.order !== undefined || hasBounds(selection);
     this.#left = looksAtAll ? Infinity : limit + 1;
   }
@@ -151,7 +151,7 @@ class SortingPicker implements PairPicker {
   }
 }
 
-/** A whole order, so that all members answer alike: what is equal comes in key order. */
+/** A total order, so that all members return the same result. Ties are in key order. */
 function comparison({ sortBy = 'key', order }: Selection): (a: KeyValue, b: KeyValue) => number {
   const sign = order === 'descending' ? -1 : 1;
   return (a, b) => sign * compareBy(sortBy, a, b) || Buffer.compare(a.key, b.key);

@@ -1,17 +1,18 @@
 /**
- * What of a state goes into a snapshot (spec: store 7): one row for each namespace and each meta
- * record, so that a new one cannot be forgotten: it does not compile without its row.
+ * What a snapshot contains. Each namespace and meta record has a row here, and a new one does not
+ * compile without its row.
  */
 import { namespaceBounds, NAMESPACE, type Bounds } from './keyspace';
 import { META_KEYS } from './meta';
 
 /**
- * `all`, or nothing but what `SNAPSHOT_META` names, or `none`. `ifAny` is `all`, but an empty
- * namespace is not even counted: releases that do not know it reject a stream that names it.
+ * Which records of each namespace a snapshot has: `all`, `none`, or those `named` in
+ * `SNAPSHOT_META`. `ifAny` is `all`, but an empty namespace is not even counted: releases that do
+ * not know it reject a stream that names it.
  */
 export const SNAPSHOT_CONTENT = {
   meta: 'named',
-  // It tells what one member's engine was given since its last flush: another one begins anew.
+  // Describes one engine's writes since its last flush. The receiver starts its own.
   journal: 'none',
   current: 'all',
   revisionLog: 'all',
@@ -28,8 +29,8 @@ export const SNAPSHOT_CONTENT = {
 } as const satisfies Record<keyof typeof NAMESPACE, 'all' | 'ifAny' | 'named' | 'none'>;
 
 /**
- * What a new cluster takes over that begins with a snapshot: what is stored now, the leases of it,
- * and who may use it. Its history is compacted away, and its members are others.
+ * What a cluster restored from a snapshot keeps: current keys, leases, users and roles. Its history
+ * is compacted away, and it has new members.
  */
 export const RESTORED_CONTENT = {
   meta: false,
@@ -39,7 +40,7 @@ export const RESTORED_CONTENT = {
   history: false,
   lease: true,
   leaseKey: true,
-  // What was protected stays so.
+  // Access control survives a restore.
   auth: true,
   user: true,
   role: true,
@@ -50,15 +51,15 @@ export const RESTORED_CONTENT = {
   session: false,
 } as const satisfies Record<keyof typeof NAMESPACE, boolean>;
 
-/** Meta records that go along. */
+/** The meta records that a snapshot includes. */
 export const SNAPSHOT_META = {
   schema: true,
   clusterId: true,
   applied: true,
-  // Belongs to the records of history and revision log that are there.
+  // Describes the history and revision log records in the snapshot.
   compactDone: true,
   baseRevision: true,
-  // About one engine: the receiver writes its own.
+  // Specific to one engine: the receiver writes its own.
   flushed: false,
   installed: false,
   damaged: false,
@@ -83,13 +84,13 @@ export function snapshotParts(): SnapshotPart[] {
     .sort((a, b) => a.namespace - b.namespace);
 }
 
-/** Whether a record of `namespace` goes into a new cluster. */
+/** Whether a restored cluster keeps the records of `namespace`. */
 export function isRestored(namespace: number): boolean {
   const names = Object.entries(NAMESPACE) as [keyof typeof NAMESPACE, number][];
   return names.some(([name, each]) => each === namespace && RESTORED_CONTENT[name]);
 }
 
-/** The keys of the meta records that go along, in key order. */
+/** The keys of the meta records that a snapshot includes, in key order. */
 export function snapshotMetaKeys(): Uint8Array[] {
   return Object.entries(SNAPSHOT_META)
     .filter(([, isNamed]) => isNamed)

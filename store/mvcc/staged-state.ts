@@ -35,9 +35,9 @@ import {
 import { countBelow, isInRange, type ReadSet } from './read-set';
 import type { SessionTable } from './session-table';
 
-/** What was there before the batch. */
+/** The state before the batch. */
 export interface StateSource {
-  /** A live key, looked up at once; `id` is its `bytesId`. */
+  /** Looks up a live key synchronously; `id` is its `bytesId`. */
   current(key: Uint8Array, id: string): CurrentRecord | undefined;
   lease(leaseId: string): LeaseRecord | undefined;
   members(): MemberTable;
@@ -49,19 +49,19 @@ export interface StateSource {
 /** One key that the batch changed. */
 interface StagedKey {
   readonly base: CurrentRecord | undefined;
-  /** What of it is in the state hash. */
+  /** The version that the state hash currently covers. */
   hashed: CurrentRecord | undefined;
-  /** In order; the last is the state now; undefined stands for deleted. */
+  /** Oldest first, so the last is current. An undefined record is a deletion. */
   readonly versions: { readonly main: Revision; readonly record: CurrentRecord | undefined }[];
 }
 
-/** Tools that live as long as the store, so that their buffers are used again. */
+/** Encoders that live as long as the store, so that their buffers are reused. */
 export interface Encoders {
   readonly writer: RecordWriter;
   readonly records: CurrentRecordMaker;
 }
 
-/** Makes the tools. */
+/** Creates the encoders for one store. */
 export function makeEncoders(): Encoders {
   return { writer: new RecordWriter(), records: new CurrentRecordMaker() };
 }
@@ -84,7 +84,7 @@ export class StagedState {
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
-  /** What of users and roles is in the state hash. */
+  /** The auth table that the state hash currently covers. */
   #hashedAuth: AuthTable;
 
   constructor(options: {
@@ -161,7 +161,7 @@ export class StagedState {
       const record = versions.at(-1)?.record;
       if (record?.keyValue.leaseId === leaseId) candidates.set(id, record.keyValue.key);
     }
-    // The record decides: attachments that were fetched may have ended in this batch.
+    // Check each record: this batch may have detached a key since the fetch.
     const records: CurrentRecord[] = [];
     for (const key of candidates.values()) {
       const record = this.current(key);
@@ -197,7 +197,7 @@ export class StagedState {
     this.#keys.set(id, { base: previous, hashed: previous, versions });
   }
 
-  /** The state hash of now, also in the middle of a batch. */
+  /** The current state hash, valid in the middle of a batch too. */
   stateHash(): Hash128 {
     this.#keys.forEach((staged) => this.#hash(staged));
     this.#hashAuth();
@@ -206,8 +206,8 @@ export class StagedState {
   }
 
   /**
-   * Writes what is written once per batch; returns the new meta record. `changed` and `leases`
-   * tell the owner of caches what the batch did.
+   * Writes the once-per-batch records, and returns the new `applied` record. Caches learn of the
+   * changes from `forEachChangedKey` and `changedLeases`.
    */
   finish(options: {
     readonly firstIndex: number;
@@ -271,7 +271,7 @@ export class StagedState {
     else if (base !== undefined) this.sink.delete(base.engineKey);
   }
 
-  /** Brings the state hash up to what the key is now. */
+  /** Updates the state hash to the key's current version. */
   #hash(staged: StagedKey): void {
     const record = staged.versions.at(-1)?.record;
     if (record === staged.hashed) return;
@@ -336,7 +336,7 @@ export class StagedState {
       if (isInRange(key, range)) changed.push({ key, item: pick(staged) });
     }
     changed.sort((a, b) => Buffer.compare(a.key, b.key));
-    // Piece by piece between the changed keys: one command may read all keys a hundred times.
+    // Copy slices between the changed keys: one command may read all keys a hundred times.
     const pieces: (readonly T[])[] = [];
     let from = 0;
     for (const { key, item } of changed) {

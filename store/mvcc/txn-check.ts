@@ -1,6 +1,6 @@
 /**
- * What can be said about a transaction without any state: sizes, and that no key would change
- * twice (S21, S25). The front checks before proposing, apply checks again (S20).
+ * Stateless validation of transactions: sizes, and that no key changes twice (S21, S25). It runs
+ * before a command is proposed, and again at apply (S20).
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
@@ -11,7 +11,7 @@ import type { Operation, Txn } from '../kv';
 import { STORE_LIMITS } from '../limits';
 import { isInRange } from './read-set';
 
-/** The failure of a key that may not be used; undefined if it may. */
+/** The error for an empty or oversized key; undefined if it is valid. */
 export function checkKey(key: Uint8Array): StoreError | undefined {
   if (key.length === 0) {
     return storeError('STORE_INVALID', 'Key must not be empty');
@@ -26,7 +26,7 @@ export function checkKey(key: Uint8Array): StoreError | undefined {
   return undefined;
 }
 
-/** Refuses a request of more bytes than the limit; undefined if it fits. */
+/** The error for a request over the size limit; undefined if it fits. */
 export function checkRequestBytes(bytes: number): StoreError | undefined {
   if (bytes <= STORE_LIMITS.requestBytesMax) return undefined;
   return storeError(
@@ -36,7 +36,7 @@ export function checkRequestBytes(bytes: number): StoreError | undefined {
   );
 }
 
-/** The failure of a transaction that may not be applied on any state; undefined if it may. */
+/** The error for a transaction that is invalid in any state; undefined if it is valid. */
 export function checkTxn(txn: Txn): StoreError | undefined {
   return (
     checkOperations(txn) ??
@@ -84,8 +84,8 @@ function rangeBytes(range: RangeOrKey): number {
 }
 
 /**
- * Counts as etcd does: a transaction has as many operations as its longest list, be it of compares,
- * and those of one nested transaction come on top of those around it, whichever has the most.
+ * Counts as etcd does: the length of the longest of the compare, success and failure lists, plus
+ * the count of the largest nested transaction.
  */
 function countOperations(txn: Txn): { readonly inAll: number; readonly onLongestPath: number } {
   const { compare, success, failure } = txn;
@@ -197,7 +197,7 @@ function notALease(leaseId: unknown): StoreError {
   return storeError('STORE_INVALID', message);
 }
 
-/** What is to stay as it is cannot be given as well. */
+/** A put must not supply a value or lease that it also asks to keep. */
 function checkIgnored(put: Extract<Operation, { kind: 'put' }>): StoreError | undefined {
   if (put.ignoreValue === true && put.value.length > 0) {
     return storeError(

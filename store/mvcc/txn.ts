@@ -1,6 +1,6 @@
 /**
- * Evaluates a transaction: which path is taken is decided on the state before it (S22), then every
- * check is made (S20), then the operations run in order and cannot fail any more.
+ * Evaluates a transaction. The state before it determines the path (S22), then all checks run
+ * (S20), then the operations run in order and can no longer fail.
  */
 import { assert, assertNever } from '../../base/assert';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -29,7 +29,7 @@ interface Decided {
   readonly steps: readonly (Exclude<Operation, { kind: 'txn' }> | Decided)[];
 }
 
-/** What evaluating gave: an answer and perhaps changes, or a failure and certainly none. */
+/** A result with its changes, if any, or a failure that changed nothing. */
 export type Evaluated<T> =
   | { readonly result: T; readonly committed: Committed | undefined }
   | { readonly failure: StoreError };
@@ -45,21 +45,21 @@ export function evaluateTxn(state: StagedState, txn: Txn): Evaluated<TxnResult> 
   const nested: { revision: Revision }[] = [];
   const result = run(state, write, decided, nested);
   const committed = write.commit();
-  // Every answer names the revision that the whole transaction led to.
+  // Nested results also report the final revision of the whole transaction.
   for (const answer of nested) answer.revision = state.revision;
   assert(committed === undefined || committed.revision === state.revision, 'S23');
   return { result, committed };
 }
 
-/** The revisions that a state knows; a `StagedState` and a view of the engine are such. */
+/** The bounds of readable history, as `StagedState` and engine views provide them. */
 export interface KnownRevisions {
   readonly revision: Revision;
   readonly compactRevision: Revision;
 }
 
 /**
- * The failure of a read at `revision`, if it cannot be made; 0 is the latest. The present can
- * always be read, also where a compaction without space has forgotten all up to it.
+ * The error for a read at an unavailable `revision`; 0 is the latest. The current revision is
+ * always readable, even if a compaction under a NOSPACE alarm has discarded all history up to it.
  */
 export function checkReadRevision(
   revision: Revision,
@@ -71,7 +71,7 @@ export function checkReadRevision(
   return undefined;
 }
 
-/** `STORE_COMPACTED`. */
+/** The error for a revision below the compact revision. */
 export function compactedError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_COMPACTED',
@@ -81,7 +81,7 @@ export function compactedError(revision: Revision, known: KnownRevisions): Store
   );
 }
 
-/** `STORE_FUTURE_REVISION`. */
+/** The error for a revision above the current one. */
 export function futureError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_FUTURE_REVISION',
@@ -91,18 +91,18 @@ export function futureError(revision: Revision, known: KnownRevisions): StoreErr
   );
 }
 
-/** etcd has these in the header of a failure too: a client can go on from them. */
+/** etcd reports these with an error too, so that a client can resume from them. */
 function detailsOf({ revision, compactRevision }: KnownRevisions): Record<string, number> {
   return { currentRevision: revision, compactRevision };
 }
 
-/** The failure of a put with a lease that does not exist. */
+/** The error for a put with a lease that does not exist. */
 export function checkLease(state: StagedState, leaseId: string): StoreError | undefined {
   if (leaseId === NO_ID || state.lease(leaseId) !== undefined) return undefined;
   return leaseNotFound(leaseId);
 }
 
-/** `STORE_LEASE_NOT_FOUND`. */
+/** The error for an unknown lease ID. */
 export function leaseNotFound(leaseId: string): StoreError {
   return storeError('STORE_LEASE_NOT_FOUND', `Lease ${leaseId} not found`);
 }
@@ -127,7 +127,7 @@ function checkSteps(state: StagedState, decided: Decided): StoreError | undefine
   return undefined;
 }
 
-/** S21: nothing else in the transaction changes the key, so its state before decides. */
+/** No other operation of the transaction changes the key (S21), so the prior state decides. */
 function checkPut(state: StagedState, put: Put): StoreError | undefined {
   if (keepsSomething(put) && state.current(put.key) === undefined) {
     return storeError(
@@ -204,7 +204,7 @@ function recordsOf(state: StagedState, range: RangeOrKey): CurrentRecord[] {
   return record === undefined ? [] : [record];
 }
 
-/** S24: all keys of the range must satisfy; no key at all counts as one that is missing. */
+/** Every key of the range must satisfy the compare. An empty range is one missing key (S24). */
 function holds(state: StagedState, compare: Compare): boolean {
   const records = recordsOf(state, compare.range);
   if (records.length === 0) return holdsFor(compare, undefined);

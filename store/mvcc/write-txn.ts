@@ -17,7 +17,7 @@ import type { StagedState } from './staged-state';
 
 const NO_REVISION = 0 as Revision;
 
-/** What a commit did. */
+/** The revision and events of a committed transaction. */
 export interface Committed {
   readonly revision: Revision;
   readonly events: readonly WatchEvent[];
@@ -36,7 +36,7 @@ export class WriteTxn {
     this.main = (state.revision + 1) as Revision;
   }
 
-  /** The revision of an answer given now: the new one if anything has changed. */
+  /** The revision that a result reports now: the new one if anything has changed. */
   get revision(): Revision {
     return this.#changes.length > 0 ? this.main : this.#state.revision;
   }
@@ -112,7 +112,7 @@ export class WriteTxn {
     state.stage({ id, main, previous, record });
   }
 
-  /** S45: a put without a lease detaches, one with another lease moves. */
+  /** A put without a lease detaches the key, and a put with another lease moves it (S45). */
   #moveLease(key: Uint8Array, from: string, to: string): void {
     if (from === to) return;
     const { sink, encoders } = this.#state;
@@ -121,7 +121,7 @@ export class WriteTxn {
   }
 }
 
-/** What a delete event says about the key: its name and when it ended, no more. */
+/** The pair in a delete event: only the key and the revision of the deletion. */
 export function tombstone(key: Uint8Array, modRevision: Revision): WatchEvent['keyValue'] {
   return {
     key,

@@ -1,10 +1,10 @@
-/** Who shares what: filters, batches of the same range, slices of history for many (S32, S39). */
+/** Watch filters, and the sharing of batches and history slices between watchers (S32, S39). */
 import t from 'tap';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import type { WatchFilter } from '../kv';
 import { all, Bench, prefix, TestSink } from '../testing/watch-bench';
 
-t.test('Filter: puts, deletes and previous values are left out for whom they are not', (t) => {
+t.test('Filter: puts, deletes and previous values are omitted per watcher', (t) => {
   const bench = new Bench();
   const shown = ({ accepted }: TestSink): string[] =>
     accepted.flatMap((batch) => {
@@ -59,7 +59,7 @@ t.test('watchers of the same range share their batches, synced or behind', (t) =
   t.end();
 });
 
-t.test('S39 a slice of history goes to some hundred watchers, the furthest behind first', (t) => {
+t.test('S39 a history slice serves at most 512 watchers, the furthest behind first', (t) => {
   const bench = new Bench();
   bench.write(['a'], ['a']);
   const newer = Array.from({ length: 600 }, () => bench.watch(all, 3));

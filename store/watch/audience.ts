@@ -1,7 +1,6 @@
 /**
- * Watchers by what they want to get: the same events in the same form. Such a group shares its
- * batches, made once however many watchers it has, and with them the encoding of each event: the
- * wire keeps the bytes of an event with the event itself.
+ * Groups watchers by range and filter. A group's batches are built once however many watchers it
+ * has. They also share each event's encoding, because the wire caches it per event object.
  */
 import type { Revision, WatchEvent, WatchFilter } from '../kv';
 import type { EventsBatch, RevisionEvents } from './event';
@@ -18,7 +17,7 @@ interface Form {
 const BATCH_BYTES = 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 100;
 
-/** Watchers that events are for. */
+/** A set of watchers, indexed by filter and key. */
 export class Audience {
   readonly #forms = new Map<string, Form>();
 
@@ -40,7 +39,7 @@ export class Audience {
     if (form?.index.size === 0) this.#forms.delete(id);
   }
 
-  /** What each group of watchers gets of these changes: whole revisions in order. */
+  /** The batches that these changes produce for each group: whole revisions, in order. */
   batches(
     changes: readonly RevisionEvents[],
   ): Map<ReadonlySet<WatcherState>, readonly EventsBatch[]> {
@@ -83,7 +82,7 @@ function collect(
   }
 }
 
-/** Puts revisions together until a batch is large. */
+/** Packs revisions into batches of about `BATCH_BYTES`. */
 function cut(part: readonly RevisionEvents[]): EventsBatch[] {
   const batches: EventsBatch[] = [];
   let events: WatchEvent[] = [];

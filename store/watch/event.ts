@@ -1,4 +1,4 @@
-/** What watches are fed with. */
+/** The input and output types of the watch hub. */
 import type { Revision, WatchBatch, WatchEvent } from '../kv';
 
 /** All events of one revision, in the order of the changes. Never empty, never split (S32). */
@@ -11,13 +11,12 @@ export interface RevisionEvents {
 export type EventsBatch = Extract<WatchBatch, { readonly kind: 'events' }>;
 
 /**
- * Where a watcher's batches go: a bounded queue towards its consumer. A refusal means "full": the
- * hub then keeps the watcher's position (S33) and goes on when told `unblock`. No call may call
- * back into the hub.
+ * A bounded queue towards a watcher's consumer. When it is full it returns false, and the hub keeps
+ * the watcher's position until `unblock` (S33). Its methods must not call back into the hub.
  */
 export interface WatchSink {
-  /** Takes a batch whole or refuses it. */
+  /** Accepts the whole batch, or returns false. */
   push(batch: WatchBatch): boolean;
-  /** Takes the notice that history below `compactRevision` is gone, or refuses it for now. */
+  /** Accepts the notice that history below `compactRevision` is gone, or returns false. */
   pushCompacted(compactRevision: Revision): boolean;
 }

@@ -58,7 +58,7 @@ t.test('Ordered, Unique, Reliable, Atomic: random watchers get each event once',
   t.end();
 });
 
-t.test('Filter: a watcher sees its range only, whichever ranges stand beside it', (t) => {
+t.test('Filter: a watcher sees only its range, even where other ranges overlap it', (t) => {
   const bench = new Bench();
   const inner = bench.watch(prefix('/pods/a/'), 0);
   const outer = bench.watch(prefix('/pods/'), 0);
@@ -112,7 +112,7 @@ t.test('Resumable: a new watch at the last revision + 1 continues without a gap'
   t.end();
 });
 
-t.test('Bookmarkable: progress names no revision with an event that is still to come', (t) => {
+t.test('Bookmarkable: progress never passes an undelivered event', (t) => {
   const bench = new Bench();
   bench.write(['a'], ['a'], ['a']);
   const { sink, watcher } = bench.watch(all, 2);
@@ -148,7 +148,7 @@ t.test('S33 the cursor moves only when the batch was accepted', (t) => {
   t.end();
 });
 
-t.test('S33, S37 a compacted notice waits for room, and is the last word', (t) => {
+t.test('S33, S37 a compaction notice waits for queue space, and ends the watch', (t) => {
   const bench = new Bench();
   const { sink, watcher } = bench.watch(all, 0, new TestSink(0));
   bench.write(['a'], ['b'], ['c']);
@@ -200,7 +200,7 @@ t.test('S34 progress reaches idle watchers, through the queue, and is offered ag
   t.end();
 });
 
-t.test('S34 who gets nothing for long hears how far it is, others do not', (t) => {
+t.test('S34 periodic progress goes only to idle watchers', (t) => {
   const bench = new Bench();
   const [idle, busy] = [bench.watch(prefix('a'), 0), bench.watch(prefix('b'), 0)];
   const slow = bench.watch(prefix('b'), 0, new TestSink(0));
@@ -216,7 +216,7 @@ t.test('S34 who gets nothing for long hears how far it is, others do not', (t) =
   t.end();
 });
 
-t.test('S34, S36 a watch of the future gets neither events nor progress before it', (t) => {
+t.test('S34, S36 a watch from a future revision gets no events or progress before it', (t) => {
   const bench = new Bench();
   const { sink, watcher } = bench.watch(all, 5);
   bench.hub.requestProgress(watcher);
@@ -229,7 +229,7 @@ t.test('S34, S36 a watch of the future gets neither events nor progress before i
   t.end();
 });
 
-t.test('S35 after a snapshot everybody catches up from its own cursor', (t) => {
+t.test('S35 after a snapshot each watcher catches up from its own cursor', (t) => {
   const bench = new Bench();
   const near = bench.watch(all, 0);
   const future = bench.watch(all, 50);
@@ -248,7 +248,7 @@ t.test('S35 after a snapshot everybody catches up from its own cursor', (t) => {
   t.end();
 });
 
-t.test('S38, S39 a slow watcher and a long catch-up delay nobody', (t) => {
+t.test('S38, S39 a slow watcher and a long catch-up do not delay other watchers', (t) => {
   const bench = new Bench();
   for (let i = 0; i < 50; i++) bench.write(['a']);
   const behind = bench.watch(all, 2);

@@ -1,12 +1,12 @@
 /**
  * One scheduler for all watches of a replica (S30 to S39). Events come in with each applied batch;
  * synced watchers get them at once, the others are fed from the revision log: `nextCatchUp` says
- * what to read, `provide` takes what was read. The hub never waits: a sink that refuses leaves its
- * watcher where it was, until `unblock`.
+ * what to read, `provide` takes what was read. The hub never waits: a watcher whose sink is full
+ * keeps its position until `unblock`.
  *
  * The owner's loop: after `watch`, `unblock` and `provide`, while `nextCatchUp()` gives something,
  * read a slice of it, `provide` it, and let other work run in between (S39). Events published while
- * a slice is being read are no hole: such watchers are not synced yet, and read them later.
+ * a slice is being read are not lost: the watchers are not synced yet, and read them later.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
@@ -22,10 +22,10 @@ export interface CatchUp {
   readonly fromRevision: Revision;
 }
 
-/** What a watch wants. */
+/** The parameters of a new watch. */
 export interface WatchRequest {
   readonly range: KeyRange;
-  /** 0: what follows the present. */
+  /** 0 means the next revision. */
   readonly startRevision: Revision;
   readonly filter?: WatchFilter;
   readonly sink: WatchSink;
@@ -37,7 +37,7 @@ export interface HubRevisions {
   readonly compactRevision: Revision;
 }
 
-/** So many watchers get a slice of history at once; the others wait for the next one (S39). */
+/** The most watchers that one history slice serves. The others wait for a later one (S39). */
 const WATCHERS_PER_SLICE = 512;
 
 /**
@@ -46,12 +46,12 @@ const WATCHERS_PER_SLICE = 512;
  */
 const SLICES_PER_ROUND = 4;
 
-/** Takes events in, says who needs which old events; never waits for anybody. */
+/** Dispatches new events, and schedules history reads for lagging watchers. Never blocks. */
 export class WatchHub {
   readonly #watchers = new Set<WatcherState>();
   readonly #synced = new Audience();
   readonly #catchingUp = new Set<WatcherState>();
-  /** Watchers whose progress batch could not be given yet. */
+  /** Watchers with a progress request that is not yet delivered. */
   readonly #progressWanted = new Set<WatcherState>();
   #revision: Revision;
   #compactRevision: Revision;
@@ -68,12 +68,12 @@ export class WatchHub {
     return this.#revision;
   }
 
-  /** How many watches run. */
+  /** The number of open watches. */
   get size(): number {
     return this.#watchers.size;
   }
 
-  /** How many of them have not got all events yet. */
+  /** The number of watches that are catching up or blocked. */
   get slow(): number {
     let slow = 0;
     for (const { state } of this.#watchers) if (state !== 'synced') slow += 1;
@@ -96,7 +96,7 @@ export class WatchHub {
     return watcher;
   }
 
-  /** Ends a watch without a word. */
+  /** Ends a watch without notifying its sink. */
   cancel(watcher: Watcher): void {
     if (this.#isMine(watcher)) this.#end(watcher);
   }
@@ -121,14 +121,14 @@ export class WatchHub {
     for (const watcher of this.#progressWanted) this.#offerProgress(watcher);
   }
 
-  /** History below `compactRevision` is gone. */
+  /** Advances the compact revision, and ends the watchers that are below it. */
   compact(compactRevision: Revision): void {
     assert(compactRevision >= this.#compactRevision, 'the compact revision never falls');
     this.#compactRevision = compactRevision;
     for (const watcher of this.#watchers) this.#endIfCompacted(watcher);
   }
 
-  /** Whether someone needs old events; undefined if all others are synced or blocked. */
+  /** The next history read; undefined if all watchers are synced or blocked. */
   nextCatchUp(): CatchUp | undefined {
     const pick = (this.#slicesProvided + 1) % SLICES_PER_ROUND === 0 ? Math.max : Math.min;
     let fromRevision: Revision | undefined;
@@ -139,8 +139,8 @@ export class WatchHub {
   }
 
   /**
-   * The events of [fromRevision, throughRevision], all of them, none else. Every watcher that is
-   * behind and stands in that part of history takes its own.
+   * Takes exactly the events of [fromRevision, throughRevision], and delivers them to lagging
+   * watchers whose cursor is in that interval.
    */
   provide(
     fromRevision: Revision,
@@ -168,7 +168,7 @@ export class WatchHub {
     }
   }
 
-  /** The watcher's sink has room again. */
+  /** Resumes a watcher whose sink has room again. */
   unblock(watcher: Watcher): void {
     if (!this.#isMine(watcher)) return;
     if (watcher.state === 'blocked') {
@@ -188,12 +188,12 @@ export class WatchHub {
     this.#offerProgress(watcher);
   }
 
-  /** Tells those that got nothing since the last call how far they are (S34). */
+  /** Sends progress to the watchers that received no event since the last call (S34). */
   progressToIdle(): void {
     for (const watcher of this.#watchers) if (watcher.takeIdle()) this.requestProgress(watcher);
   }
 
-  /** A snapshot was installed: everybody catches up from its own cursor (S35). */
+  /** Called after a snapshot is installed: each watcher catches up from its own cursor (S35). */
   restore(revisions: HubRevisions): void {
     for (const watcher of this.#watchers) watcher.settle();
     this.#revision = revisions.revision;
@@ -217,7 +217,7 @@ export class WatchHub {
   }
 
   #offerProgress(watcher: WatcherState): void {
-    // A refused progress batch is offered again later: the watcher itself has missed nothing, so
+    // A rejected progress batch is offered again later: the watcher itself has missed nothing, so
     // it stays synced.
     if (!this.#progressWanted.has(watcher) || !watcher.mayTellProgress(this.#revision)) return;
     const isTaken = watcher.sink.push({ kind: 'progress', revision: this.#revision });

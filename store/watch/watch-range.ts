@@ -4,7 +4,7 @@ import { isCounter } from '../../base/encoding/safe-integer';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision } from '../kv';
 
-/** Why nobody can watch this; undefined if one can. */
+/** The error for an empty range or an invalid start revision; undefined if the watch is valid. */
 export function checkWatch(
   { start, end }: KeyRange,
   startRevision: Revision,

@@ -1,9 +1,8 @@
 /**
- * Which synced watchers a key concerns. Watches of one key are found by the key; ranges stand in an
- * array by their start, each with the furthest end of all up to it, so that a walk back from the
- * last range that starts at or before the key may stop as soon as none before can reach it.
- * Watchers of the same range share one entry: sixty prefixes with a hundred watchers each are sixty
- * entries.
+ * Finds the synced watchers of a key. Single-key watches are in a map. Ranges are in an array
+ * sorted by start, with the running maximum of their ends, so a backward scan from the last range
+ * that starts at or before the key stops once no earlier range can reach it. Watchers of the same
+ * range share one entry: 60 prefixes with 100 watchers each are 60 entries.
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';

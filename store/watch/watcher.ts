@@ -1,8 +1,8 @@
 /**
- * One watch: a range, a position, a sink, and one of four conditions.
+ * One watch: a range, a position, a sink, and one of four states.
  *
- *   synced ──(sink refuses)──> blocked ──(unblock)──> catchingUp ──(has all)──> synced
- *     catchingUp ──(sink refuses)──> blocked           any ──(cancel, compacted)──> ended
+ *   synced ──(sink is full)──> blocked ──(unblock)──> catchingUp ──(has all)──> synced
+ *     catchingUp ──(sink is full)──> blocked           any ──(cancel, compacted)──> ended
  *
  * Invariant: everything of the range below `cursor` was accepted by the sink, nothing from `cursor`
  * on was. A synced watcher has its cursor above the hub's revision.
@@ -26,11 +26,11 @@ export class WatcherState implements Watcher {
   readonly filter: WatchFilter;
   readonly sink: WatchSink;
   state: Watcher['state'];
-  /** Since it was synced last. */
+  /** Whether it has been blocked since it was last synced. */
   wasBlocked = false;
   #isIdle = true;
   readonly #hub: { readonly revision: Revision };
-  /** The cursor, but for a synced watcher that had nothing to get for a while: see `cursor`. */
+  /** The cursor, except that it lags for an idle synced watcher: see `cursor`. */
   #position: Revision;
 
   constructor(options: {
@@ -51,20 +51,22 @@ export class WatcherState implements Watcher {
     this.#hub = options.hub;
   }
 
-  /** Others' revisions move an idle synced watcher too, without touching it. */
+  /** A synced watcher's cursor follows the hub's revision, so idle watchers need no update. */
   get cursor(): Revision {
     if (this.state !== 'synced') return this.#position;
     return Math.max(this.#position, this.#hub.revision + 1) as Revision;
   }
 
-  /** Fixes the cursor of a synced watcher, before the hub's revision or its state changes. */
+  /**
+   * Stores the derived cursor. Call it before the hub's revision or the watcher's state changes.
+   */
   settle(): void {
     this.#position = this.cursor;
   }
 
   /**
-   * Offers the batches of its group, which hold all that it gets up to `throughRevision`; false if
-   * the sink refused some, and then the cursor stands before the first refused revision (S33).
+   * Offers its group's batches, which hold all its events up to `throughRevision`. Returns false if
+   * the sink rejects one, leaving the cursor before the first rejected revision (S33).
    */
   deliver(batches: readonly EventsBatch[], throughRevision: Revision): boolean {
     for (const batch of batches) {
@@ -75,7 +77,7 @@ export class WatcherState implements Watcher {
     return true;
   }
 
-  /** Whether progress up to `revision` may be told: not before the start revision (S34, S36). */
+  /** Whether progress at `revision` may be sent: not before the start revision (S34, S36). */
   mayTellProgress(revision: Revision): boolean {
     return this.state === 'synced' && this.#position <= revision + 1;
   }
@@ -93,8 +95,8 @@ export class WatcherState implements Watcher {
   }
 
   /**
-   * The part of a batch from the cursor on: others of the group may stand further back, and one
-   * that waits for a future revision gets nothing below it (S36).
+   * The part of a batch from the cursor on. Other watchers of the group may be further behind, and
+   * one that waits for a future revision gets nothing below it (S36).
    */
   #from(batch: EventsBatch): EventsBatch | undefined {
     const isNew = ({ keyValue }: EventsBatch['events'][number]): boolean =>
