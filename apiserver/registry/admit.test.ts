@@ -134,20 +134,23 @@ t.test('a deletion is admitted once for each write that it makes', async (t) => 
   }
 });
 
-t.test('what is posted and not stored is admitted once, and its effect is not', async (t) => {
-  const metadata = { name: 'p' };
-  await api.post(`${CORE}/pods`, { metadata, spec: podSpec });
-  await api.post(`${CORE}/serviceaccounts`, { metadata });
-  for (const [url, kind, fields] of [
-    [`${CORE}/pods/p/binding`, 'Binding', { target: { name: 'n' } }],
-    [`${CORE}/pods/p/eviction`, 'Eviction', {}],
-    [`${CORE}/serviceaccounts/p/token`, 'TokenRequest', {}],
-    ['/apis/authentication.k8s.io/v1/tokenreviews', 'TokenReview', { spec: { token: 't' } }],
-  ] as const) {
-    const response = await admitted(() => api.post(url, { metadata, ...fields }));
-    t.has(response, { status: 201, phases: 'mutate,validate', calls: [{ object: { kind } }] });
-  }
-});
+t.test(
+  'a POST that is not stored is admitted once, and its side effect is not admitted',
+  async (t) => {
+    const metadata = { name: 'p' };
+    await api.post(`${CORE}/pods`, { metadata, spec: podSpec });
+    await api.post(`${CORE}/serviceaccounts`, { metadata });
+    for (const [url, kind, fields] of [
+      [`${CORE}/pods/p/binding`, 'Binding', { target: { name: 'n' } }],
+      [`${CORE}/pods/p/eviction`, 'Eviction', {}],
+      [`${CORE}/serviceaccounts/p/token`, 'TokenRequest', {}],
+      ['/apis/authentication.k8s.io/v1/tokenreviews', 'TokenReview', { spec: { token: 't' } }],
+    ] as const) {
+      const response = await admitted(() => api.post(url, { metadata, ...fields }));
+      t.has(response, { status: 201, phases: 'mutate,validate', calls: [{ object: { kind } }] });
+    }
+  },
+);
 
 t.test('admission of /scale sees and mutates a Scale', async (t) => {
   const url = `${CORE}/replicationcontrollers`;

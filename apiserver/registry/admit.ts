@@ -1,6 +1,6 @@
 /**
- * The registry's calls of admission. Objects come and go in the hub version, and plugins see them
- * as the request does: in its version, or as a Scale.
+ * The registry's calls to admission. Objects are passed and returned in the hub version, and
+ * plugins see them as the request does: in its version, or as a Scale.
  */
 import type { AdmissionAttributes } from '../admission';
 import { readManagedFields } from '../apply';

@@ -1,4 +1,4 @@
-/** Server-side apply (K55): an update that is computed from owners, and creates what is absent. */
+/** Server-side apply (K55): an update computed from field ownership, or a create if none exists. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
 import { objectAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
@@ -12,18 +12,18 @@ import type { StoreParts, WriteContext } from './store-parts';
 import { updateObject, type UpdateResult } from './update-object';
 import { fromHub, toDefaultedHub } from './versions';
 
-/** A configuration on its way. */
+/** A server-side apply request. */
 export interface Application {
   readonly target: UpdateTarget;
-  /** As it was sent, in the served version. */
+  /** As sent, in the served version. */
   readonly configuration: JsonObject;
-  /** Whether to take fields that others own. */
+  /** Whether to take over fields that other managers own. */
   readonly isForced: boolean;
   /** Decodes the merged object, which is in the served version. */
   readonly decode: (object: JsonObject) => KubernetesObject;
 }
 
-/** Applies a configuration; lost races are retried with what is stored then. */
+/** Applies a configuration. After a write conflict it retries against the newly stored object. */
 export async function applyObject(
   parts: StoreParts,
   name: string,
@@ -37,7 +37,7 @@ export async function applyObject(
     const { group, version, kind } = definition;
     const what = `${context.namespace}/${name}; ${group}/${version}, Kind=${kind}`;
     const message = `failed to create typed patch object (${what}): ${problem}`;
-    // As in Kubernetes, which has no reason for it either.
+    // Kubernetes also returns this error without a reason.
     throw new ApiError({ code: 500, reason: '', message });
   }
   const kind = ownedKind(parts, context);
@@ -60,7 +60,7 @@ export async function applyObject(
     const isUnchanged = definition.custom !== undefined && isSameContent(served, live);
     return isUnchanged ? { ...live, metadata: object.metadata } : object;
   };
-  // A part of an object can be applied only where there is one (K46).
+  // An apply to a subresource requires the object to exist (K46).
   const mayCreate = context.subresource === '';
   return updateObject(
     parts,

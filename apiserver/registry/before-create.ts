@@ -1,6 +1,6 @@
 /**
- * What every new object goes through before the strategy's own hook and validation (K42): the
- * server's fields of metadata are set, the client's are dropped. Pure: time and uid come in.
+ * Prepares a new object for its strategy and validation (K42): sets the server-owned metadata and
+ * drops the client's values for it. Pure: the caller supplies the time and uid.
  */
 import type { KubernetesObject } from '../machinery/object';
 import { isNamespaceResource, NAMESPACE_FINALIZER, namespaceFinalizers } from './finalizers';
@@ -9,10 +9,10 @@ import { normalized, type ResourceDefinition } from './resource';
 import type { StrategyContext } from './strategy';
 import { isJsonObject } from '../machinery/json';
 
-/** The label by which namespaces are selected by name (k8s: since 1.21 on each namespace). */
+/** The label that lets a selector match a namespace by name (k8s: on every one since 1.21). */
 export const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name';
 
-/** What the server adds. */
+/** The values that the server supplies for a new object. */
 export interface NewObjectFacts extends StrategyContext {
   readonly namespace: string;
   /** The given name, or a generated one. */
@@ -42,7 +42,7 @@ export function beforeCreate(
   return isNamespaceResource(definition) ? asNewNamespace(prepared) : prepared;
 }
 
-/** A namespace is held by a finalizer of its own from its first revision on (K87). */
+/** A namespace has the `kubernetes` finalizer from its first revision (K87). */
 function asNewNamespace(namespace: KubernetesObject): KubernetesObject {
   const labels = {
     ...namespace.metadata.labels,

@@ -1,6 +1,6 @@
 /**
- * What every changed object goes through before it is validated (K43 to K46): fields that belong
- * to the server come from the stored object, and generation grows when the spec does. Pure.
+ * Prepares and validates an update (K43 to K46): server-owned fields come from the stored object,
+ * and the generation increases when the spec changes. Pure.
  */
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
@@ -10,10 +10,10 @@ import { withMetadata } from './object-meta';
 import { normalized, type ResourceDefinition } from './resource';
 import type { ObjectPart, StrategyContext } from './strategy';
 
-/** Which part of an object a write is about. */
+/** The part of an object that a write changes. */
 export type UpdateTarget = 'object' | 'status' | 'finalize' | 'binding' | ObjectPart;
 
-/** The object as it is to be stored, if it is valid; `object` may leave server fields out. */
+/** Returns the object to store, or throws if it is invalid. `object` may omit server fields. */
 export function beforeUpdate(
   definition: ResourceDefinition,
   { object, old, target }: BeforeUpdateInput,
@@ -21,7 +21,7 @@ export function beforeUpdate(
 ): KubernetesObject {
   const { strategy } = definition;
   const kept = withMetadata(object, {
-    // Left out means unchanged; another value is judged by validateMetadataUpdate.
+    // Omitted means unchanged; validateMetadataUpdate checks any other value.
     namespace: definition.isNamespaced
       ? (object.metadata.namespace ?? old.metadata.namespace)
       : undefined,
@@ -45,7 +45,7 @@ export function beforeUpdate(
   });
 }
 
-/** A change and what it starts from. */
+/** The new object, the stored object that it replaces, and the part being written. */
 export interface BeforeUpdateInput {
   readonly object: KubernetesObject;
   readonly old: KubernetesObject;

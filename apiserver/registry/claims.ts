@@ -1,30 +1,30 @@
 /**
- * What only one object may have at a time, such as the address of a service. It is claimed in the
- * store before the object is written, so that no two API servers ever give it away.
+ * Allocation of values that only one object may hold at a time, such as a Service's IP. A value is
+ * claimed in the store before the object is written, so two API servers never both assign it.
  */
 import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 
-/** The write that claims. */
+/** The write on whose behalf values are claimed. */
 export interface ClaimingWrite {
   readonly isDryRun: boolean;
   readonly signal: AbortSignal;
 }
 
-/** Begins the claims of a write. */
+/** Starts tracking the claims of a write. */
 export type BeginClaims = (write: ClaimingWrite) => Claims;
 
-/** What one write claims. */
+/** The values that one write claims. */
 export interface Claims {
-  /** The object with all that it needs; fails as Invalid if what it asks for is taken. */
+  /** Returns the object with its values allocated. Fails as Invalid if a requested one is taken. */
   complete(object: KubernetesObject, old: KubernetesObject | undefined): Promise<KubernetesObject>;
-  /** After the write: of all that was claimed and that `old` had, `stored` keeps what it has. */
+  /** After the write, releases the values, newly claimed or of `old`, that `stored` lacks. */
   settle(stored: KubernetesObject | undefined, old?: KubernetesObject): Promise<void>;
 }
 
 /**
- * Runs a write that may claim something. If it is refused, all of that is free again; if nobody
- * knows how it ended, it stays claimed until somebody else asks for it.
+ * Runs a write that may claim values, and releases them if the write is rejected. If its outcome is
+ * unknown, they stay claimed until another write requests them.
  */
 export async function claiming<T>(claims: Claims | undefined, write: () => Promise<T>): Promise<T> {
   try {

@@ -1,4 +1,4 @@
-/** Create (K42): admission, the server's fields, validation, then "key absent" in the store. */
+/** Create (K42): admission, server-owned fields, validation, then a put if the key is absent. */
 import { generateName } from '../machinery/generate-name';
 import { ApiError, forbidden, generatedNameTaken, isApiError } from '../machinery/status';
 import type { KubernetesObject } from '../machinery/object';
@@ -12,7 +12,7 @@ import { trackOwners } from './ownership';
 import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { createErrors, rejectInvalid } from './validate-object';
 
-/** Creates an object; a generated name that is taken is drawn anew a few times. */
+/** Creates an object. If a generated name is taken, it retries a few times with another. */
 export async function createObject(
   parts: StoreParts,
   object: KubernetesObject,
@@ -63,14 +63,14 @@ async function createNamed(
   throw generatedNameTaken(definition, name);
 }
 
-/** K42: 500 without a reason, as Kubernetes has it. */
+/** Responds with 500 and no reason, as Kubernetes does (K42). */
 function checkNoResourceVersion({ metadata }: KubernetesObject): void {
   if (!/^0*[1-9]\d*$/.test(metadata.resourceVersion ?? '')) return;
   const message = 'resourceVersion should not be set on objects to be created';
   throw new ApiError({ code: 500, reason: '', message });
 }
 
-/** A write with what it claims. */
+/** A write's context, with the values that it claims. */
 export interface ClaimingContext extends WriteContext {
   readonly claims?: Claims | undefined;
 }
@@ -89,7 +89,7 @@ export async function admitNew(
   return admitMutating(parts, context, { name, object });
 }
 
-/** The object as it is to be stored; throws if it is not valid. */
+/** Returns the object to store, or throws if it is invalid. */
 export async function prepareNew(
   parts: StoreParts,
   { object, name }: { readonly object: KubernetesObject; readonly name: string },

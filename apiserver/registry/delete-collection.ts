@@ -5,12 +5,13 @@ import { deleteObject, type DeletionRequest } from './delete-object';
 import { inParallel } from '../../base/async/in-parallel';
 import type { StoreParts, WriteContext } from './store-parts';
 
-/** The store writes what comes together in one go: one after the other costs a sync each. */
+/** The store batches concurrent writes; sequential deletes would cost one fsync each. */
 const DELETES_AT_ONCE = 64;
 
 /**
- * Deletes what the list selects, or a page of it if that has a limit; what somebody else deleted
- * meanwhile does not count as failed. Returns the list of what was deleted, as of its first page.
+ * Deletes the objects that the list selects, or one page of them if it has a limit. An object that
+ * another request deleted meanwhile is not a failure. Returns the deleted objects, with the
+ * resourceVersion of the first page.
  */
 export async function deleteCollection(
   parts: StoreParts,

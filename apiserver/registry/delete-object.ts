@@ -1,6 +1,6 @@
 /**
- * Delete (K47, K48). The usual case, nothing to wait for, is one conditional delete; only an
- * object with finalizers or grace is written first. Each loop decides again from what is stored.
+ * Delete (K47, K48). The usual case is one conditional delete; only an object with finalizers or a
+ * grace period is updated first. Each retry decides again from the stored object.
  */
 import type { KubernetesObject } from '../machinery/object';
 import {
@@ -24,7 +24,7 @@ import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { isMarkedDeleted } from './object-meta';
 import { objectPath, type StoreParts, type WriteContext } from './store-parts';
 
-/** What the client asked for. */
+/** The DeleteOptions that affect a deletion. */
 export interface DeletionRequest {
   readonly gracePeriodSeconds: number | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
@@ -37,7 +37,7 @@ export interface DeletionResult {
   readonly stored: StoredObject;
 }
 
-/** Thrown through the store's loops: what is stored asks for something else than was tried. */
+/** Aborts the store's retry loop when the stored object calls for a different action. */
 class OtherDecision extends Error {
   readonly decision: DeletionDecision;
   readonly current: StoredObject;
@@ -142,10 +142,10 @@ async function removeMarked(
   }
 }
 
-/** The store's own check would not know how K39 wants these two texts. */
+/** Preconditions are checked here, because the store's error messages differ from k8s' (K39). */
 const NO_PRECONDITIONS: Preconditions = { uid: undefined, resourceVersion: undefined };
 
-/** Stands for an object that vanished: the next round finds out and answers 404. */
+/** Placeholder for an object that has disappeared: the next attempt responds with 404. */
 const NOTHING: StoredObject = {
   path: '',
   resourceVersion: '',
@@ -174,7 +174,7 @@ function checkPreconditions(
   }
 }
 
-/** Decides what to do with the stored object, and asks admission once for each of its revisions. */
+/** Decides what to do with the stored object, and runs admission once for each of its revisions. */
 function decider(
   parts: StoreParts,
   name: string,

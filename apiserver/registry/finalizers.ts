@@ -1,4 +1,4 @@
-/** What keeps a marked object alive, and what may still be added to it (K48). */
+/** The finalizers that delay an object's removal, and the rules for adding them (K48). */
 import { isEventResource, type GroupResource, type KubernetesObject } from '../machinery/object';
 import { isJsonObject } from '../machinery/json';
 import type { ResourceDefinition } from './resource';
@@ -26,35 +26,35 @@ export function namespaceFinalizers(namespace: KubernetesObject): readonly strin
   return finalizers.filter((each): each is string => typeof each === 'string');
 }
 
-/** Holds the definition of custom resources until they are gone (K87). */
+/** Blocks the removal of a CRD until its custom resources are deleted (K87). */
 export const DEFINITION_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
 
-/** Whether the resource is the definitions of custom resources. */
+/** Whether the resource is `customresourcedefinitions`. */
 export function isDefinitionResource({ group, resource }: GroupResource): boolean {
   return group === 'apiextensions.k8s.io' && resource === 'customresourcedefinitions';
 }
 
-/** What becomes of the objects that a deleted one owns (K47). */
+/** What happens to the dependents of a deleted object (K47). */
 export type PropagationPolicy = 'Background' | 'Foreground' | 'Orphan';
 
-/** By these the garbage collector learns what it has to do before the object may go (K48). */
+/** These finalizers tell the garbage collector what to do before the object is removed (K48). */
 const COLLECTOR_FINALIZERS: Readonly<Record<PropagationPolicy, readonly string[]>> = {
   Background: [],
   Foreground: ['foregroundDeletion'],
   Orphan: ['orphan'],
 };
 
-/** k8s: their dependents stay unless the client says otherwise, as before there was a collector. */
+/** k8s: these orphan their dependents by default, as they did before garbage collection existed. */
 const ORPHANED_BY_DEFAULT: ReadonlySet<string> = new Set(['/replicationcontrollers', 'batch/jobs']);
 
-/** Whether a deletion without a policy leaves the dependents of such an object. */
+/** Whether a deletion without a policy orphans the dependents of this resource's objects. */
 export function isOrphanedByDefault({ group, resource }: GroupResource): boolean {
   return ORPHANED_BY_DEFAULT.has(`${group}/${resource}`);
 }
 
 /**
- * The finalizers of an object that is being deleted by this policy. Without one, what the object
- * says itself holds, then what is usual for its kind.
+ * The finalizers of an object being deleted with this policy. Without a policy, the object's own
+ * garbage collection finalizers apply, and failing that the default for its kind.
  */
 export function deletionFinalizers(
   definition: ResourceDefinition,
@@ -67,7 +67,7 @@ export function deletionFinalizers(
     ...(metadata.finalizers ?? []),
     ...(isHeldFromNow ? [DEFINITION_FINALIZER] : []),
   ];
-  // The collector does not look after events: nobody would take the finalizer away.
+  // The garbage collector ignores Events, so it would never remove the finalizer.
   if (isEventResource(definition)) return finalizers;
   const collectors = Object.values(COLLECTOR_FINALIZERS).flat();
   const others = finalizers.filter((each) => !collectors.includes(each));
@@ -77,7 +77,7 @@ export function deletionFinalizers(
   return [...finalizers, ...COLLECTOR_FINALIZERS.Orphan];
 }
 
-/** Whether the resource is the namespaces themselves. */
+/** Whether the resource is `namespaces`. */
 export function isNamespaceResource(definition: {
   readonly group: string;
   readonly resource: string;
@@ -85,7 +85,7 @@ export function isNamespaceResource(definition: {
   return definition.group === '' && definition.resource === 'namespaces';
 }
 
-/** Whether a marked object may go now: nothing holds it and no grace is left. */
+/** Whether a marked object can be removed now: it has no finalizers and no grace period. */
 export function mayBeRemoved(definition: ResourceDefinition, object: KubernetesObject): boolean {
   return (
     object.metadata.deletionTimestamp !== undefined &&
@@ -94,7 +94,7 @@ export function mayBeRemoved(definition: ResourceDefinition, object: KubernetesO
   );
 }
 
-/** The text of the refusal if a marked object would gain finalizers; undefined if it does not. */
+/** The error message if a marked object would gain finalizers, otherwise undefined. */
 export function newFinalizersText(
   after: readonly string[] | undefined,
   before: readonly string[] | undefined,

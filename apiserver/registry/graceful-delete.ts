@@ -1,12 +1,12 @@
 /**
  * What a DELETE does to an object, decided from its present state (K47, K48). Pure: the store's
- * loop asks again whenever the object changed meanwhile.
+ * loop decides again if the object changed meanwhile.
  *
  *   no finalizer, no grace ─────────────► remove
  *   finalizer or grace     ─► mark ─► … ─► removed by the write that empties the finalizers,
  *                              │            or by a DELETE with grace 0
- *                              └─ DELETE again: keep, unless it shortens the grace or wants
- *                                 something else for the dependents
+ *                              └─ DELETE again: keep, unless it shortens the grace or changes
+ *                                 the propagation policy
  */
 import { withCondition, type DefinitionCondition } from '../crd/schema';
 import { isJsonObject, sameJson } from '../machinery/json';
@@ -22,27 +22,27 @@ import { isMarkedDeleted, withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
 import { formatTime, parseTime } from '../machinery/time';
 
-/** What a deletion does. */
+/** The action that a DELETE takes on an object. */
 export type DeletionDecision =
   | { readonly kind: 'remove' }
   | { readonly kind: 'mark'; readonly object: KubernetesObject }
   /** Already marked, and this request changes nothing. */
   | { readonly kind: 'keep' };
 
-/** What the client asked for, if it did, and when. */
+/** The options of a DELETE, and the time of the request. */
 export interface DeletionWish {
   readonly requestedSeconds: number | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
   readonly nowMs: number;
 }
 
-/** Decides what becomes of the object. */
+/** Decides whether a DELETE removes the object, marks it or leaves it unchanged. */
 export function decideDeletion(
   definition: ResourceDefinition,
   object: KubernetesObject,
   { requestedSeconds, propagationPolicy, nowMs }: DeletionWish,
 ): DeletionDecision {
-  // k8s: a negative grace is a mistake of a client that meant "soon" (K47).
+  // k8s: a negative grace period is treated as one second (K47).
   const requested = requestedSeconds !== undefined && requestedSeconds < 0 ? 1 : requestedSeconds;
   const period = definition.strategy.gracePeriodSeconds(object, requested);
   const grace = period ?? 0;
@@ -53,7 +53,7 @@ export function decideDeletion(
   // Pods and namespaces are always marked first, so that watchers see the deletionTimestamp.
   if (period === undefined && !isHeld && !isNamespaceResource(definition))
     return { kind: 'remove' };
-  // Namespaces and CRDs get the timestamp alone.
+  // Namespaces and CRDs get only the timestamp.
   const isTimestampOnly = isNamespaceResource(definition) || isDefinitionResource(definition);
   const marked = withMetadata(finalized, {
     deletionTimestamp: formatTime(nowMs + grace * 1000),
@@ -63,11 +63,11 @@ export function decideDeletion(
   return { kind: 'mark', object: withTerminatingStatus(definition, marked, formatTime(nowMs)) };
 }
 
-/** Of an object that is marked: a shorter grace changes it, or another policy. */
+/** An object that is already marked changes only for a shorter grace period or another policy. */
 function decideAgain(
   object: KubernetesObject,
   facts: {
-    /** With the finalizers that this request wants. */
+    /** The object with the finalizers of this request's policy. */
     readonly finalized: KubernetesObject;
     readonly requested: number | undefined;
     readonly grace: number;
@@ -79,7 +79,7 @@ function decideAgain(
   const wanted = facts.requested === undefined ? left : Math.min(facts.grace, left);
   if (left === 0 && !facts.isHeld) return { kind: 'remove' };
   const isSamePolicy = sameJson(finalized.metadata.finalizers, object.metadata.finalizers);
-  // k8s: while its grace runs, only a shorter one is listened to.
+  // k8s: during a grace period, only a request for a shorter one has any effect.
   if (wanted === left && (isSamePolicy || left > 0)) return { kind: 'keep' };
   const end = parseTime(object.metadata.deletionTimestamp ?? '') ?? 0;
   const changed = withMetadata(finalized, {
@@ -93,7 +93,7 @@ function nextGeneration({ metadata }: KubernetesObject): number | undefined {
   return metadata.generation === undefined ? undefined : metadata.generation + 1;
 }
 
-/** Two kinds say in their status that they are being deleted. */
+/** Namespaces and CRDs also report the deletion in their status. */
 function withTerminatingStatus(
   definition: ResourceDefinition,
   marked: KubernetesObject,

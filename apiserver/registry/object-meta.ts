@@ -1,10 +1,10 @@
-/** Changes of object metadata by the server; fields that hold nothing are left out. */
+/** The server's changes to object metadata. Empty fields are omitted. */
 import { textAt } from '../machinery/fields';
 import { canonicalJson, isJsonArray } from '../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../machinery/object';
 import { badRequest } from '../machinery/status';
 
-/** What the server may set or, with undefined, take away. */
+/** The metadata fields that the server may set, or remove with undefined. */
 export type MetaChanges = {
   readonly [
     Field in
@@ -26,9 +26,9 @@ export type MetaChanges = {
 };
 
 /**
- * The object with its metadata changed. Empty lists, maps and texts are left out, as Kubernetes
- * leaves them out: `labels: {}` and no labels are the same object and must have the same bytes
- * (K44). The order of fields does not matter, storage writes a canonical one.
+ * The object with its metadata changed. Empty lists, maps and strings are omitted, as in
+ * Kubernetes: `labels: {}` and no labels are the same object and must have the same bytes (K44).
+ * Field order does not matter, because storage writes a canonical one.
  */
 export function withMetadata(object: KubernetesObject, changes: MetaChanges): KubernetesObject {
   const merged: Readonly<Record<string, ObjectMeta[string]>> = { ...object.metadata, ...changes };
@@ -52,13 +52,13 @@ export function withoutSystemFields(object: KubernetesObject): KubernetesObject 
   });
 }
 
-/** The old object, with what the new one says of owners: for writes of a part of it (K46). */
+/** The old object with the new one's managedFields, for writes to a subresource (K46). */
 export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): KubernetesObject {
   const { managedFields } = object.metadata;
   return withMetadata(old, { resourceVersion: undefined, managedFields });
 }
 
-/** The object with each owner once; who names one twice is told so, in Kubernetes' words. */
+/** Removes duplicate ownerReferences, with the warning that Kubernetes gives. */
 export function withUniqueOwners(
   object: KubernetesObject,
   warn: (text: string) => void,
@@ -80,7 +80,7 @@ export function withUniqueOwners(
   return { ...object, metadata: { ...object.metadata, ownerReferences: [...unique.values()] } };
 }
 
-/** K42, K43: an object that names a namespace must name the URL's. */
+/** Rejects an object whose namespace is set and differs from the URL's (K42, K43). */
 export function checkNamespace(
   { isNamespaced }: { readonly isNamespaced: boolean },
   { metadata }: KubernetesObject,
@@ -93,7 +93,7 @@ export function checkNamespace(
   );
 }
 
-/** K43: an object that is written to a URL must have the name in it. */
+/** Rejects an object whose name is missing or differs from the URL's (K43). */
 export function checkName(object: KubernetesObject, urlName: string): void {
   const { name = '' } = object.metadata;
   if (name === '') {
@@ -108,7 +108,7 @@ export function checkName(object: KubernetesObject, urlName: string): void {
   }
 }
 
-/** Whether a deletion of this object was accepted and waits for finalizers or grace. */
+/** Whether the object is marked for deletion, pending its finalizers or grace period. */
 export function isMarkedDeleted(object: KubernetesObject): boolean {
   return object.metadata.deletionTimestamp !== undefined;
 }

@@ -1,4 +1,4 @@
-/** Who owns which fields of a resource's objects (K54): `apply/` with what the registry knows. */
+/** Field ownership (K54): connects `apply/` to a resource's versions, schemas and strategy. */
 import {
   readManagedFields,
   visibleEntries,
@@ -72,7 +72,7 @@ export function entryTime(parts: StoreParts, { subresource }: WriteContext): str
   return subresource === 'scale' ? undefined : nowText(parts);
 }
 
-/** Who writes. */
+/** The field manager to which a write is attributed. */
 export function ownerOf(
   { definition }: StoreParts,
   { fieldManager, subresource }: WriteContext,
@@ -89,7 +89,7 @@ interface Change {
 }
 
 /**
- * The object of a plain write with its owners. As in Kubernetes, managedFields are dropped if they
+ * Updates managedFields for a write other than an apply. As in Kubernetes, they are dropped if they
  * need a conversion that fails, so the storage version stays writable without its webhook.
  */
 export async function trackOwners(

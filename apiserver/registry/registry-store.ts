@@ -1,6 +1,6 @@
 /**
- * The generic verbs of one resource (K42 to K52): the same for all, asking the definition's
- * strategy where kinds differ. Objects come and go in the request's version.
+ * The generic verbs of one resource (K42 to K52). They are the same for all resources, and call the
+ * definition's strategy where kinds differ. Objects are in the request's version.
  */
 import type { KubernetesObject } from '../machinery/object';
 import { alreadyExists, isApiError, notFound } from '../machinery/status';
@@ -24,7 +24,7 @@ import { objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { updateObject, type ObjectChange, type UpdateResult } from './update-object';
 import { builtinConversion, toDefaultedHub } from './versions';
 
-/** One resource in one served version, ready to be used. */
+/** The read and write operations of one resource in one served version. */
 export class RegistryStore {
   readonly definition: ResourceDefinition;
   readonly #parts: StoreParts;
@@ -34,7 +34,7 @@ export class RegistryStore {
     this.#parts = parts;
   }
 
-  /** The same resource, for writes that follow from what admission has let pass already. */
+  /** The same store without admission, for writes that follow from a request already admitted. */
   withoutAdmission(): RegistryStore {
     return new RegistryStore({ ...this.#parts, admission: NO_ADMISSION });
   }

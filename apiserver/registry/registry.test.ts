@@ -35,7 +35,7 @@ function thing(metadata: KubernetesObject['metadata']): KubernetesObject {
   return { kind: 'Thing', apiVersion: 'v1', metadata: { name: 'a', namespace: 'd', ...metadata } };
 }
 
-t.test('generated names are cut to 58 characters and end in five drawn ones (K42)', (t) => {
+t.test('generated names are cut to 58 characters and end in five random ones (K42)', (t) => {
   const random = new SeededRandom('names');
   t.match(generateName('web-', random), /^web-[bcdfghjklmnpqrstvwxz2456789]{5}$/);
   t.equal(generateName('x'.repeat(80), random).length, 63);
@@ -43,7 +43,7 @@ t.test('generated names are cut to 58 characters and end in five drawn ones (K42
   t.end();
 });
 
-t.test('what a deletion does depends on finalizers and grace (K48)', (t) => {
+t.test('finalizers and the grace period decide what a deletion does (K48)', (t) => {
   const nowMs = 1_700_000_000_000;
   const marked = (seconds: number, finalizers: readonly string[] = []): KubernetesObject =>
     thing({
@@ -107,33 +107,36 @@ t.test('what a deletion does depends on finalizers and grace (K48)', (t) => {
   t.end();
 });
 
-t.test('the policy of a deletion is noted as a finalizer for the collector (K47, K48)', (t) => {
-  const jobs = { group: 'batch', resource: 'jobs' };
-  const table: readonly [string, object, string[], PropagationPolicy | undefined, string][] = [
-    ['nothing said', {}, [], undefined, 'remove'],
-    ['background', {}, ['orphan'], 'Background', 'remove'],
-    ['foreground', {}, ['a/b', 'orphan'], 'Foreground', 'a/b,foregroundDeletion'],
-    ['orphan', {}, [], 'Orphan', 'orphan'],
-    ['the object says it itself', jobs, ['foregroundDeletion'], undefined, 'foregroundDeletion'],
-    ['jobs leave their pods', jobs, [], undefined, 'orphan'],
-    ['nobody looks after events', { resource: 'events' }, [], 'Foreground', 'remove'],
-  ];
-  for (const [name, names, finalizers, propagationPolicy, expected] of table) {
-    const wish = { requestedSeconds: undefined, propagationPolicy, nowMs: 0 };
-    const decide = (object: KubernetesObject): DeletionDecision =>
-      decideDeletion({ ...definition(), ...names }, object, wish);
-    const decision = decide(thing({ finalizers }));
-    const found = decision.kind === 'mark' ? decision.object.metadata.finalizers : undefined;
-    t.equal(found?.join() ?? decision.kind, expected, name);
-    if (decision.kind === 'mark') t.equal(decide(decision.object).kind, 'keep', `${name}, again`);
-  }
-  t.end();
-});
+t.test(
+  'a propagation policy is recorded as a finalizer for the garbage collector (K47, K48)',
+  (t) => {
+    const jobs = { group: 'batch', resource: 'jobs' };
+    const table: readonly [string, object, string[], PropagationPolicy | undefined, string][] = [
+      ['nothing said', {}, [], undefined, 'remove'],
+      ['background', {}, ['orphan'], 'Background', 'remove'],
+      ['foreground', {}, ['a/b', 'orphan'], 'Foreground', 'a/b,foregroundDeletion'],
+      ['orphan', {}, [], 'Orphan', 'orphan'],
+      ['the object says it itself', jobs, ['foregroundDeletion'], undefined, 'foregroundDeletion'],
+      ['jobs leave their pods', jobs, [], undefined, 'orphan'],
+      ['nobody looks after events', { resource: 'events' }, [], 'Foreground', 'remove'],
+    ];
+    for (const [name, names, finalizers, propagationPolicy, expected] of table) {
+      const wish = { requestedSeconds: undefined, propagationPolicy, nowMs: 0 };
+      const decide = (object: KubernetesObject): DeletionDecision =>
+        decideDeletion({ ...definition(), ...names }, object, wish);
+      const decision = decide(thing({ finalizers }));
+      const found = decision.kind === 'mark' ? decision.object.metadata.finalizers : undefined;
+      t.equal(found?.join() ?? decision.kind, expected, name);
+      if (decision.kind === 'mark') t.equal(decide(decision.object).kind, 'keep', `${name}, again`);
+    }
+    t.end();
+  },
+);
 
 t.test('generation follows the spec and nothing else (K45, T17)', (t) => {
   const counted = definition({
     hasGeneration: true,
-    // As deployments: a status write may change annotations, which count for plain writes only.
+    // As for Deployments: a status write may change annotations, which count only in plain writes.
     changesGeneration: (object, old) =>
       object['spec'] !== old['spec'] || object['status'] !== old['status'],
     prepareForStatusUpdate: (object, old) => ({ ...old, status: object['status'] }),
@@ -150,7 +153,7 @@ t.test('generation follows the spec and nothing else (K45, T17)', (t) => {
   t.end();
 });
 
-t.test('while marked, new finalizers are forbidden by name (K48)', (t) => {
+t.test('new finalizers on a marked object are rejected and named (K48)', (t) => {
   t.equal(newFinalizersText(['a/b'], ['a/b', 'c/d']), undefined);
   t.equal(
     newFinalizersText(['a/b', 'd.e/f'], ['a/b']),
@@ -159,7 +162,7 @@ t.test('while marked, new finalizers are forbidden by name (K48)', (t) => {
   t.end();
 });
 
-t.test('metadata is validated with the texts of Kubernetes', (t) => {
+t.test('metadata validation uses the messages of Kubernetes', (t) => {
   const texts = (metadata: KubernetesObject['metadata']): readonly string[] =>
     validateMetadata(definition(), thing(metadata)).map(
       (error) => `${error.field}: ${error.message}`,

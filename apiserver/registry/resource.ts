@@ -1,7 +1,7 @@
 /**
- * One resource of the API as data: names, scope, verbs, versions, key segment and what is special
- * about it. Built-in ones come from the generated tables and the hand tables of `resources/`;
- * custom resources make the same record from their definition.
+ * The definition of an API resource: names, scope, verbs, versions, key segment and strategy.
+ * Built-in definitions come from the generated tables and the hand-written ones in `resources/`; a
+ * custom resource's is derived from its CRD.
  */
 import type {
   GroupResource,
@@ -29,24 +29,24 @@ export interface SubresourceDefinition {
   readonly verbs: readonly Verb[];
 }
 
-/** Between the form of a served version and the stored form (events, autoscaling/v1). */
+/** Converts between a served version and the stored one (events, autoscaling/v1). */
 export interface VersionConversion {
   toStored(object: KubernetesObject): KubernetesObject;
   fromStored(object: KubernetesObject): KubernetesObject;
 }
 
-/** What only custom resources have: a version's schema, and what follows from its definition. */
+/** The parts of a definition that come from a CRD version: its schema and settings. */
 export interface CustomVersion {
   readonly schema: StructuralSchema;
-  /** Makes an object out of a parsed body, as the typed decoder does for built-in kinds. */
+  /** Decodes a parsed body, as the typed decoder does for built-in kinds. */
   decode(value: JsonObject, options?: { readonly keepsNulls: boolean }): DecodeResult;
-  /** Where `/scale` finds its numbers; undefined if there is no such subresource. */
+  /** The fields that `/scale` maps to; undefined if there is no such subresource. */
   readonly scale: ScalePaths | undefined;
   /** Fields that selectors may name. */
   readonly selectableFields: readonly string[];
-  /** What all requests for this version are told; undefined: nothing. */
+  /** The warning returned with every request for this version, if any. */
   readonly warning: string | undefined;
-  /** Whether its definition is being deleted: no new object is taken. */
+  /** Whether the CRD is being deleted, in which case creates are rejected. */
   readonly isTerminating: boolean;
   /** Whether reads and writes may have to wait for a conversion webhook. */
   readonly hasConversionWebhook: boolean;
@@ -81,13 +81,13 @@ export interface ResourceDefinition extends GroupResource {
   readonly strategy: Strategy;
   /** Set for a built-in version that is not the storage version. */
   readonly conversion?: VersionConversion;
-  /** What all requests for it are told, since it is old; of custom resources, see `custom`. */
+  /** The deprecation warning for every request. For custom resources, see `custom`. */
   readonly deprecation?: string;
   /** Columns of `kubectl get`; undefined means Name and Created At (K36). */
   readonly printer?: TablePrinter;
-  /** Set for custom resources alone. */
+  /** Set only for custom resources. */
   readonly custom?: CustomVersion;
-  /** Set for built-in resources alone. */
+  /** Set only for built-in resources. */
   readonly builtin?: BuiltinVersion;
 }
 

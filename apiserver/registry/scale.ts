@@ -1,7 +1,7 @@
 /**
- * The `/scale` view of a workload (K46): autoscaling/v1 Scale to and from the object it scales.
- * Deployments, replicasets, statefulsets and replicationcontrollers keep both numbers in the same
- * places; only the form of the selector differs. A custom resource says where it has them.
+ * The `/scale` view of a workload (K46): converts between autoscaling/v1 Scale and the object it
+ * scales. Deployments, ReplicaSets, StatefulSets and ReplicationControllers have their replica
+ * counts at the same paths; only the selector's form differs. A CRD declares its own paths.
  */
 import type { ScalePaths } from '../crd/schema';
 import { invalidField } from '../machinery/field-error';
@@ -11,21 +11,20 @@ import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../ma
 import { internalError, invalid } from '../machinery/status';
 import type { ResourceDefinition } from './resource';
 
-/** The kind that every `/scale` speaks. */
+/** The kind that every `/scale` subresource accepts and returns. */
 export const SCALE_KIND: GroupVersionKind = {
   group: 'autoscaling',
   version: 'v1',
   kind: 'Scale',
 };
 
-/** Where built-in kinds have their numbers. */
 const builtinPaths: ScalePaths = {
   specReplicasPath: 'spec.replicas',
   statusReplicasPath: 'status.replicas',
   labelSelectorPath: 'spec.selector',
 };
 
-/** The Scale of an object; a custom resource brings its paths. */
+/** The Scale of an object. For a custom resource, pass the paths from its CRD. */
 export function scaleOf(
   object: KubernetesObject,
   paths: ScalePaths = builtinPaths,
@@ -109,7 +108,7 @@ export function checkScale(
   throw invalid(SCALE_KIND, name, [{ ...cause }]);
 }
 
-/** k8s: a custom resource shows no Scale before it has a number of replicas. */
+/** k8s: a custom resource has no Scale until its replicas field is set. */
 export function checkScalable({ custom }: ResourceDefinition, object: KubernetesObject): void {
   const path = custom?.scale?.specReplicasPath;
   if (path === undefined || valueAt(object, ...path.split('.')) !== undefined) return;

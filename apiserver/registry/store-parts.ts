@@ -1,4 +1,4 @@
-/** What the verbs of one resource are made of, and what a write knows about its request. */
+/** The dependencies of a resource's verbs, and the request context of a write. */
 import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import type { AdmissionChain } from '../admission';
@@ -12,7 +12,7 @@ import type { ResourceDefinition } from './resource';
 import type { ResourceVersions } from './versions';
 import { formatTime } from '../machinery/time';
 
-/** The parts of one resource's verbs. */
+/** The storage, admission and other dependencies that one resource's verbs share. */
 export interface StoreParts {
   readonly definition: ResourceDefinition;
   /** Takes and returns objects in the hub version (see `versions.ts`). */
@@ -26,7 +26,7 @@ export interface StoreParts {
   readonly admission: Pick<AdmissionChain, 'mutate' | 'validate'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** For objects that hold what no other may have. */
+  /** Set for resources that allocate exclusive values, such as Service IPs. */
   readonly beginClaims?: BeginClaims;
   readonly limits: {
     readonly generateNameAttemptsMax: number;
@@ -43,20 +43,20 @@ export interface WriteContext {
   readonly user: UserInfo;
   /** The verb that the request was authorized for, such as `patch`. */
   readonly verb?: string | undefined;
-  /** Who will own what this request writes (K54). */
+  /** The manager that will own the fields this request writes (K54). */
   readonly fieldManager: string;
   readonly isDryRun: boolean;
   /** The fields of the request's options, for admission. */
   readonly options: JsonObject;
-  /** Rejects with 403 if the user may not create what the request finds absent. */
+  /** Rejects with 403 if the object is absent and the user may not create it. */
   readonly authorizeCreate: () => Promise<void>;
   readonly warn: (text: string) => void;
-  /** Notes something for the audit log. */
+  /** Adds an annotation to the request's audit event. */
   readonly annotate: (name: string, text: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** The object's place within its resource (K76). */
+/** The object's key relative to its resource's prefix (K76). */
 export function objectPath(
   definition: ResourceDefinition,
   namespace: string,
@@ -65,7 +65,7 @@ export function objectPath(
   return definition.isNamespaced ? `${namespace}/${name}` : name;
 }
 
-/** Now, as metadata writes it. */
+/** The current time, formatted as a metadata timestamp. */
 export function nowText(parts: StoreParts): string {
   return formatTime(parts.clock.wallMs());
 }

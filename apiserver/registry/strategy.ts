@@ -1,18 +1,17 @@
 /**
- * What is special about a resource, as data and small pure hooks (K42 to K48, K93). The verbs of
- * `registry-store.ts` are the same for all resources and ask the strategy where kinds differ. A
- * hook never changes its argument: it returns the object to go on with.
+ * The behaviour specific to a resource, as data and small pure hooks (K42 to K48, K93). The generic
+ * verbs of `registry-store.ts` call the strategy where kinds differ. A hook never modifies its
+ * argument: it returns the resulting object.
  */
 import type { UserInfo } from '../auth';
 import type { FieldError } from '../machinery/field-error';
 import type { KubernetesObject } from '../machinery/object';
 import type { NameRule } from '../machinery/name-validation';
 
-/** What a hook may know beyond the object. */
+/** Facts about the request that hooks can use. */
 export interface StrategyContext {
   /** Now, RFC 3339 in whole seconds, for fields that record a time. */
   readonly now: string;
-  /** Who writes. */
   readonly user: UserInfo;
   /** Adds a warning to the response to a create, even if the object is then rejected. */
   readonly warn?: (text: string) => void;
@@ -26,13 +25,13 @@ export interface ObjectPart {
     old: KubernetesObject,
     context: StrategyContext,
   ): KubernetesObject;
-  /** What is wrong with the change, beyond what `validate` says of the object. */
+  /** Validates the change, in addition to `validate`. */
   errors(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
 }
 
 /** How one resource differs from the generic behaviour. */
 export interface Strategy {
-  /** False for reviews and other requests that are answered and never stored (K70). */
+  /** False for reviews and other requests that get a response but are never stored (K70). */
   readonly isStored: boolean;
   /** PUT on an absent object creates it (K43). */
   readonly allowCreateOnUpdate: boolean;
@@ -42,7 +41,7 @@ export interface Strategy {
   readonly hasGeneration: boolean;
   /** There is a /status subresource: writes to the resource keep the stored status (K46). */
   readonly hasStatus: boolean;
-  /** DELETE answers with the object instead of a Status (K47). */
+  /** DELETE responds with the object instead of a Status (K47). */
   readonly returnsDeletedObject: boolean;
   /** Which names are valid. */
   readonly nameRule: NameRule;
@@ -76,28 +75,28 @@ export interface Strategy {
     context: StrategyContext,
   ): KubernetesObject;
   /**
-   * What is wrong with an object beyond metadata and structure. `old` is what it replaces; without
-   * it the object is new, and a few rules hold for those alone.
+   * Validates an object beyond its metadata and structure. `old` is the object it replaces; without
+   * it the object is new, and a few rules apply only then.
    */
   validate(object: KubernetesObject, old?: KubernetesObject): readonly FieldError[];
-  /** What is wrong with a change: immutable fields, mostly. Runs after `validate`. */
+  /** Validates a change, mostly for immutable fields. Runs after `validate`. */
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
-  /** What is fine, but should be told to the one who writes it. */
+  /** Warnings for the client about an object that is accepted. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
   /** Warnings about a write through /status. */
   statusWarnings(object: KubernetesObject): readonly string[];
-  /** What is wrong with a write through /status. */
+  /** Validates a write through /status. */
   validateStatusUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /** Why the object of this name may never be deleted; undefined if it may. */
   deletionDenial(name: string): string | undefined;
   /**
-   * Grace of a deletion in seconds, given what the client asked for (undefined: nothing).
-   * Undefined: the resource knows no graceful deletion (K48).
+   * The grace period of a deletion in seconds, given the one requested, if any. Undefined if the
+   * resource has no graceful deletion (K48).
    */
   gracePeriodSeconds(object: KubernetesObject, requested: number | undefined): number | undefined;
 }
 
-/** Makes a strategy out of what differs from the most common behaviour. */
+/** Builds a strategy from its differences to the default behaviour. */
 export function strategyOf(differences: Partial<Strategy> = {}): Strategy {
   return { ...commonStrategy, ...differences };
 }

@@ -1,6 +1,6 @@
 /**
- * Update (K43 to K46, K48): PUT, PATCH, status, scale and finalize are one loop that differs in
- * how the new object is computed from the stored one. A write that empties the finalizers of a
+ * Update (K43 to K46, K48). PUT, PATCH, status, scale and finalize share one retry loop, and differ
+ * in how the new object is computed from the stored one. A write that empties the finalizers of a
  * marked object removes it instead.
  */
 import { withoutIdleTimes } from '../apply';
@@ -29,7 +29,7 @@ import { nowText, objectPath, type StoreParts, type WriteContext } from './store
 import { rejectInvalid, updateErrors } from './validate-object';
 import { toDefaultedHub } from './versions';
 
-/** How the new object comes about. */
+/** Describes how an update computes the new object. */
 export interface ObjectChange {
   readonly target: UpdateTarget;
   /**
@@ -45,13 +45,13 @@ export interface ObjectChange {
   readonly isPatch?: boolean;
 }
 
-/** What an update did. */
+/** The stored object, and whether the update created it. */
 export interface UpdateResult {
   readonly stored: StoredObject;
   readonly isCreated: boolean;
 }
 
-/** Thrown through the store's loop: the object is to be removed rather than written. */
+/** Aborts the store's retry loop when the object must be removed rather than written. */
 class FinalizersEmptied extends Error {
   readonly current: StoredObject;
   readonly object: KubernetesObject;
@@ -63,7 +63,7 @@ class FinalizersEmptied extends Error {
   }
 }
 
-/** Applies a change; lost races are retried with what is stored then. */
+/** Applies a change. After a write conflict it retries against the newly stored object. */
 export async function updateObject(
   parts: StoreParts,
   name: string,
@@ -78,7 +78,7 @@ export async function updateObject(
   });
 }
 
-/** An update with what its claims depend on. */
+/** An update's result, with what is needed to settle its claims. */
 interface UpdateOutcome extends UpdateResult {
   readonly old: KubernetesObject | undefined;
   readonly isRemoved: boolean;
@@ -104,7 +104,7 @@ async function update(
             ? createInstead(parts, name, change, context)
             : {
                 object: await changed(parts, { name, change, current }, context),
-                // k8s: an event that is written again lives on for its full time.
+                // k8s: rewriting an Event restarts its TTL.
                 ...ttlOf(parts),
               };
         },
@@ -119,7 +119,7 @@ async function update(
   }
 }
 
-/** A write to an absent object: a creation where that is meant, else 404. */
+/** Handles an update of an absent object: creates it if that is allowed, otherwise 404. */
 async function createInstead(
   parts: StoreParts,
   name: string,
@@ -129,7 +129,7 @@ async function createInstead(
   if (!change.mayCreate) throw notFound(parts.definition, name);
   await context.authorizeCreate();
   const { object: sent } = await proposal(parts, change, undefined, context);
-  // Who names a uid means the object that there was. A resourceVersion alone says nothing.
+  // A uid refers to an object that no longer exists. A resourceVersion alone is ignored.
   checkUid(parts, name, sent, '');
   const tracked = await owned(parts, change, { object: sent }, context);
   const admitted = await admitNew(parts, tracked, context);
@@ -140,7 +140,7 @@ async function createInstead(
   return { object, ...ttlOf(parts) };
 }
 
-/** The hub object that the request asks for, and the Scale in which it asked, if it did. */
+/** The requested object in the hub version, and the Scale that was sent, if any. */
 async function proposal(
   parts: StoreParts,
   change: ObjectChange,
@@ -156,7 +156,7 @@ async function proposal(
   return { object: toDefaultedHub(definition, sent) };
 }
 
-/** The new object with its owners. */
+/** The new object with its managedFields updated. */
 async function owned(
   parts: StoreParts,
   { hasOwners = false, target }: ObjectChange,
@@ -173,14 +173,14 @@ async function owned(
   return withMetadata(object, { managedFields: metadata['managedFields'] });
 }
 
-/** The object to write; storage leaves it at what is there if the bytes are the same (K44). */
+/** The object to write. Storage skips the write if the bytes are unchanged (K44). */
 async function changed(
   parts: StoreParts,
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
   context: ClaimingContext,
 ): Promise<KubernetesObject> {
   const { definition } = parts;
-  // A default that is newer than the stored object is no change of its spec.
+  // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = { now: nowText(parts), user: context.user };
   const proposed = await proposal(parts, change, stored, context);
@@ -226,7 +226,7 @@ function checkUid(
   throw conflict(definition, name, why);
 }
 
-/** A resourceVersion that the client sent must be the stored one; some kinds demand it (K43). */
+/** A resourceVersion that the client sent must be the stored one; some kinds require it (K43). */
 function checkVersion(
   { definition }: StoreParts,
   name: string,
@@ -249,7 +249,7 @@ function checkVersion(
   if (resourceVersion !== current.resourceVersion) throw objectModified(definition, name);
 }
 
-/** Removes the object; undefined if it changed meanwhile and the change must be computed anew. */
+/** Removes the object. Returns undefined if it changed meanwhile and the update must be retried. */
 async function removeEmptied(
   parts: StoreParts,
   path: string,
@@ -264,7 +264,7 @@ async function removeEmptied(
     if (isApiError(error, 'Conflict')) return undefined;
     if (!isApiError(error, 'NotFound')) throw error;
   }
-  // K48: the answer shows the object as the client left it, at the revision it had.
+  // The response shows the object as the client wrote it, at its last revision (K48).
   const shown = withMetadata(object, { resourceVersion });
   return {
     path,

@@ -1,6 +1,6 @@
 /**
- * Rules of metadata that hold for every kind, with the texts of k8s apimachinery
- * api/validation: names, labels, annotations, finalizers, owners, and what never changes.
+ * Metadata validation for every kind, with the messages of k8s apimachinery api/validation: names,
+ * labels, annotations, finalizers, owners and immutable fields.
  */
 import {
   appendErrors,
@@ -26,7 +26,7 @@ const IMMUTABLE_FIELDS = [
   'deletionGracePeriodSeconds',
 ] as const;
 
-/** What is wrong with the metadata of an object that is about to be stored. */
+/** Validates the metadata of an object that is about to be stored. */
 export function validateMetadata(
   definition: ResourceDefinition,
   object: KubernetesObject,
@@ -85,7 +85,7 @@ function unqualifiedErrors(finalizer: string, at: string): readonly FieldError[]
   return [invalidField(at, finalizer, detail)];
 }
 
-/** What is wrong with a change of metadata (K43, K48). */
+/** Validates a change of metadata (K43, K48). */
 export function validateMetadataUpdate(
   object: KubernetesObject,
   old: KubernetesObject,

@@ -47,7 +47,7 @@ t.test('verbs', async (t) => {
     },
   );
 
-  await t.test('another uid is a conflict in a PUT, and invalid in a patch', async (t) => {
+  await t.test('a different uid is a conflict in a PUT, and invalid in a patch', async (t) => {
     await api.post(`${CORE}/configmaps`, { metadata });
     const body = { metadata: { ...metadata, uid: 'other' } };
     t.equal((await api.put(`${CORE}/configmaps/a`, body)).status, 409);

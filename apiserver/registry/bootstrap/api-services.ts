@@ -1,19 +1,19 @@
 /**
- * One APIService for each group and version that this server answers itself (K73): clients read
- * there what a cluster has, and whether it works. k8s: kube-aggregator's autoregistration.
+ * One APIService for each group version that this server serves locally (K73). Clients read them to
+ * learn which APIs exist and are available. k8s: kube-aggregator's autoregistration.
  */
 import type { GroupVersionResource, KubernetesObject } from '../../machinery/object';
 
-/** Says who made an APIService, and so who may take it away. */
+/** Marks an APIService that the server created and may therefore delete. */
 export const AUTOMANAGED_LABEL = 'kube-aggregator.kubernetes.io/automanaged';
 
-/** Where a group stands among all, and a version in its group; higher comes first. */
+/** The priority of a group, and of a version within its group. Higher comes first. */
 interface Rank {
   readonly groupPriorityMinimum: number;
   readonly versionPriority: number;
 }
 
-/** k8s: DefaultGenericAPIServicePriorities and its like; the usual version has 15. */
+/** k8s: DefaultGenericAPIServicePriorities and related tables. Most versions have priority 15. */
 const GROUP_PRIORITIES: Readonly<Record<string, number>> = {
   '': 18_000,
   apps: 17_800,
@@ -44,13 +44,12 @@ const VERSION_PRIORITIES: Readonly<Record<string, number>> = {
   'v1.flowcontrol.apiserver.k8s.io': 21,
 };
 
-/** Custom resources come after all that is built in. */
+/** Custom resources rank after all built-in groups. */
 const CUSTOM: Rank = { groupPriorityMinimum: 1_000, versionPriority: 100 };
 
-/** A group and one of its versions. */
 type GroupVersion = Pick<GroupVersionResource, 'group' | 'version'>;
 
-/** The APIServices of the built-in groups, but for the one that serves APIServices themselves. */
+/** The APIServices of the built-in groups, except apiregistration.k8s.io itself. */
 export function builtinApiServices(served: readonly GroupVersion[]): readonly KubernetesObject[] {
   const services = served
     .filter(({ group }) => group !== 'apiregistration.k8s.io')
@@ -63,12 +62,12 @@ export function builtinApiServices(served: readonly GroupVersion[]): readonly Ku
   return [...new Map(services).values()];
 }
 
-/** The APIService of custom resources. */
+/** The APIService for a group version that CRDs serve. */
 export function customApiService(served: GroupVersion): KubernetesObject {
   return apiService(served, CUSTOM, 'true');
 }
 
-/** `v1.apps`; `v1.` for the core. */
+/** An APIService's name, such as `v1.apps`, or `v1.` for the core group. */
 export function apiServiceName({ group, version }: GroupVersion): string {
   return `${version}.${group}`;
 }

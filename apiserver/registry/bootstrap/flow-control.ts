@@ -1,14 +1,14 @@
 /**
- * The levels and schemas of Priority and Fairness that are in every cluster (K71, K73), as data.
- * k8s: apis/flowcontrol/bootstrap.
+ * The default priority levels and flow schemas of API Priority and Fairness (K71, K73). k8s:
+ * apis/flowcontrol/bootstrap.
  */
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 
 const API = 'flowcontrol.apiserver.k8s.io/v1';
-/** k8s: these are brought up to date with the server, until somebody says otherwise. */
+/** k8s: the server keeps these objects up to date unless the annotation is set to false. */
 const annotations = { 'apf.kubernetes.io/autoupdate-spec': 'true' };
 
-/** How many queues a level has, and among how many of them a flow is dealt. */
+/** A level's number of queues, and how many of them shuffle sharding assigns to a flow. */
 interface Queues {
   readonly queues: number;
   readonly handSize: number;
@@ -39,7 +39,7 @@ const FEW: Queues = { queues: 16, handSize: 4 };
 const SOME: Queues = { queues: 64, handSize: 6 };
 const MANY: Queues = { queues: 128, handSize: 6 };
 
-/** The priority levels. */
+/** The PriorityLevelConfigurations that every cluster starts with. */
 export const BOOTSTRAP_PRIORITY_LEVELS: readonly KubernetesObject[] = [
   level('exempt', {
     type: 'Exempt',
@@ -73,11 +73,11 @@ const everything: JsonObject = {
   nonResourceRules: [{ verbs: ['*'], nonResourceURLs: ['*'] }],
 };
 
-/** Which requests a schema is for; the lower its precedence, the earlier it is asked. */
+/** The requests that a flow schema matches. Lower precedence values are tried first. */
 interface Matching {
   readonly level: string;
   readonly precedence: number;
-  /** What makes a flow of its own: each user, or each namespace. */
+  /** Whether flows are distinguished by user or by namespace. */
   readonly by?: 'ByUser' | 'ByNamespace';
   readonly subjects: readonly JsonObject[];
   readonly rules?: JsonObject;

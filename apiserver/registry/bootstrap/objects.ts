@@ -1,7 +1,6 @@
 /**
- * What every cluster begins with (K73), as data, apart from RBAC's objects. Whichever API server
- * comes first creates it: several may try at once, so an object that is there already is as good
- * as one's own.
+ * The objects that every cluster starts with (K73), apart from RBAC's. Several API servers may try
+ * to create them at once, so AlreadyExists counts as success.
  */
 import { requestHeaderData, type RequestHeaderConfig } from '../../auth';
 import type { GroupVersionResource, KubernetesObject } from '../../machinery/object';
@@ -16,7 +15,7 @@ export const BOOTSTRAP_NAMESPACES: readonly KubernetesObject[] = [
   'kube-node-lease',
 ].map((name) => ({ kind: 'Namespace', apiVersion: 'v1', metadata: { name } }));
 
-/** The classes that pods of the system may name. */
+/** The PriorityClasses for system pods. */
 export const BOOTSTRAP_PRIORITY_CLASSES: readonly KubernetesObject[] = [
   priorityClass('system-node-critical', 2_000_001_000, 'Pods that must stay on their node.'),
   priorityClass('system-cluster-critical', 2_000_000_000, 'Pods that the cluster needs somewhere.'),
@@ -27,26 +26,26 @@ function priorityClass(name: string, value: number, description: string): Kubern
   return { kind: 'PriorityClass', apiVersion, metadata: { name }, value, description };
 }
 
-/** An object that is created wherever it is missing, and gets its content back when it changes. */
+/** An object that is created when missing, and whose content is restored when it changes. */
 export interface KeptObject extends GroupVersionResource {
-  /** Without a namespace there is one in each active namespace. */
+  /** If it has no namespace, a copy is kept in every active namespace. */
   readonly object: KubernetesObject;
-  /** What is created, if that has immutable fields which an existing object may keep. */
+  /** Created in place of `object`, to set immutable fields that may differ in an existing one. */
   readonly initial?: KubernetesObject;
 }
 
-/** The account of pods that name none. */
+/** The ServiceAccount of pods that specify none. */
 const DEFAULT_SERVICE_ACCOUNT: KeptObject = {
   ...{ group: '', version: 'v1', resource: 'serviceaccounts' },
   object: { kind: 'ServiceAccount', apiVersion: 'v1', metadata: { name: 'default' } },
 };
 
-/** By what pods know the API server. */
+/** The CA bundle with which pods verify the API server. */
 function rootCertificates(authority: string): KeptObject {
   return configMap({ name: 'kube-root-ca.crt' }, { 'ca.crt': authority });
 }
 
-/** By what the API server knows its clients, for API servers behind it. */
+/** The settings with which aggregated API servers authenticate clients. */
 function extensionAuthentication(data: Readonly<Record<string, string>>): KeptObject {
   return configMap({ name: 'extension-apiserver-authentication', namespace: 'kube-system' }, data);
 }
@@ -63,7 +62,7 @@ function configMap(
 
 const KUBERNETES = { name: 'kubernetes', namespace: 'default' };
 
-/** The API as a Service. It is created with the first address of the range, and keeps that. */
+/** The `kubernetes` Service. It is created with the first address of the range, and keeps it. */
 function kubernetesService(range: AddressRange): KeptObject {
   const object = {
     kind: 'Service',
@@ -80,7 +79,7 @@ function kubernetesService(range: AddressRange): KeptObject {
   return { group: '', version: 'v1', resource: 'services', object, initial };
 }
 
-/** Where that service leads: to an API server that listens there. */
+/** The endpoints of the `kubernetes` Service, for an API server listening at this address. */
 export function kubernetesEndpoints(at: {
   readonly host: string;
   readonly port: number;
@@ -111,15 +110,15 @@ export function kubernetesEndpoints(at: {
   ];
 }
 
-/** Certificate authorities, PEM. */
+/** CA certificates, in PEM. */
 export interface Authorities {
-  /** Of the API servers' own certificates. */
+  /** The CA of the API servers' serving certificates. */
   readonly serving?: string;
-  /** Of clients that show a certificate. */
+  /** The CA of client certificates. */
   readonly clients?: string;
 }
 
-/** What is kept in every cluster; certificates only as far as they are known. */
+/** The objects maintained in every cluster. Those that hold a CA are included if it is known. */
 export function keptObjects(
   { serving, clients }: Authorities,
   serviceRange: AddressRange,
@@ -137,13 +136,13 @@ export function keptObjects(
   ];
 }
 
-/** Creates one kind of object. */
+/** The operations that bootstrapping needs on one resource. */
 export interface BootstrapStore {
   exists(name: string): Promise<boolean>;
   create(object: KubernetesObject): Promise<void>;
 }
 
-/** Creates those that are missing; those that are there stay as they are. */
+/** Creates the objects that are missing, and leaves existing ones unchanged. */
 export async function createMissing(
   store: BootstrapStore,
   objects: readonly KubernetesObject[],

@@ -1,4 +1,4 @@
-/** What a scheduler says of a pod: on which node it runs (K46). Pure. */
+/** The `binding` subresource, through which a scheduler assigns a pod to a node (K46). Pure. */
 import { requiredField, unsupportedField } from '../../machinery/field-error';
 import { objectAt, withoutFields } from '../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../machinery/json';
@@ -7,7 +7,7 @@ import { conflict, invalid } from '../../machinery/status';
 import { withMetadata } from '../object-meta';
 import { withStatusCondition } from './conditions';
 
-/** Refuses a Binding that names no node. */
+/** Rejects a Binding whose target is not a named node. */
 export function checkBinding(binding: KubernetesObject): void {
   const target = isJsonObject(binding['target']) ? binding['target'] : {};
   const { kind = '', name = '' } = target;
@@ -22,7 +22,7 @@ export function checkBinding(binding: KubernetesObject): void {
   throw invalid({ group: '', kind: 'Binding' }, binding.metadata.name ?? '', causes);
 }
 
-/** The pod on its node; a pod is bound once, and not while it goes. */
+/** The pod assigned to its node. Fails as Conflict if it is already bound or being deleted. */
 export function bound(
   pod: KubernetesObject,
   binding: KubernetesObject,

@@ -1,4 +1,6 @@
-/** What a PodDisruptionBudget allows an eviction (k8s: registry/core/pod/storage/eviction.go). */
+/**
+ * Checks an eviction against a PodDisruptionBudget (k8s: registry/core/pod/storage/eviction.go).
+ */
 import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
 import { selectorMatches } from '../../machinery/label-validation';
@@ -21,7 +23,9 @@ export function covers(budget: KubernetesObject, pod: KubernetesObject): boolean
   return isJsonObject(selector) && selectorMatches(selector, pod.metadata.labels);
 }
 
-/** A pod that is not ready costs no disruption, if enough others are or the budget says so. */
+/**
+ * An unready pod costs no disruption if enough pods are healthy, or the budget's policy says so.
+ */
 export function isFreeToEvict(pod: KubernetesObject, budget: KubernetesObject): boolean {
   if (conditionOf(pod, 'Ready')?.['status'] === 'True') return false;
   if (textAt(budget, 'spec', 'unhealthyPodEvictionPolicy') === 'AlwaysAllow') return true;
@@ -80,7 +84,7 @@ function shortage(budget: KubernetesObject): string {
   return message === '' ? denial : `${denial} (${reason}): ${message}`;
 }
 
-/** 429: clients wait and try again; `retryAfterSeconds` 0 leaves the time to them. */
+/** A 429, which clients retry. With `retryAfterSeconds` 0 they choose the delay. */
 export function evictionDenied(why: string, retryAfterSeconds: number): ApiError {
   return new ApiError({
     code: 429,

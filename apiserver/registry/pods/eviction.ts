@@ -1,6 +1,6 @@
 /**
- * Eviction (K46): the deletion of a pod, unless a PodDisruptionBudget forbids it now. What a budget
- * allows stands in its status, which a disruption controller keeps; where none runs, a budget
+ * Eviction (K46): deletes a pod unless a PodDisruptionBudget forbids it. A disruption controller
+ * records the allowed disruptions in the budget's status. If no such controller runs, a budget
  * that covers a running pod is never up to date and so allows nothing, as in Kubernetes.
  *
  *   pending, finished or marked ───────────────────► delete
@@ -21,7 +21,7 @@ import type { WriteContext } from '../store-parts';
 import { withStatusCondition } from './conditions';
 import { covers, evictionDenied, isFreeToEvict, withDisruption } from './disruptions';
 
-/** Where pods and their budgets are, and when this is. */
+/** The stores and the current time that an eviction needs. */
 export interface EvictionParts {
   readonly pods: RegistryStore;
   readonly budgets: RegistryStore;
@@ -29,7 +29,7 @@ export interface EvictionParts {
   readonly now: string;
 }
 
-/** Deletes a pod if that disrupts nobody too much. */
+/** Deletes a pod if its disruption budget allows that. */
 export async function evictPod(
   parts: EvictionParts,
   name: string,
@@ -61,7 +61,7 @@ export async function evictPod(
   }
 }
 
-/** A pod that does no work, or is on its way out anyhow. */
+/** Whether the pod is not running or is already being deleted. */
 function isNoLoss({ metadata, status }: KubernetesObject): boolean {
   const phase = isJsonObject(status) ? status['phase'] : undefined;
   return metadata.deletionTimestamp !== undefined || IDLE_PHASES.has(phase);
@@ -69,7 +69,7 @@ function isNoLoss({ metadata, status }: KubernetesObject): boolean {
 
 const IDLE_PHASES: ReadonlySet<Json | undefined> = new Set(['Pending', 'Succeeded', 'Failed']);
 
-/** Deletes the pod only in the state that was judged: it may have begun to work meanwhile. */
+/** Deletes the pod only at the revision that was checked: it may have started running since. */
 async function deleteAsSeen(
   parts: EvictionParts,
   { object, resourceVersion }: StoredObject,

@@ -7,7 +7,7 @@ import { complete, find } from './validation/testing/judge';
 const added = (name: string, body: JsonObject): JsonObject => complete(find(name), body);
 const container = { name: 'c', image: 'busybox' };
 
-t.test('a job selects the pods that carry its uid, unless it brings a selector', (t) => {
+t.test('a Job selects pods by its uid, unless it has its own selector', (t) => {
   const template = { spec: { containers: [container], restartPolicy: 'Never' } };
   const job = added('jobs', { metadata: { name: 'j', uid: 'u' }, spec: { template } });
   const uid = { 'batch.kubernetes.io/controller-uid': 'u' };
@@ -24,14 +24,14 @@ t.test('a job selects the pods that carry its uid, unless it brings a selector',
   t.end();
 });
 
-t.test('who asks for a certificate is not for the client to say', (t) => {
+t.test('the server, not the client, sets the requester of a certificate', (t) => {
   const spec = { request: 'YQ==', signerName: 'a/b', usages: ['any'], username: 'root' };
   const request = added('certificatesigningrequests', { spec });
   t.equal(textAt(request, 'spec', 'username'), 'jane');
   t.end();
 });
 
-t.test('a pod that is held back says so', (t) => {
+t.test('a pod with scheduling gates gets a condition that reports them', (t) => {
   const spec = { containers: [container], schedulingGates: [{ name: 'a/b' }] };
   t.match(listAt(added('pods', { spec }), 'status', 'conditions'), [
     { type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' },
@@ -39,7 +39,7 @@ t.test('a pod that is held back says so', (t) => {
   t.end();
 });
 
-t.test('images are pulled again where their tag says nothing', (t) => {
+t.test('the default image pull policy depends on the tag', (t) => {
   const images = {
     a: 'Always',
     'a:latest': 'Always',
@@ -54,7 +54,7 @@ t.test('images are pulled again where their tag says nothing', (t) => {
   t.end();
 });
 
-t.test('an autoscaler with half a behavior gets the other half', (t) => {
+t.test("an autoscaler's missing scaling behavior is defaulted", (t) => {
   const spec = {
     scaleTargetRef: { kind: 'Deployment', name: 'a' },
     maxReplicas: 3,
@@ -68,7 +68,7 @@ t.test('an autoscaler with half a behavior gets the other half', (t) => {
   t.end();
 });
 
-t.test('a service reached from outside has a policy for that', (t) => {
+t.test('an externally reachable Service gets a default externalTrafficPolicy', (t) => {
   const ports = [{ port: 80 }];
   const policyOf = (spec: JsonObject): string =>
     textAt(added('services', { spec: { ports, ...spec } }), 'spec', 'externalTrafficPolicy');

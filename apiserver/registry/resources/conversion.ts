@@ -27,7 +27,7 @@ const conversions: Readonly<Record<string, VersionConversion>> = {
   },
 };
 
-/** How to get from this version's form to the stored one and back; undefined where they agree. */
+/** The conversion between this version and the stored one; undefined if they are the same. */
 export function conversionOf(served: Served): VersionConversion | undefined {
   return conversions[`${served.group}/${served.version}/${served.resource}`];
 }

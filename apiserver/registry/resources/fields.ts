@@ -1,2 +1,2 @@
-/** The tables of resources read fields all the time; others find the same in `machinery`. */
+/** Re-exports the field accessors of `machinery`, which the resource rules use throughout. */
 export * from '../../machinery/fields';

@@ -1,5 +1,5 @@
 /**
- * The built-in resources: generated names, scopes and verbs joined with the hand tables (K93).
+ * The built-in resources: generated names, scopes and verbs joined with hand-written tables (K93).
  * One definition per served version; versions that share storage share the key segment.
  */
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';

@@ -33,7 +33,9 @@ export interface KindRules {
   readonly overrides?: Partial<Strategy>;
 }
 
-/** The status, if the kind has one, is written through /status only, and nothing else is. */
+/**
+ * Derives a strategy's hooks. A status can be written only through /status, which writes no spec.
+ */
 export function hooksOf(rules: KindRules, hasStatus: boolean): Partial<Strategy> {
   const { defaults, prepare, initialStatus, check, checkNew, change, checkStatus } = rules;
   const prepared = (

@@ -1,7 +1,7 @@
 /**
- * Hand tables of names: short names, categories, key segments (K59, K77, K93). What is not in a
- * table follows the rule: no short name, no category, the plural as key segment. Facts of k8s
- * pkg/registry and pkg/kubeapiserver, which no npm package carries.
+ * Hand-written tables of short names, categories and key segments (K59, K77, K93). A resource that
+ * is not listed has no short name, no category, and its plural as key segment. The values are those
+ * of k8s pkg/registry and pkg/kubeapiserver, which no npm package provides.
  */
 
 /** Short names by `resource` or `resource.group`. */
@@ -72,29 +72,29 @@ const keySegments: Readonly<Record<string, string>> = {
   services: 'services/specs',
 };
 
-/** Kinds that are served and should not be used any more, in the words of Kubernetes (K38). */
+/** Kubernetes' warnings for deprecated kinds that are still served (K38). */
 const deprecations: Readonly<Record<string, string>> = {
   componentstatuses: 'v1 ComponentStatus is deprecated in v1.19+',
   endpoints: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
 };
 
-/** What to tell those who ask for a resource; undefined: nothing. */
+/** The deprecation warning for requests to a resource, if it has one. */
 export function deprecationOf(resource: string): string | undefined {
   return deprecations[resource];
 }
 
-/** `['deploy']` for deployments. */
+/** A resource's short names, such as `['deploy']` for deployments. */
 export function shortNamesOf(resource: string): readonly string[] {
   return shortNames[resource] ?? [];
 }
 
-/** `all`, `api-extensions`, or nothing. */
+/** A resource's categories: `all`, `api-extensions` or none. */
 export function categoriesOf(resource: string): readonly string[] {
   if (inAll.has(resource)) return ['all'];
   return apiExtensions.has(resource) ? ['api-extensions'] : [];
 }
 
-/** What stands in the key between the prefix and the namespace (K77). */
+/** The part of a storage key between the prefix and the namespace (K77). */
 export function keySegmentOf(resource: string): string {
   return keySegments[resource] ?? resource;
 }

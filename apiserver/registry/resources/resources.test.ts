@@ -59,7 +59,7 @@ const expected: Readonly<Record<string, string>> = {
     'volumeattributesclasses',
 };
 
-t.test('every stable built-in resource of Kubernetes 1.36 is there, and nothing else', (t) => {
+t.test('exactly the stable built-in resources of Kubernetes 1.36 are served', (t) => {
   t.equal(types.kubernetesVersion, '1.36');
   const found: Record<string, string[]> = {};
   for (const { group, version, resource } of resources) {
@@ -151,7 +151,7 @@ t.test('verbs, scopes, subresources', (t) => {
   t.end();
 });
 
-t.test('strategies: create on update, unconditional update, answers to DELETE (K43, K47)', (t) => {
+t.test('strategies: create on update, unconditional update, DELETE responses (K43, K47)', (t) => {
   const having = (test: (each: ResourceDefinition) => boolean): string =>
     [...new Set(resources.filter(test).map((each) => each.resource))].sort().join(' ');
   t.equal(
@@ -278,7 +278,7 @@ t.test('defaults that controllers rely on (K88)', (t) => {
   t.end();
 });
 
-t.test('what was stored and is sent back unchanged has the same bytes (K44, T11)', (t) => {
+t.test('a stored object that is sent back unchanged has the same bytes (K44, T11)', (t) => {
   for (const [name, sample] of Object.entries(samples)) {
     const definition = find(name);
     const stored = createdObject(name, sample);
@@ -356,7 +356,7 @@ t.test('events and autoscalers have one stored form and two served ones (K78)', 
   t.end();
 });
 
-t.test('pods: grace of a deletion (K48)', (t) => {
+t.test('pods: the grace period of a deletion (K48)', (t) => {
   const { strategy } = find('pods');
   const pod = (spec: JsonObject, status: JsonObject = {}): KubernetesObject => {
     return { metadata: { name: 'p', namespace: 'n' }, spec, status };

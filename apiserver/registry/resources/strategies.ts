@@ -1,6 +1,6 @@
 /**
  * The strategy of each built-in resource: flags from the tables here, hooks from the kind's rules.
- * Facts of k8s pkg/registry/…/strategy.go.
+ * The values are those of k8s pkg/registry/…/strategy.go.
  */
 import { sameJson } from '../../machinery/json';
 import type { NameRule } from '../../machinery/name-validation';
@@ -93,7 +93,7 @@ const generationFields: Readonly<Record<string, readonly string[]>> = {
 };
 
 const nameRules: Readonly<Record<string, NameRule>> = {
-  // The core's is `v1.`: version and group, whatever that is.
+  // Names are `version.group`, so the core group's is `v1.`, which is no DNS name.
   apiservices: 'pathSegment',
   certificatesigningrequests: 'pathSegment',
   clusterrolebindings: 'pathSegment',

@@ -1,7 +1,7 @@
 /**
- * Requests for certificates (K46): whoever approves writes `/approval`, whoever signs `/status`,
- * and neither can do the other's work. A decision is final. k8s: registry/certificates/strategy.go,
- * certificates/validation.
+ * The subresources of a CertificateSigningRequest (K46). The approver writes `/approval` and the
+ * signer `/status`, and neither can change the other's part. A decision is final. k8s:
+ * registry/certificates/strategy.go, certificates/validation.
  */
 import {
   duplicateField,
@@ -24,7 +24,7 @@ const conditionsOf = (request: KubernetesObject): readonly JsonObject[] =>
 const ofType = (request: KubernetesObject, type: string): readonly JsonObject[] =>
   conditionsOf(request).filter((condition) => textAt(condition, 'type') === type);
 
-/** `/approval`: the conditions, and nothing else. */
+/** `/approval` writes only the conditions. */
 export const approval: ObjectPart = {
   prepare: (request, old, { now }) => {
     const conditions = timed(request, old, now);
@@ -33,7 +33,7 @@ export const approval: ObjectPart = {
   errors: (request, old) => [...conditionErrors(request), ...removalErrors(request, old)],
 };
 
-/** `/status`: the certificate, or why there is none. */
+/** `/status` writes the certificate, or the reason why signing failed. */
 export const signing: Pick<Strategy, 'prepareForStatusUpdate' | 'validateStatusUpdate'> = {
   prepareForStatusUpdate: (request, old, { now }) => {
     const conditions = timed(request, old, now).map((condition) => {
@@ -62,7 +62,7 @@ function withStatus(
   return { ...old, metadata, status: isUndecided ? status : { ...status, conditions } };
 }
 
-/** The conditions with the times that their writer left out. */
+/** The conditions, with omitted timestamps filled in. */
 function timed(
   request: KubernetesObject,
   old: KubernetesObject,

@@ -93,10 +93,10 @@ function binding(isNamespaced: boolean, ...kinds: readonly string[]): KindRules 
   return { defaults: bindingDefaults, check, change: roleChange };
 }
 
-/** A binding that changed its role would turn one grant into another unseen. */
+/** `roleRef` is immutable, since changing it would silently turn one grant into another. */
 function roleChange({ roleRef }: KubernetesObject, old: KubernetesObject): FieldErrors {
   if (sameJson(roleRef, old['roleRef'])) return [];
-  // k8s prints the names of Go's fields.
+  // k8s prints the Go field names.
   const shown = {
     APIGroup: textAt(roleRef, 'apiGroup'),
     Kind: textAt(roleRef, 'kind'),
@@ -117,16 +117,16 @@ const aggregationRule = fields({
   ),
 });
 
-/** Role. */
+/** Validates a Role's rules, which may not name non-resource URLs. */
 export const roleRules: KindRules = { check: fields({ rules: each(policyRule(true)) }) };
 
-/** ClusterRole. */
+/** Validates a ClusterRole's rules and aggregation rule. */
 export const clusterRoleRules: KindRules = {
   check: fields({ rules: each(policyRule(false)), aggregationRule }),
 };
 
-/** RoleBinding. */
+/** A RoleBinding may refer to a Role or a ClusterRole. */
 export const roleBindingRules = binding(true, 'Role', 'ClusterRole');
 
-/** ClusterRoleBinding. */
+/** A ClusterRoleBinding may refer only to a ClusterRole. */
 export const clusterRoleBindingRules = binding(false, 'ClusterRole');

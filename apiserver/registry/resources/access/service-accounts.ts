@@ -9,7 +9,7 @@ function hasEnforceAnnotation(account: KubernetesObject | undefined): boolean {
   return account?.metadata.annotations?.[ENFORCE_ANNOTATION] !== undefined;
 }
 
-/** Of a reference to a Secret, only the name is kept. */
+/** Keeps only the name of each Secret reference. */
 export const serviceAccountRules: KindRules = {
   prepare: fill.each('secrets', ({ name }) => (name === undefined ? {} : { name })),
   warnings(account, old) {

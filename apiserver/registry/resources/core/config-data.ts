@@ -22,7 +22,7 @@ const keys = eachEntry((key, _value, at) =>
   configKeyProblems(key).map((problem) => invalidField(at, key, problem)),
 );
 
-/** Bytes behind base64, without decoding it. */
+/** The decoded size of a base64 string, computed without decoding it. */
 function decodedBytes(text: string): number {
   return (text.length / 4) * 3 - (/=*$/.exec(text)?.[0].length ?? 0);
 }
@@ -46,7 +46,7 @@ const configMap = object((map) => {
   ];
 });
 
-/** Keys without which a Secret of a type is of no use; of the last two, one is enough. */
+/** Checks the keys that a Secret's type requires. */
 function typeErrors(secret: JsonObject): FieldErrors {
   const data = objectAt(secret, 'data');
   const needs = (...names: readonly string[]): FieldErrors =>
@@ -93,7 +93,7 @@ const secret = object((found) => {
   ];
 });
 
-/** Content that was declared immutable stays, and so does the declaration. */
+/** Once `immutable` is set, neither the data nor the flag may change. */
 function frozen(now: KubernetesObject, old: KubernetesObject): FieldErrors {
   if (!isTrueAt(old, 'immutable')) return [];
   const detail = 'field is immutable when `immutable` is set';
@@ -121,10 +121,10 @@ function tlsWarnings({ type, data }: KubernetesObject): readonly string[] {
   return problem === undefined ? [] : [problem];
 }
 
-/** ConfigMap. */
+/** Validates a ConfigMap's keys and size, and enforces `immutable`. */
 export const configMapRules: KindRules = { check: configMap, change: frozen };
 
-/** Secret. */
+/** The defaults, validation and TLS warnings of Secrets. */
 export const secretRules: KindRules = {
   defaults: fill.all(fill.emptyText({ type: 'Opaque' }), mergeStringData),
   check: secret,

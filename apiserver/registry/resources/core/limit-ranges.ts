@@ -152,7 +152,7 @@ const itemDefaults = fill.all(
   ...LISTS.map((list) => fill.inside(list, fill.roundedAmounts)),
 );
 
-/** LimitRange. */
+/** The defaults and validation of LimitRanges. */
 export const limitRangeRules: KindRules = {
   defaults: fill.inside('spec', fill.each('limits', itemDefaults)),
   overrides: { defaultsName: true },

@@ -43,7 +43,7 @@ const priority = object((found) => {
     : [];
 });
 
-/** PriorityClass. */
+/** The defaults and validation of PriorityClasses. */
 export const priorityClassRules: KindRules = {
   defaults: fill.absent({ value: 0, preemptionPolicy: 'PreemptLowerPriority' }),
   checkNew: all(
@@ -64,7 +64,7 @@ export const priorityClassRules: KindRules = {
 
 const containerResources = resourceRequirements(containerResourceName);
 
-/** RuntimeClass. */
+/** Validates a RuntimeClass's handler, overhead and scheduling. */
 export const runtimeClassRules: KindRules = {
   check: fields({
     handler: required(dnsLabel),

@@ -137,7 +137,7 @@ const rounded = fill.all(
   fill.inside('used', fill.roundedAmounts),
 );
 
-/** ResourceQuota. */
+/** The defaults and validation of ResourceQuotas. */
 export const resourceQuotaRules: KindRules = {
   defaults: fill.all(fill.inside('spec', rounded), fill.inside('status', rounded)),
   check: fields({

@@ -1,19 +1,19 @@
-/** How defaults are filled in: only where a field is absent. */
+/** Combinators that fill in defaults. */
 import { textAt, withoutFields } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
 import { formatQuantity, parseQuantity } from '../../../machinery/quantity';
 
-/** Fills in one object; returns the same object if nothing is missing. */
+/** Applies defaults to one object. Returns the same object if nothing is missing. */
 export type Fill = (object: JsonObject) => JsonObject;
 
 /** Sets fields that are absent. */
 export const absent = filling();
 
-/** Sets fields that are absent or empty text: Go cannot tell the two apart. */
+/** Sets fields that are absent or empty strings, which Go cannot tell apart. */
 export const emptyText = filling('');
 
-/** Sets fields that are absent or zero, which are the same to Go, too. */
+/** Sets fields that are absent or zero, which Go cannot tell apart. */
 export const nonzero = filling(0);
 
 function filling(unset?: string | number): (defaults: JsonObject) => Fill {
@@ -58,7 +58,7 @@ export const roundedResources = inside(
   inside('requests', roundedAmounts),
 );
 
-/** Goes into a field that is there. */
+/** Applies fills to a nested object, if it is present. */
 export function inside(name: string, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
@@ -67,7 +67,7 @@ export function inside(name: string, ...fills: readonly Fill[]): Fill {
   };
 }
 
-/** Goes into a field, making it where it is absent. */
+/** Applies fills to a nested object, creating it if it is absent. */
 export function ensured(name: string, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
@@ -77,7 +77,7 @@ export function ensured(name: string, ...fills: readonly Fill[]): Fill {
   };
 }
 
-/** Goes into each object of a list that is there. */
+/** Applies fills to each object of a list, if the list is present. */
 export function each(name: string, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
@@ -88,18 +88,18 @@ export function each(name: string, ...fills: readonly Fill[]): Fill {
   };
 }
 
-/** One after the other. */
+/** Applies fills in order. */
 export function all(...fills: readonly Fill[]): Fill {
   return (object) => fills.reduce((filled, fill) => fill(filled), object);
 }
 
-/** Only where a condition on the object holds. */
+/** Applies fills only if the object meets a condition. */
 export function when(condition: (object: JsonObject) => boolean, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => (condition(object) ? fill(object) : object);
 }
 
-/** The fill of a whole object, which leaves its metadata alone. */
+/** Adapts a fill to a whole object, leaving its metadata unchanged. */
 export function ofObject(fill: Fill): (object: KubernetesObject) => KubernetesObject {
   return (object) => ({ ...fill(object), metadata: object.metadata });
 }

@@ -55,10 +55,10 @@ function policyBinding(extra: Check): KindRules {
   };
 }
 
-/** ValidatingAdmissionPolicyBinding. */
+/** The defaults and validation of ValidatingAdmissionPolicyBindings. */
 export const validatingBindingRules = policyBinding(
   fields({ validationActions: required(actions, 'at least one validation action is required') }),
 );
 
-/** MutatingAdmissionPolicyBinding. */
+/** The defaults and validation of MutatingAdmissionPolicyBindings. */
 export const mutatingBindingRules = policyBinding(fields({ matchResources: mutableOperations }));

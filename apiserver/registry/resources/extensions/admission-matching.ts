@@ -42,7 +42,7 @@ const resources = all(
     (names) => names.length < 2 || !names.includes('*/*'),
     "if '*/*' is present, must not specify other resources",
   ),
-  // k8s looks only at the last name without a subresource.
+  // k8s checks only the last name without a subresource.
   listThat(
     (names) =>
       !names.includes('*') || names.filter((name) => /^[^/]+$/.test(textAt(name))).at(-1) === '*',

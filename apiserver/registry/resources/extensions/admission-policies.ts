@@ -165,7 +165,7 @@ const fieldRef = textThat(
   'invalid JSONPath',
 );
 
-/** ValidatingAdmissionPolicy. */
+/** The defaults and validation of ValidatingAdmissionPolicies. */
 export const validatingPolicyRules: KindRules = {
   defaults,
   check: validatingPolicy,
@@ -222,7 +222,7 @@ const mutatingSpec = object((spec, at) => {
   return all(commonSpec(base), own)(spec, at);
 });
 
-/** MutatingAdmissionPolicy. */
+/** The defaults and validation of MutatingAdmissionPolicies. */
 export const mutatingPolicyRules: KindRules = {
   defaults,
   check: fields({ spec: mutatingSpec }),

@@ -71,7 +71,7 @@ const AVAILABLE = {
   message: 'Local APIServices are always available',
 };
 
-/** APIService. */
+/** The defaults and validation of APIServices. A local one is Available from the start. */
 export const apiServiceRules: KindRules = {
   defaults: fill.inside('spec', servicePortDefault),
   initialStatus: (service, { now }) =>

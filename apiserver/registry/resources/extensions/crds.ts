@@ -50,7 +50,7 @@ const webhookAndVersions = fields({
   }),
 });
 
-/** CustomResourceDefinition. */
+/** The defaults and validation of CustomResourceDefinitions. */
 export const crdRules: KindRules = {
   defaults: fill.ensured(
     'spec',

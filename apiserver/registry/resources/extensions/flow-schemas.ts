@@ -168,7 +168,7 @@ export const flowControlStatus = fields({
   status: fields({ conditions: all(uniqueBy('type'), each(fields({ type: required() }))) }),
 });
 
-/** FlowSchema. */
+/** The defaults and validation of FlowSchemas. */
 export const flowSchemaRules: KindRules = {
   defaults: fill.inside('spec', fill.nonzero({ matchingPrecedence: 1000 })),
   check: all(

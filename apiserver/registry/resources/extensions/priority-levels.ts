@@ -88,7 +88,7 @@ const exemptByName = object((level) => {
   return [invalidField('spec.type', type, "must be 'Exempt' if and only if `name` is 'exempt'")];
 });
 
-/** PriorityLevelConfiguration. */
+/** The defaults and validation of PriorityLevelConfigurations. */
 export const priorityLevelRules: KindRules = {
   defaults: fill.inside(
     'spec',

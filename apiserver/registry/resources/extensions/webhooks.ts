@@ -97,7 +97,7 @@ const service = all(
   fields({ port: servicePort, path: servicePath }),
 );
 
-/** Where to call a webhook. */
+/** Validates a webhook's `clientConfig`: exactly one of a URL or a Service. */
 export const clientConfig: Check = untilError(
   object((config, at) =>
     (config['url'] === undefined) === (config['service'] === undefined)
@@ -149,14 +149,14 @@ const webhookDefaults = fill.all(
   fill.inside('clientConfig', servicePortDefault),
 );
 
-/** ValidatingWebhookConfiguration. */
+/** The defaults and validation of ValidatingWebhookConfigurations. */
 export const validatingWebhookRules: KindRules = {
   defaults: fill.each('webhooks', webhookDefaults),
   check: fields({ webhooks: all(each(webhook), distinct('name')) }),
   warnings: staticNameWarnings,
 };
 
-/** MutatingWebhookConfiguration. */
+/** The rules of validating webhooks, plus a default `reinvocationPolicy`. */
 export const mutatingWebhookRules: KindRules = {
   ...validatingWebhookRules,
   defaults: fill.each('webhooks', webhookDefaults, fill.absent({ reinvocationPolicy: 'Never' })),

@@ -55,7 +55,7 @@ const subset = all(
   fields({ addresses, notReadyAddresses: addresses, ports: namedPorts() }),
 );
 
-/** Endpoints. */
+/** The defaults, validation and warnings of Endpoints. */
 export const endpointsRules: KindRules = {
   defaults: fill.each('subsets', fill.each('ports', fill.emptyText({ protocol: 'TCP' }))),
   check: fields({ subsets: each(subset) }),

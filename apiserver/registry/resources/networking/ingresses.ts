@@ -106,7 +106,7 @@ const ingressSpec = all(
 
 const oldClassAnnotation = 'kubernetes.io/ingress.class';
 
-/** Annotation and field name the same class, at first. */
+/** On create, the annotation and the field must name the same class. */
 const ingressClassErrors = object((found) => {
   const annotation = valueAt(found, 'metadata', 'annotations', oldClassAnnotation);
   const name = valueAt(found, 'spec', 'ingressClassName');
@@ -115,7 +115,7 @@ const ingressClassErrors = object((found) => {
   return [invalidField(`annotations.${oldClassAnnotation}`, annotation, detail)];
 });
 
-/** Ingress. */
+/** The validation and warnings of Ingresses. */
 export const ingressRules: KindRules = {
   initialStatus: () => ({ loadBalancer: {} }),
   check: fields({ spec: ingressSpec }),
@@ -145,7 +145,7 @@ const parameters = all(
   ),
 );
 
-/** IngressClass. */
+/** The defaults and validation of IngressClasses. The controller is immutable. */
 export const ingressClassRules: KindRules = {
   defaults: fill.inside('spec', fill.inside('parameters', fill.absent({ scope: 'Cluster' }))),
   check: fields({

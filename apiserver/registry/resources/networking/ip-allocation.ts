@@ -14,7 +14,7 @@ const parentRef = fields({
   namespace: pathSegment,
 });
 
-/** IPAddress. */
+/** An IPAddress is named by its canonical address, and its parent is immutable. */
 export const ipAddressRules: KindRules = {
   check: fields({
     metadata: fields({ name: canonicalAddress }),
@@ -45,7 +45,7 @@ const cidrsChange: ChangeCheck = (found, old) => {
   return isUpgrade ? [...errors, ...cidrs(ranges, 'spec.cidrs')] : errors;
 };
 
-/** ServiceCIDR. */
+/** Validates a ServiceCIDR's ranges on create, and restricts later changes to them. */
 export const serviceCidrRules: KindRules = {
   checkNew: fields({ spec: fields({ cidrs }) }),
   change: cidrsChange,

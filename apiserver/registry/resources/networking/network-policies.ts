@@ -79,7 +79,7 @@ const defaultTypes: Fill = (spec) =>
 
 const portDefaults = fill.each('ports', fill.absent({ protocol: 'TCP' }));
 
-/** NetworkPolicy. */
+/** The defaults and validation of NetworkPolicies. */
 export const networkPolicyRules: KindRules = {
   defaults: fill.ensured(
     'spec',

@@ -1,13 +1,13 @@
-/** Parts that many printers share: columns, ages, joined lists, label selectors. */
+/** Helpers that the printers share: columns, ages, joined lists, label selectors. */
 import { isJsonObject } from '../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TableColumn, TablePrinter } from '../../../machinery/table';
 import { humanDuration, parseTime } from '../../../machinery/time';
 import { listAt, objectAt, textAt, valueAt } from '../fields';
 
-/** What stands where nothing is set. */
+/** The cell for an unset value. */
 export const none = '<none>';
-/** What stands where the time is not known. */
+/** The cell for an unknown time. */
 export const unknown = '<unknown>';
 
 /** One column; `wide` ones show with `-o wide` only. */
@@ -51,7 +51,7 @@ export const nameColumn = column('Name', 'string', { format: 'name' });
 /** The column that the server renders: `5m`. */
 export const ageColumn = column('Age');
 
-/** A printer out of columns between Name and Age and their cells. */
+/** Builds a printer from the columns between Name and Age, and a function for their cells. */
 export function printer(
   columns: readonly TableColumn[],
   cells: (object: KubernetesObject, nowMs: number) => TableCells,
@@ -69,18 +69,18 @@ export function printer(
   };
 }
 
-/** How old an object is. */
+/** An object's age, such as `5m`. */
 export function ageOf(object: KubernetesObject, nowMs: number): string {
   return since(object.metadata.creationTimestamp ?? undefined, nowMs);
 }
 
-/** How long ago a time was. */
+/** The time elapsed since a timestamp, or `<unknown>`. */
 export function since(time: Json | undefined, nowMs: number): string {
   const at = typeof time === 'string' ? parseTime(time) : undefined;
   return at === undefined ? unknown : humanDuration(nowMs - at);
 }
 
-/** How long from one time to another. */
+/** The duration between two timestamps, or `<unknown>`. */
 export function between(start: string, end: string): string {
   const [from, to] = [parseTime(start), parseTime(end)];
   return from === undefined || to === undefined ? unknown : humanDuration(to - from);
@@ -145,7 +145,7 @@ export function conditionOf(object: Json, type: string): Json | undefined {
   return listAt(object, 'status', 'conditions').find((each) => textAt(each, 'type') === type);
 }
 
-/** A number that counts; absent means none. */
+/** The number at a path, or 0 if it is absent. */
 export function countAt(object: Json, ...path: readonly string[]): number {
   const value = valueAt(object, ...path);
   return typeof value === 'number' ? value : 0;

@@ -1,4 +1,4 @@
-/** The columns of services and what belongs to them. k8s: pkg/printers/internalversion. */
+/** The columns of Services and other networking kinds. k8s: pkg/printers/internalversion. */
 import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
@@ -57,7 +57,7 @@ function portText(port: Json): string {
   return `${mapped}/${textAt(port, 'protocol')}`;
 }
 
-/** The first three, the rest as a number. */
+/** Lists the first three items and counts the rest. */
 function atMostThree(texts: readonly string[], ifNone: string): string {
   if (texts.length === 0) return ifNone;
   const shown = texts.slice(0, 3).join(',');

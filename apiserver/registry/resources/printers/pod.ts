@@ -61,7 +61,7 @@ function isInitialized(pod: KubernetesObject): boolean {
   return textAt(conditionOf(pod, 'Initialized'), 'status') === 'True';
 }
 
-/** What keeps the pod in its initialization; undefined when nothing does. */
+/** Why the pod is still initializing; undefined if it is not. */
 function initReason(
   pod: KubernetesObject,
   statuses: readonly Json[],

@@ -138,7 +138,7 @@ function priorityLevelCells(object: KubernetesObject): TableCells {
   ];
 }
 
-/** Printers by resource. Roles, limit ranges and definitions show Name and Created At. */
+/** Printers by resource. Roles, LimitRanges and CRDs show Name and Created At. */
 export const policyPrinters: Readonly<Record<string, TablePrinter>> = {
   apiservices: apiServices,
   certificatesigningrequests: signingRequests,

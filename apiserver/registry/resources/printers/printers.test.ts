@@ -33,7 +33,7 @@ function cells(name: string, object: JsonObject): unknown {
   return Object.fromEntries(shown);
 }
 
-t.test('tables show the columns that users know (K36)', (t) => {
+t.test('tables have the columns of Kubernetes (K36)', (t) => {
   t.match(cells('pods', { spec: template.spec, status: { phase: 'Pending' } }), {
     Name: 'x',
     Ready: '0/1',

@@ -1,4 +1,4 @@
-/** The columns of what runs pods. k8s: pkg/printers/internalversion/printers.go. */
+/** The columns of workloads. k8s: pkg/printers/internalversion/printers.go. */
 import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../machinery/table';
 import { humanDuration, parseTime } from '../../../machinery/time';
@@ -193,7 +193,7 @@ const autoscalers = printer(
   },
 );
 
-/** k8s: formatHPAMetrics: the first two, the rest as a number. */
+/** Lists the first two metrics and counts the rest. k8s: formatHPAMetrics. */
 function metricsText(object: KubernetesObject): string {
   const metrics = listAt(object, 'spec', 'metrics');
   const current = listAt(object, 'status', 'currentMetrics');

@@ -63,7 +63,7 @@ const distinctTerms: Check = (value, at) => {
   });
 };
 
-/** StorageClass. */
+/** The defaults and validation of StorageClasses. */
 export const storageClassRules: KindRules = {
   defaults: fill.absent({ reclaimPolicy: 'Delete', volumeBindingMode: 'Immediate' }),
   check: fields({
@@ -78,7 +78,7 @@ export const storageClassRules: KindRules = {
     warningsAt(found, 'allowedTopologies.matchLabelExpressions.key', labelNotice),
 };
 
-/** VolumeAttributesClass. */
+/** A VolumeAttributesClass needs a driver and parameters, and neither may change. */
 export const attributesClassRules: KindRules = {
   check: fields({
     driverName: provisioner,

@@ -121,7 +121,7 @@ const nodeDriver = all(
   misplaced('topologyKeys', topologyKeys),
 );
 
-/** Drivers come and go, but of one that stays only `allocatable` may change. */
+/** Drivers may be added and removed, but only `allocatable` of an existing one may change. */
 const driversChange: ChangeCheck = (node, old) => {
   const driversOf = (found: JsonObject): readonly JsonObject[] =>
     objectsAt(found, 'spec', 'drivers').map((driver) => ({
@@ -135,13 +135,13 @@ const driversChange: ChangeCheck = (node, old) => {
     .flatMap((driver) => immutableValue(driver, 'spec.drivers'));
 };
 
-/** CSINode. */
+/** Validates a CSINode's drivers and changes to them. */
 export const csiNodeRules: KindRules = {
   check: fields({ spec: fields({ drivers: all(each(nodeDriver), uniqueBy('name')) }) }),
   change: driversChange,
 };
 
-/** CSIStorageCapacity. */
+/** Validates a CSIStorageCapacity's topology, storage class and capacity. */
 export const storageCapacityRules: KindRules = {
   check: fields({
     nodeTopology: labelSelectorErrors,

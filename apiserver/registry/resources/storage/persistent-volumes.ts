@@ -192,7 +192,7 @@ const stampPhase: Strategy['prepareForStatusUpdate'] = (volume, old, { now }) =>
   };
 };
 
-/** PersistentVolume. */
+/** The defaults, validation and warnings of PersistentVolumes. */
 export const persistentVolumeRules: KindRules = {
   defaults: fill.all(
     fill.inside(

@@ -63,7 +63,7 @@ const source = untilError(
 
 const volumeError = fields({ message: maxBytes(1024), errorCode: between(0, 2 ** 31 - 1) });
 
-/** VolumeAttachment. */
+/** A VolumeAttachment starts detached, and its spec is immutable. */
 export const volumeAttachmentRules: KindRules = {
   initialStatus: () => ({ attached: false }),
   check: fields({

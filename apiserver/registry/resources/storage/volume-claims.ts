@@ -142,7 +142,7 @@ const claimStatus = fields({
   ),
 });
 
-/** PersistentVolumeClaim. */
+/** The defaults, validation and warnings of PersistentVolumeClaims. */
 export const volumeClaimRules: KindRules = {
   defaults: fill.all(
     fill.inside('spec', fill.absent({ volumeMode: 'Filesystem' }), fill.roundedResources),

@@ -1,4 +1,4 @@
-/** IP addresses, with the words of k8s apimachinery/util/validation/ip.go. */
+/** IP addresses, with the messages of k8s apimachinery/util/validation/ip.go. */
 import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { all, text } from './check';
 
@@ -12,7 +12,7 @@ export const ipAddress = text((value) => {
   return isIPv6(value) && isIPv4(canonical) ? ['must not be an IPv4-mapped IPv6 address'] : [];
 });
 
-/** An address as Go prints it, or undefined if it is none. Leading zeros are read as decimal. */
+/** An address as Go prints it, or undefined if it is invalid. Leading zeros are read as decimal. */
 export function canonicalIp(value: string): string | undefined {
   const address = value.replace(/(?<=^|[.:])0+(?=[0-9a-f])/gi, '');
   if (isIPv4(address)) return address;
@@ -45,7 +45,7 @@ function rangeOf(address: string, length: number): BlockList {
   return range;
 }
 
-/** Ranges that no endpoint can have, since every node has them for itself. */
+/** Ranges that are local to each node, and so cannot hold an endpoint. */
 const specialRanges: readonly (readonly [detail: string, ranges: readonly BlockList[]])[] = [
   [
     'may not be in the loopback range (127.0.0.0/8, ::1/128)',

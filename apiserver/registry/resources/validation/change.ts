@@ -5,7 +5,7 @@ import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { Check, FieldErrors } from './check';
 
-/** Judges a change. */
+/** Validates an update against the stored object. */
 export type ChangeCheck = (object: KubernetesObject, old: KubernetesObject) => FieldErrors;
 
 /** Runs `check` on the new value at a dotted path if it differs, and reports at `shownAs`. */
@@ -25,12 +25,12 @@ export function forbiddenValue(detail: string): Check {
   return (_, at) => [forbiddenField(at, detail)];
 }
 
-/** Fields that never change: `spec.selector`. */
+/** Rejects any change to the fields at these dotted paths, such as `spec.selector`. */
 export function immutable(...paths: readonly string[]): ChangeCheck {
   return allChanges(...paths.map((path) => onChange(path, immutableValue)));
 }
 
-/** One change check after the other. */
+/** Runs change checks in order and collects their errors. */
 export function allChanges(...checks: readonly ChangeCheck[]): ChangeCheck {
   return (object, old) => checks.flatMap((check) => check(object, old));
 }

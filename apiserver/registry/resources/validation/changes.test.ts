@@ -1,4 +1,4 @@
-/** K39: what of a stored object may change, and what is said of the rest. */
+/** Which fields of a stored object may change, and the errors for the others (K39). */
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
 import { objectAt } from '../fields';
@@ -24,7 +24,7 @@ const claim = (storage: string): JsonObject => ({
 const port = { name: 'a', port: 80, protocol: 'TCP', targetPort: 80 };
 const given = { clusterIP: '10.96.0.9', clusterIPs: ['10.96.0.9'] };
 
-/** Changes that Kubernetes refuses or, with an empty text, accepts. */
+/** Changes and their Kubernetes error messages; an empty message means accepted. */
 const changes: readonly (readonly [
   resource: string,
   before: JsonObject,
@@ -124,14 +124,14 @@ const changes: readonly (readonly [
   ],
 ];
 
-t.test('of what is stored, only what Kubernetes lets change may change', (t) => {
+t.test('an update may change only the fields that Kubernetes allows', (t) => {
   for (const [name, before, after, text] of changes) {
     t.equal(changeRefusal(find(name), before, after), text, `${name}: ${text}`);
   }
   t.end();
 });
 
-t.test('long lists are judged item by item, not each with each', (t) => {
+t.test('long lists are validated in linear time, not pairwise', (t) => {
   const each = <T>(make: (i: number) => T): T[] =>
     Array.from({ length: 40_000 }, (_, i) => make(i + 1));
   const tolerations = each((i) => ({ key: `k${i}`, operator: 'Exists' }));

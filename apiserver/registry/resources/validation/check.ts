@@ -1,7 +1,7 @@
 /**
- * The vocabulary of validators. A check looks at one value and says what is wrong with it, in the
- * words of Kubernetes; checks are put together as the objects are: `fields` of an object, `each`
- * item of a list. They run in the order they are written in, which is the order of the causes.
+ * Combinators for validation. A check returns the errors of one value, with Kubernetes' messages.
+ * Checks nest as the objects do: `fields` of an object, `each` item of a list. They run in the
+ * order in which they are written, which is the order of the causes.
  *
  *   const port = fields({ name: text(portNameProblems), port: required(portNumber) });
  *   const service = fields({ spec: fields({ ports: each(port) }) });
@@ -23,18 +23,18 @@ import { numberAt, textAt } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
 
-/** What is wrong with a value; nothing, if it is valid. */
+/** The errors of a value; empty if it is valid. */
 export type FieldErrors = readonly FieldError[];
 
-/** Judges a value; `at` is its path, `spec.ports[0]`. */
+/** Validates a value. `at` is its field path, such as `spec.ports[0]`. */
 export type Check = (value: Json | undefined, at: string) => FieldErrors;
 
-/** Judges an object that is there. */
+/** Validates a value that is known to be an object. */
 export type ObjectCheck = (object: JsonObject, at: string) => FieldErrors;
 
 const nothing: FieldErrors = [];
 
-/** Path of a field of what is at `at`. */
+/** Appends a field name to the path `at`. */
 export function fieldAt(at: string, name: string): string {
   return at === '' ? name : `${at}.${name}`;
 }
@@ -55,7 +55,7 @@ export function collect<Item>(
   return errors ?? nothing;
 }
 
-/** Checks fields of an object that is there. */
+/** Checks the fields of an object, if it is present. */
 export function fields(checks: Readonly<Record<string, Check>>): Check {
   const entries = Object.entries(checks).map(([name, check]) => ({ name, check }));
   return (value, at) =>
@@ -91,7 +91,7 @@ export function untilError(...checks: readonly Check[]): Check {
   };
 }
 
-/** Checks the object as a whole, if it is there. */
+/** Checks an object as a whole, if it is present. */
 export function object(check: ObjectCheck): Check {
   return (value, at) => (isJsonObject(value) ? check(value, at) : nothing);
 }
@@ -116,22 +116,22 @@ export function eachEntry(check: (key: string, value: Json, at: string) => Field
       : nothing;
 }
 
-/** One check after the other. */
+/** Runs checks in order and collects their errors. */
 export function all(...checks: readonly Check[]): Check {
   return (value, at) => collect(checks, (check) => check(value, at));
 }
 
-/** The value must be there, and valid. */
+/** The value must be set, and pass `check`. */
 export function required(check: Check = () => nothing, detail = ''): Check {
   return (value, at) => (isUnset(value) ? [requiredField(at, detail)] : check(value, at));
 }
 
-/** The value must not be there. */
+/** The value must be unset. */
 export function forbidden(detail: string): Check {
   return (value, at) => (isUnset(value) ? nothing : [forbiddenField(at, detail)]);
 }
 
-/** Checks what is there: neither absent nor Go's zero. */
+/** Checks a value only if it is set: neither absent nor Go's zero value. */
 export function present(check: Check): Check {
   return (value, at) => (isUnset(value) ? nothing : check(value, at));
 }
@@ -151,7 +151,7 @@ export function invalidIfSet(detail: string): Check {
   return optional((value, at) => [invalidField(at, value, detail)]);
 }
 
-/** The value must not be absent; a zero one will do. */
+/** The value must not be absent; a zero value is accepted. */
 export function requiredPointer(detail = ''): Check {
   return (value, at) => (value === undefined ? [requiredField(at, detail)] : nothing);
 }
@@ -180,12 +180,12 @@ export function textThat(isValid: (found: string) => boolean, detail: string): C
   );
 }
 
-/** One of some texts, if it is there. */
+/** One of the given strings, or absent. */
 export function oneOf(...supported: readonly string[]): Check {
   return optional(alwaysOneOf(...supported));
 }
 
-/** One of some texts; an absent one is none of them. */
+/** One of the given strings. An absent value counts as the empty string. */
 export function alwaysOneOf(...supported: readonly string[]): Check {
   return (value, at) =>
     supported.includes(textAt(value)) ? nothing : [unsupportedField(at, value ?? '', supported)];
@@ -196,7 +196,7 @@ export function orZero(check: Check): Check {
   return (value, at) => check(value ?? 0, at);
 }
 
-/** A text by a rule that says what is wrong with it. */
+/** Checks a string with a function that returns its error messages. */
 export function text(problemsOf: (text: string) => readonly string[]): Check {
   return optional((value, at) =>
     problemsOf(textAt(value)).map((problem) => invalidField(at, value, problem)),
@@ -214,7 +214,7 @@ export function atLeast(least: number): Check {
   return number((found) => found >= least, `must be greater than or equal to ${String(least)}`);
 }
 
-/** A number, zero too, that must pass a test. */
+/** A number that must pass a test, even if it is zero. */
 export function number(isValid: (found: number) => boolean, detail: string): Check {
   return (value, at) => {
     const found = numberAt(value);
@@ -222,7 +222,7 @@ export function number(isValid: (found: number) => boolean, detail: string): Che
   };
 }
 
-/** No two items of a list have the same value in a field, or are the same text. */
+/** No two items of a list have the same value in a field, or are the same string. */
 export function distinct(field?: string): Check {
   return (value, at) => {
     if (!isJsonArray(value)) return nothing;
@@ -240,7 +240,7 @@ export function distinct(field?: string): Check {
   };
 }
 
-/** Whether there is nothing: Go's zero value, of which an empty struct is none. */
+/** Whether a value is absent or Go's zero value. An empty object counts as set. */
 export function isUnset(value: Json | undefined): boolean {
   if (value === undefined || value === null || value === '' || value === 0) return true;
   return isJsonArray(value) && value.length === 0;

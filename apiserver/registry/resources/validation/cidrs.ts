@@ -15,7 +15,7 @@ export interface Cidr {
 
 const MAPPED_PREFIX_LENGTH = 96;
 
-/** Undefined if the value is no CIDR. */
+/** Parses a CIDR; undefined if it is invalid. */
 export function parseCidr(value: string): Cidr | undefined {
   const [, written = '', length = ''] = /^([^/]+)\/(\d+)$/.exec(value) ?? [];
   const address = canonicalIp(written);

@@ -28,7 +28,7 @@ const modes: readonly string[] = [
   'ReadWriteOncePod',
 ];
 
-/** How a volume may be mounted: by one pod alone, or in any of the other ways. */
+/** Validates access modes. ReadWriteOncePod cannot be combined with another. */
 export const accessModes: Check = (value, at) => {
   const found = listAt(value).map((mode) => textAt(mode));
   const known = found.filter((mode) => modes.includes(mode));
@@ -43,7 +43,7 @@ export const accessModes: Check = (value, at) => {
   ];
 };
 
-/** Raw, or with files on it. */
+/** Whether a volume is a raw block device or has a file system. */
 export const volumeMode = oneOf('Block', 'Filesystem');
 
 /** An amount above zero. */

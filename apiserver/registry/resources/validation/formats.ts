@@ -1,4 +1,4 @@
-/** Texts with a form of their own, with the words of k8s apimachinery/util/validation. */
+/** String formats, with the messages of k8s apimachinery/util/validation. */
 import { invalidField } from '../../../machinery/field-error';
 import { textAt } from '../../../machinery/fields';
 import {
@@ -21,16 +21,16 @@ export const dnsSubdomain = text(dnsSubdomainProblems);
 /** RFC 1035 label, which begins with a letter. */
 export const dns1035Label = text(dns1035LabelProblems);
 
-/** `[subdomain/]name` */
+/** A qualified name, as in label keys: `[subdomain/]name`. */
 export const qualifiedName = text(labelKeyProblems);
 
-/** A name that can stand in a URL. */
+/** A name that is safe as a URL path segment. */
 export const pathSegment = text((value) => pathSegmentProblems(value));
 
-/** The number of a port. */
+/** A port number, from 1 to 65535. */
 export const portNumber = between(1, 65_535);
 
-/** A user or group of Unix. */
+/** A Unix user or group ID. */
 export const unixId = between(0, 2_147_483_647);
 
 /** File modes are given in octal and stored as numbers. */
@@ -88,7 +88,7 @@ export const headerName = text((value) => {
   return mismatch(value, new RegExp(`^${pattern}$`), rule, pattern, 'X-Header-Name');
 });
 
-/** `*.example.com` */
+/** A subdomain with a leading wildcard, such as `*.example.com`. */
 export const wildcardSubdomain = text((value) => {
   const label = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';
   const pattern = `\\*\\.${label}(\\.${label})*`;
@@ -118,16 +118,16 @@ const noBacksteps = text((value) =>
   value.split('/').includes('..') ? ["must not contain '..'"] : [],
 );
 
-/** A path that never goes up. */
+/** A path without `..` segments. */
 export const pathWithoutBacksteps = noBacksteps;
 
-/** A path below some folder. */
+/** A relative path without `..` segments. */
 export const descendingPath = all(
   text((value) => (value.startsWith('/') ? ['must be a relative path'] : [])),
   noBacksteps,
 );
 
-/** A path below a volume's folder, where names that begin with two dots are taken. */
+/** A relative path in a volume, where names that begin with two dots are reserved. */
 export const pathInVolume = all(
   descendingPath,
   text((value) =>
@@ -135,7 +135,7 @@ export const pathInVolume = all(
   ),
 );
 
-/** `acme.io/foo` */
+/** A path prefixed with a domain, such as `acme.io/foo`. */
 export const domainPrefixedPath: Check = present((value, at) => {
   const whole = textAt(value);
   const slash = whole.indexOf('/');
@@ -162,7 +162,7 @@ export const countOrPercent: Check = (value, at) => {
   return problems.map((problem) => invalidField(at, value, problem));
 };
 
-/** A percentage of at most a hundred; numbers may be any. */
+/** A percentage of at most 100, or any number. */
 export const atMostAllPercent: Check = (value, at) =>
   percentOf(value) > 100 ? [invalidField(at, value, 'must not be greater than 100%')] : [];
 

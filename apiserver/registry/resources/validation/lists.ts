@@ -1,4 +1,4 @@
-/** Checks and warnings that look at a list as a whole. */
+/** Checks and warnings about a list as a whole. */
 import { duplicateField, invalidField } from '../../../machinery/field-error';
 import { listAt, textAt, valueAt } from '../../../machinery/fields';
 import { canonicalJson, isJsonArray } from '../../../machinery/json';

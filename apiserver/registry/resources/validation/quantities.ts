@@ -1,6 +1,6 @@
 /**
- * Names and amounts of what pods ask for (k8s: core/validation, core/helper): plain names are
- * Kubernetes' own and few, all others carry a domain.
+ * Resource names and quantities (k8s: core/validation, core/helper). Unqualified names are a small
+ * set that Kubernetes defines; all others have a domain.
  */
 import { forbiddenField, invalidField, requiredField } from '../../../machinery/field-error';
 import { objectAt, textAt } from '../../../machinery/fields';
@@ -51,7 +51,7 @@ export function isExtended(name: string): boolean {
   return labelKeyProblems(`requests.${name}`).length === 0;
 }
 
-/** Judges the name of a resource; `at` is its entry in the map. */
+/** Validates the name of a resource; `at` is the path of its map entry. */
 export type ResourceNameCheck = (name: string, at: string) => FieldErrors;
 
 /** A name that any list of resources may have. */
@@ -65,7 +65,7 @@ export const resourceName: ResourceNameCheck = (name, at) => {
   return [invalidField(at, name, 'must be a standard resource type or fully qualified')];
 };
 
-/** A name that a container may ask for. */
+/** A resource name that a container may request. */
 export const containerResourceName: ResourceNameCheck = (name, at) => {
   const errors = [...resourceName(name, at)];
   if (!name.includes('/')) {
@@ -88,7 +88,7 @@ export const quotaResourceName: ResourceNameCheck = (name, at) => {
   return errors;
 };
 
-/** An amount that is not negative, and whole where the resource is counted in pieces. */
+/** An amount that is not negative, and is an integer for countable resources. */
 export function amountErrors(name: string, quantity: Json, at: string): FieldErrors {
   const amount = amountOf(quantity);
   if (amount < 0n) return [invalidField(at, quantity, 'must be greater than or equal to 0')];
@@ -109,7 +109,7 @@ export function resourceList(checkName: ResourceNameCheck): Check {
   ]);
 }
 
-/** Huge pages come in whole ones: the page's size is in the resource's name. */
+/** The amount must be a multiple of the page size in the resource's name. */
 function hugePagesErrors(name: string, quantity: Json, at: string): FieldErrors {
   if (!isHugePages(name)) return [];
   const page = amountOf(name.slice('hugepages-'.length));
@@ -118,7 +118,7 @@ function hugePagesErrors(name: string, quantity: Json, at: string): FieldErrors 
   return [invalidField(at, quantity, detail)];
 }
 
-/** `{limits, requests}`: nobody requests more than the limit (K88 fills in what is missing). */
+/** Validates `{limits, requests}`, after defaulting (K88). No request may exceed its limit. */
 export function resourceRequirements(checkName: ResourceNameCheck): Check {
   const list = all(resourceList(checkName), eachEntry(hugePagesErrors));
   return object((resources, at) => [

@@ -5,7 +5,7 @@ import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 import { changeRefusal, refusal, storedResources, types } from './testing/judge';
 
-/** Words that take validators past their first look at a value. */
+/** Strings that get past a validator's first format check. */
 const words = ['', 'a', 'None', '1', '-1', '10.0.0.1', '::1', 'a/b', '1Gi', '50%', '* * * * *'];
 
 const anyText = fc.oneof(fc.constantFrom(...words), fc.string({ maxLength: 5 }));
@@ -16,7 +16,7 @@ const formats: Readonly<Record<string, string>> = {
 };
 const anyNumber = fc.constantFrom(-1, 0, 1, 80, 70_000);
 
-/** Values of a schema; the deeper, the fewer fields, so that they end. */
+/** Arbitrary values of a schema. Deeper levels have fewer fields, so that recursion ends. */
 function valueOf(schema: StructuralSchema, depth: number): fc.Arbitrary<Json> {
   if (schema.$ref?.endsWith('.Quantity') === true) return anyQuantity;
   if (schema.$ref !== undefined) return valueOf(types.definition(schema.$ref) ?? {}, depth);

@@ -84,7 +84,7 @@ function nodeOperatorErrors(operator: string, count: number, at: string): FieldE
   }
 }
 
-/** Fields of nodes can be selected by name alone. */
+/** A node's only selectable field is its name. */
 const nodeFieldRequirement = object((requirement, at) => {
   const values = listAt(requirement, 'values').map((value) => textAt(value));
   const operator = textAt(requirement, 'operator');
@@ -292,5 +292,5 @@ function repeatedConstraints(value: Parameters<Check>[0], at: string): FieldErro
 /** `spec.nodeSelector` */
 export const nodeLabels: Check = labelErrors;
 
-/** Seconds that a pod may live: a whole number of 32 bits. */
+/** A pod's deadline in seconds: a positive 32-bit integer. */
 export const deadlineSeconds = between(1, 2_147_483_647);

@@ -1,9 +1,9 @@
-/** K39, K46: what may not be written through /status, and what a whole pod may ask for. */
+/** Validation of writes through /status, and of pod-level resources (K39, K46). */
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
 import { find, refusal, statusRefusal } from './testing/judge';
 
-t.test('a status says what can be true', (t) => {
+t.test('an inconsistent status is rejected', (t) => {
   const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [] } };
   const workload = { selector: { matchLabels: { a: 'b' } }, template };
   const balanced = { type: 'LoadBalancer', ports: [{ port: 80 }] };
@@ -51,7 +51,7 @@ t.test('a status says what can be true', (t) => {
   t.end();
 });
 
-t.test('a pod asks for no less than its containers together', (t) => {
+t.test("a pod must request at least the sum of its containers' requests", (t) => {
   const asking = (requests: JsonObject, limits: JsonObject = {}): JsonObject => ({
     resources: { requests, limits },
   });

@@ -1,4 +1,4 @@
-/** K39: what Kubernetes accepts is accepted, what it refuses is refused in the same words. */
+/** Validation accepts and rejects the same objects as Kubernetes, with the same messages (K39). */
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
 import type { ResourceDefinition } from '../../resource';
@@ -40,7 +40,7 @@ const configKey =
   "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name', " +
   " or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
 
-/** Objects that Kubernetes refuses, and what it says. */
+/** Objects that Kubernetes rejects, with its messages. */
 const refused: readonly (readonly [resource: string, body: JsonObject, text: string])[] = [
   ['pods', { spec: {} }, 'spec.containers: Required value'],
   [
@@ -294,12 +294,12 @@ const refused: readonly (readonly [resource: string, body: JsonObject, text: str
   ['nodes', { spec: { taints: [{ key: 'a' }] } }, 'metadata.taints[0].effect: Required value'],
 ];
 
-t.test('what Kubernetes refuses is refused in its words (K39)', (t) => {
+t.test('invalid objects are rejected with the messages of Kubernetes (K39)', (t) => {
   for (const [name, body, text] of refused) t.equal(refusal(find(name), body), text, text);
   t.end();
 });
 
-t.test('a text of a megabyte is looked at once', (t) => {
+t.test('a megabyte string is validated in linear time', (t) => {
   const signerName = 'a.'.repeat(500_000);
   const request = refusal(find('certificatesigningrequests'), { spec: { signerName } });
   t.match(request, /fully qualified domain and path/);

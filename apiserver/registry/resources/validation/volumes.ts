@@ -231,7 +231,7 @@ export const persistentSources: Readonly<Record<string, Check>> = {
   }),
 };
 
-/** How Kubernetes spells these sources where they are one too many. */
+/** Kubernetes' spelling of these sources in the error for a second source. */
 const surplusNames: Readonly<Record<string, string>> = {
   cephfs: 'cephFS',
   downwardAPI: 'downwarAPI',

@@ -73,7 +73,7 @@ export function selectedTemplate(unusableDetail: string, template: Check): Check
   return object((spec, at) => (hasUsableSelector(spec) ? usable : unusable)(spec, at));
 }
 
-/** Checks a template whose pods are replaced for ever, and so must not end. */
+/** Checks a template whose pods must run indefinitely. */
 export function neverEnding(kind: string): Check {
   return fields({
     spec: fields({

@@ -55,7 +55,7 @@ t.test('workload kinds', async (t) => {
     }),
   });
 
-  await t.test('get the verdict of kube-apiserver', async (t) => {
+  await t.test('are validated as kube-apiserver validates them', async (t) => {
     for (const [i, [name, one]] of readCases().entries()) {
       const response = await play(api, one, `case-${i}`);
       const { causes = [], warnings = [], has = {} } = one;

@@ -47,7 +47,7 @@ export class ClaimStore {
     return this.#clock.wallMs() - created < RECENT_MS;
   }
 
-  /** Whether the service that a claim names has what it claims. */
+  /** Whether the claim's parent Service holds the claimed address or port. */
   async isUsed(name: string, claim: KubernetesObject): Promise<boolean> {
     const parent = objectAt(claim, 'spec', 'parentRef');
     const path = `${textAt(parent, 'namespace')}/${textAt(parent, 'name')}`;

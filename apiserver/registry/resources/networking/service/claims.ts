@@ -1,8 +1,7 @@
 /**
- * The addresses and node ports of services: each is claimed by an object in the store whose name
- * it is. Addresses are claimed by IPAddress objects, as in Kubernetes. A claim that a crash left
- * behind is taken over when somebody asks for just that address or port, by the same service at
- * once.
+ * Allocates the cluster IPs and node ports of Services. Each value is claimed by a stored object
+ * named after it; for addresses that is an IPAddress, as in Kubernetes. A claim left by a crash is
+ * taken over when a write requests that exact value, without delay if it is for the same Service.
  */
 import type { Random } from '../../../../../base/ports/random';
 import { invalidField } from '../../../../machinery/field-error';
@@ -102,8 +101,8 @@ export class ServiceClaims implements Claims {
     if (!isBalanced && spec['type'] !== 'NodePort') return {};
     const isGiving = !isBalanced || spec['allocateLoadBalancerNodePorts'] !== false;
     const list = listAt(spec, 'ports') as readonly JsonObject[];
-    // TCP and UDP of one port share a node port. What is asked for goes first, so that it is not
-    // given to another port of the same service.
+    // TCP and UDP entries of one port share a node port. Requested node ports are claimed first, so
+    // that they are not allocated to another port of the same Service.
     const known = new Map<Json | undefined, number>();
     for (const [i, port] of list.entries()) {
       const asked = numberAt(port, 'nodePort') ?? 0;
@@ -137,7 +136,7 @@ export class ServiceClaims implements Claims {
     throw internalError(`failed to allocate ${what}: ${problem}`);
   }
 
-  /** Claims a port that was asked for; says what is wrong with it. */
+  /** Claims a requested port. Returns an error message if it cannot. */
   async #port(
     port: number,
     service: KubernetesObject,
@@ -183,7 +182,7 @@ export class ServiceClaims implements Claims {
   async #takeOver(name: string, service: KubernetesObject): Promise<boolean> {
     const { isDryRun, signal } = this.#write;
     const replace = async (current: StoredObject | undefined) => {
-      // A generated name that was taken has claimed it for a service that never came to be.
+      // This write may have claimed it already, under a generated name that proved to be taken.
       const isFree = current === undefined || this.#claimed.has(name);
       if (!isFree && (await this.#isTaken(name, current.object, service))) throw taken;
       return { object: this.#parts.store.newClaim(name, service) };
@@ -199,13 +198,13 @@ export class ServiceClaims implements Claims {
     return true;
   }
 
-  /** Whether a claim is another service's, which has what it claims or may be about to get it. */
+  /** Whether the claim belongs to another object that holds the value or may be about to. */
   async #isTaken(
     name: string,
     claim: KubernetesObject,
     service: KubernetesObject,
   ): Promise<boolean> {
-    // Two servers may create the same service at once: its own write says which of them does.
+    // Two servers may create the same Service at once; the Service's own write picks the winner.
     if (isClaimOf(claim, service)) return false;
     const { store } = this.#parts;
     return store.isRecent(claim) || !isServiceClaim(claim) || store.isUsed(name, claim);
@@ -214,13 +213,13 @@ export class ServiceClaims implements Claims {
   async #free(name: string, owner: KubernetesObject | undefined): Promise<void> {
     const check = async ({ object: claim }: StoredObject): Promise<void> => {
       const isOwn = this.#claimed.has(name) || isClaimOf(claim, owner);
-      // Whoever was faster with the same service has it.
+      // A concurrent write of the same Service may have won and be using the claim.
       if (!isOwn || (await this.#parts.store.isUsed(name, claim))) throw taken;
     };
     try {
       await this.#parts.store.storageOf(name).delete(name, none, check);
     } catch (error) {
-      // The write itself is done; what stays claimed for nobody is taken over in time.
+      // The write itself is finished, and a later allocation takes over a leaked claim.
       if (error !== taken && !isApiError(error)) throw error;
     }
   }

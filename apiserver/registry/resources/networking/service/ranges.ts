@@ -34,7 +34,7 @@ export const nodePorts: ServiceRange = {
 
 /** kubeadm's default. */
 const DEFAULT_CIDR = '10.96.0.0/12';
-/** Addresses are drawn from no more than this many; the rest of a larger range can be requested. */
+/** Random allocation uses at most this many addresses; the rest can only be requested. */
 const DRAWN_MAX = 2 ** 24;
 
 /** Parses one CIDR, or one of each family with a comma between. Throws a `RangeError`. */
@@ -83,7 +83,7 @@ function invalidRange(text: string, problem: string): RangeError {
   return new RangeError(`Service cluster IP range ${JSON.stringify(text)} ${problem}.`);
 }
 
-/** Yields all values of a range, from a random one on. */
+/** Yields all values of a range, starting at a random one and ending with the reserved band. */
 export function* inDrawnOrder(range: ServiceRange, random: Random): Generator<string> {
   const size = range.last - range.first + 1;
   const start = random.below(size);

@@ -1,7 +1,7 @@
 /**
- * What a changed service keeps and loses. Clients send services back without the addresses and
- * ports that the server gave, and change the type without clearing what only the old type had;
- * both must go on working. k8s: patchAllocatedValues in pkg/registry/core/service/storage,
+ * The fields that an updated Service keeps and drops. Clients send Services back without their
+ * allocated addresses and ports, and change the type without clearing the old type's fields; both
+ * must keep working. k8s: patchAllocatedValues in pkg/registry/core/service/storage,
  * dropTypeDependentFields in pkg/registry/core/service/strategy.go.
  */
 import { sameJson } from '../../../../machinery/json';
@@ -18,7 +18,7 @@ const isChecked: Condition = (spec) =>
 const isExternal: Condition = (spec) =>
   hasNodePorts(spec) || (spec['type'] === 'ClusterIP' && listAt(spec, 'externalIPs').length > 0);
 
-/** Which services have a use for a field; others lose it, unless the client has just set it. */
+/** The Services to which each field applies. Others drop it, unless the client has just set it. */
 const uses: readonly (readonly [field: string, condition: Condition])[] = [
   ['ipFamilies', hasAddress],
   ['ipFamilyPolicy', hasAddress],
@@ -28,7 +28,7 @@ const uses: readonly (readonly [field: string, condition: Condition])[] = [
   ['externalTrafficPolicy', isExternal],
 ];
 
-/** The service as it is to be validated, from what the client sent and what is stored. */
+/** The Service to validate, combined from the request and the stored object. */
 export function updatedService(service: KubernetesObject, old: KubernetesObject): KubernetesObject {
   const before = objectAt(old, 'spec');
   const spec = withoutUseless(withGiven(objectAt(service, 'spec'), before), before);
@@ -53,7 +53,7 @@ function withAddress(spec: JsonObject, before: JsonObject): JsonObject {
   const isSame = kept['clusterIP'] === before['clusterIP'];
   const list = listAt(kept, 'clusterIPs');
   const isListUntouched = list.length === 0 || sameJson(list, before['clusterIPs']);
-  // A client that changes `clusterIP` alone does not know of the list.
+  // A client that changes only `clusterIP` is unaware of `clusterIPs`.
   const implied = isSame ? before['clusterIPs'] : [textAt(kept, 'clusterIP')];
   const withAll: JsonObject = isListUntouched ? { ...kept, clusterIPs: implied } : kept;
   return withAll['ipFamilyPolicy'] === undefined
@@ -61,7 +61,7 @@ function withAddress(spec: JsonObject, before: JsonObject): JsonObject {
     : withAll;
 }
 
-/** Ports without a number get that of the old port of the same name, if no other has it now. */
+/** A port without a node port inherits that of the old port of its name, unless that is in use. */
 function withNodePorts(spec: JsonObject, before: JsonObject): readonly JsonObject[] {
   const ports = listAt(spec, 'ports') as readonly JsonObject[];
   const taken = new Set(ports.map((port) => numberAt(port, 'nodePort') ?? 0));

@@ -38,7 +38,6 @@ import {
 import { namedPorts } from '../endpoints';
 import { TOPOLOGY_HINTS, TOPOLOGY_MODE } from './warnings';
 
-/** Whether clients find the pods' own addresses under the service's name. */
 function isHeadless(spec: JsonObject): boolean {
   const addresses = listAt(spec, 'clusterIPs');
   return addresses.length === 1 && addresses[0] === 'None';
@@ -125,7 +124,7 @@ const families = fields({
   ipFamilyPolicy: oneOf('PreferDualStack', 'RequireDualStack', 'SingleStack'),
 });
 
-/** Each pair of protocol and number once, among the service's ports and the nodes'. */
+/** Each pair of protocol and number must be unique, among service ports and among node ports. */
 function repeatedPortErrors(spec: JsonObject, at: string): FieldErrors {
   const list = listAt(spec, 'ports');
   const repeats = (field: string): readonly number[] => {
@@ -136,7 +135,7 @@ function repeatedPortErrors(spec: JsonObject, at: string): FieldErrors {
     const first = new Map(pairs.map((pair, i) => [pair, i] as const).reverse());
     return pairs.flatMap((pair, i) => (pair !== '' && first.get(pair) !== i ? [i] : []));
   };
-  // k8s prints a port of Go's type with nothing but these two filled in.
+  // k8s prints a Go ServicePort with only these two fields set.
   const shown = (port: Json | undefined): JsonObject => ({
     Name: '',
     Protocol: textAt(port, 'protocol'),
@@ -163,11 +162,11 @@ function nodePortErrors(spec: JsonObject, at: string): FieldErrors {
   );
 }
 
-/** Fields that only a load balancer has a use for. */
+/** Rejects fields that apply only to a LoadBalancer. */
 function balancerErrors(spec: JsonObject, at: string): FieldErrors {
   if (spec['type'] === 'LoadBalancer') return [];
   const detail = "may only be used when `type` is 'LoadBalancer'";
-  // k8s writes the first of these names with a capital.
+  // k8s capitalizes the first of these names.
   const names = {
     loadBalancerSourceRanges: 'LoadBalancerSourceRanges',
     allocateLoadBalancerNodePorts: 'allocateLoadBalancerNodePorts',
@@ -262,7 +261,7 @@ const otherFields = all(
   sourceRangesAnnotation,
 );
 
-/** A field is fixed for as long as the Service has a use for it. */
+/** A field is immutable for as long as it applies to the Service's type. */
 function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
   const stays = (condition: (version: JsonObject) => boolean): boolean =>
     condition(spec) && condition(before);

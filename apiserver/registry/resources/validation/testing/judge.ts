@@ -1,4 +1,4 @@
-/** What a built-in resource's rules say of a body, as its client would read it. */
+/** Runs a built-in resource's validation on a body, and returns the message a client would see. */
 import { readApiFile } from '../../../../../base/node';
 import type { FieldError } from '../../../../machinery/field-error';
 import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
@@ -41,14 +41,14 @@ export function complete(definition: ResourceDefinition, body: JsonObject): Kube
   return definition.strategy.prepareForCreate(definition.strategy.applyDefaults(stored), context);
 }
 
-/** Why the object is refused, without the beginning that all have; empty if it is not. */
+/** The validation message without its common prefix; empty if the object is valid. */
 export function refusal(definition: ResourceDefinition, body: JsonObject): string {
   const object = complete(definition, body);
   const errors = [...validateMetadata(definition, object), ...definition.strategy.validate(object)];
   return textOf(definition, errors);
 }
 
-/** Why a change of a stored object is refused; empty if it is not. */
+/** The validation message for an update; empty if it is valid. */
 export function changeRefusal(
   definition: ResourceDefinition,
   before: JsonObject,
@@ -63,7 +63,7 @@ export function changeRefusal(
   ]);
 }
 
-/** Why what is written through `/status` is refused; empty if it is not. */
+/** The validation message for a write through `/status`; empty if it is valid. */
 export function statusRefusal(definition: ResourceDefinition, body: JsonObject): string {
   const object = { ...complete(definition, body), status: body['status'] ?? {} };
   return textOf(definition, definition.strategy.validateStatusUpdate(object, object));

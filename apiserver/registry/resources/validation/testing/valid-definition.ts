@@ -1,7 +1,7 @@
 /** The CustomResourceDefinition that Kubernetes' documentation begins with. */
 import type { JsonObject } from '../../../../machinery/object';
 
-/** Accepted as it is. */
+/** A valid CRD that tests can use unchanged. */
 export const cronTabs: JsonObject = {
   metadata: { name: 'crontabs.stable.example.com' },
   spec: {

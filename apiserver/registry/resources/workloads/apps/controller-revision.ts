@@ -11,7 +11,7 @@ function dataErrors(data: Json | undefined): FieldErrors {
   return isJsonObject(data) ? [] : [requiredField('data', 'data must be a valid JSON object')];
 }
 
-/** ControllerRevision */
+/** A ControllerRevision's data must be a JSON object, and is immutable. */
 export const controllerRevisions: WorkloadRules = {
   validate: ({ revision, data }, old) => [
     ...atLeast(0)(revision, 'revision'),

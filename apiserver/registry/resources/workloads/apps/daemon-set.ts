@@ -85,7 +85,7 @@ function prepare(sent: KubernetesObject, old: KubernetesObject | undefined): Kub
   return withTemplateGeneration(set, hasNewTemplate(set, old) ? generation + 1n : generation);
 }
 
-/** DaemonSet */
+/** The defaults, validation and template generation of DaemonSets. */
 export const daemonSets: WorkloadRules = {
   defaults: daemonSetDefaults,
   prepare,

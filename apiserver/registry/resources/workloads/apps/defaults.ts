@@ -27,7 +27,7 @@ function rollingByDefault(limits: JsonObject): Fill {
   );
 }
 
-/** Deployment */
+/** Defaults a Deployment's replicas, limits, strategy and template. */
 export const deploymentDefaults = ensured(
   'spec',
   templateDefaults,
@@ -35,7 +35,7 @@ export const deploymentDefaults = ensured(
   ensured('strategy', rollingByDefault({ maxSurge: '25%', maxUnavailable: '25%' })),
 );
 
-/** DaemonSet. The annotation is set here already, so that the writer owns it. */
+/** The defaults of a DaemonSet. The annotation is set here, so that the writer owns it. */
 export const daemonSetDefaults = all(
   inside('metadata', ensured('annotations', absent({ [TEMPLATE_GENERATION]: '0' }))),
   ensured(
@@ -57,7 +57,7 @@ const claimTemplate = all(
   ),
 );
 
-/** StatefulSet */
+/** Defaults a StatefulSet's replicas, policies, update strategy and templates. */
 export const statefulSetDefaults = ensured(
   'spec',
   templateDefaults,
@@ -75,10 +75,10 @@ export const statefulSetDefaults = ensured(
   each('volumeClaimTemplates', claimTemplate),
 );
 
-/** ReplicaSet */
+/** Defaults a ReplicaSet's replicas and template. */
 export const replicaSetDefaults = ensured('spec', templateDefaults, absent({ replicas: 1 }));
 
-/** ReplicationController */
+/** The defaults of a ReplicaSet, plus labels and a selector taken from the template. */
 export const replicationControllerDefaults = all(
   replicaSetDefaults,
   labelsFromTemplate,

@@ -42,7 +42,7 @@ const deploymentSpec = all(
   ),
 );
 
-/** Deployment */
+/** The defaults, validation and warnings of Deployments. */
 export const deployments: WorkloadRules = {
   defaults: deploymentDefaults,
   prepare: dropGatedTemplateFields,

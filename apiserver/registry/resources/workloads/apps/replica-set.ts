@@ -26,7 +26,7 @@ export const replicaSetSpec = all(
   ),
 );
 
-/** ReplicaSet */
+/** The defaults, validation and warnings of ReplicaSets. */
 export const replicaSets: WorkloadRules = {
   defaults: replicaSetDefaults,
   prepare: dropGatedTemplateFields,
@@ -46,7 +46,7 @@ const controllerSpec = all(
   fields({ template: required(all(podTemplate, neverEnding('ReplicationController'))) }),
 );
 
-/** ReplicationController */
+/** The defaults, validation and warnings of ReplicationControllers. */
 export const replicationControllers: WorkloadRules = {
   defaults: replicationControllerDefaults,
   prepare: dropGatedTemplateFields,

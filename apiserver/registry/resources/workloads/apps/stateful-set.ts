@@ -128,7 +128,7 @@ function warnings(set: KubernetesObject, old?: KubernetesObject): readonly strin
   ];
 }
 
-/** StatefulSet */
+/** The defaults, validation and warnings of StatefulSets. */
 export const statefulSets: WorkloadRules = {
   defaults: statefulSetDefaults,
   prepare: dropping([maxUnavailableGate, ...podSpecGatesAt('spec', 'template', 'spec')]),

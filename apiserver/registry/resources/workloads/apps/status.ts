@@ -40,26 +40,26 @@ function statusUpdate(...checks: readonly Check[]): ChangeCheck {
   };
 }
 
-/** Of a ReplicaSet or ReplicationController. */
+/** Validates the status of a ReplicaSet or ReplicationController. */
 export const replicaSetStatusErrors = statusUpdate(
   replicas('fullyLabeledReplicas', 'readyReplicas', 'availableReplicas'),
   availableAreReady('readyReplicas'),
 );
 
-/** Of a Deployment. */
+/** Validates the status of a Deployment. */
 export const deploymentStatusErrors = statusUpdate(
   counts('unavailableReplicas'),
   replicas('updatedReplicas', 'readyReplicas', 'availableReplicas'),
   availableAreReady('readyReplicas'),
 );
 
-/** Of a StatefulSet. */
+/** Validates the status of a StatefulSet. */
 export const statefulSetStatusErrors = statusUpdate(
   replicas('readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'),
   availableAreReady('status.readyReplicas'),
 );
 
-/** Of a DaemonSet. */
+/** Validates the status of a DaemonSet. */
 export const daemonSetStatusErrors = statusUpdate(
   counts(
     'currentNumberScheduled',

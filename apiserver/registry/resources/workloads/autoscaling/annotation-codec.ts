@@ -25,7 +25,7 @@ export function plain(read: Codec['read']): Codec {
   return { write: (value) => value, read };
 }
 
-/** A list. */
+/** A list whose items are converted with `item`. */
 export function listOf(item: Codec): Codec {
   return {
     write: (value) => listAt(value).map(item.write),

@@ -84,7 +84,7 @@ const autoscalerSpec = all(
 
 const autoscalerStatus = counts('currentReplicas', 'desiredReplicas');
 
-/** HorizontalPodAutoscaler */
+/** The defaults and validation of HorizontalPodAutoscalers. */
 export const autoscalers: WorkloadRules = {
   defaults: autoscalerDefaults,
   validate: ({ spec }) => autoscalerSpec(spec, 'spec'),

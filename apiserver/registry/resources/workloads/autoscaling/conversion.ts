@@ -1,6 +1,6 @@
 /**
- * autoscaling/v1 knows one metric, CPU utilisation; autoscaling/v2 is stored (K78). What v1 cannot
- * say travels in annotations of the v1 form (k8s: pkg/apis/autoscaling/v1/conversion.go).
+ * autoscaling/v1 has one metric, CPU utilisation; autoscaling/v2 is stored (K78). Fields that v1
+ * lacks are carried in its annotations (k8s: pkg/apis/autoscaling/v1/conversion.go).
  */
 import { listAt, numberAt, objectAt, textAt } from '../../../../machinery/fields';
 import { parseJsonText, sameJson } from '../../../../machinery/json';
@@ -21,7 +21,7 @@ type Annotation = keyof typeof codecs;
 
 const reserved = [...Object.keys(codecs), 'scale-down-tolerance', 'scale-up-tolerance'];
 
-/** Removes those annotations from metadata. */
+/** Removes the annotations that carry v2 fields. */
 export const withoutV1Annotations = all(
   inside('annotations', without(...reserved.map((name) => PREFIX + name))),
   when(({ annotations }) => isEmpty(annotations), without('annotations')),

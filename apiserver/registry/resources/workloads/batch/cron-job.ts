@@ -84,7 +84,7 @@ const zoneWarning =
   'cannot use TZ or CRON_TZ in spec.spec.schedule, use timeZone instead, see ' +
   'https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/ for more details';
 
-/** CronJob */
+/** The defaults, validation and warnings of CronJobs. */
 export const cronJobs: WorkloadRules = {
   defaults: cronJobDefaults,
   prepare: dropping(podSpecGatesAt('spec', 'jobTemplate', 'spec', 'template', 'spec')),

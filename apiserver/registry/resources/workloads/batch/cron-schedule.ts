@@ -1,6 +1,6 @@
 /**
- * The syntax of a CronJob's schedule, with the texts of the cron package that Kubernetes uses
- * (robfig/cron, ParseStandard): five fields, or a word such as `@hourly`.
+ * The syntax of a CronJob's schedule, with the messages of the cron package that Kubernetes uses
+ * (robfig/cron, ParseStandard): five fields, or a descriptor such as `@hourly`.
  */
 
 interface Field {
@@ -31,7 +31,7 @@ const descriptors = [
   '@hourly',
 ];
 
-/** What is wrong with a schedule; undefined if nothing is. */
+/** The error message for a schedule; undefined if it is valid. */
 export function scheduleProblem(schedule: string): string | undefined {
   if (schedule.startsWith('@')) {
     if (descriptors.includes(schedule)) return undefined;
@@ -96,7 +96,7 @@ function boundsProblem(
   return undefined;
 }
 
-/** The number, or what is wrong with the text. */
+/** Returns the number, or an error message. */
 function numberIn(text: string, { least, names }: Field): number | string {
   const index = names.indexOf(text.toLowerCase());
   if (index !== -1) return index + least;

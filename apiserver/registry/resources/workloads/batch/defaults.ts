@@ -9,7 +9,7 @@ const nested = all(
   inside('podFailurePolicy', each('rules', each('onPodConditions', emptyText({ status: 'True' })))),
 );
 
-/** Job */
+/** The defaults of a Job's spec, including its pod template. */
 export const jobDefaults = all(
   ensured(
     'spec',
@@ -37,7 +37,7 @@ export const jobDefaults = all(
   labelsFromTemplate,
 );
 
-/** CronJob */
+/** The defaults of a CronJob's spec, including its job template. */
 export const cronJobDefaults = ensured(
   'spec',
   emptyText({ concurrencyPolicy: 'Allow' }),

@@ -9,7 +9,7 @@ interface Interval {
 const outOfOrder = (previous: number, current: number): string =>
   `non-increasing order, previous: ${previous}, current: ${current}`;
 
-/** An interval, or what is wrong with it. */
+/** Returns the interval, or an error message. */
 function parseInterval(fragment: string, completions: number): Interval | string {
   const bounds = fragment.split('-');
   if (bounds.length > 2) {
@@ -29,7 +29,7 @@ function parseIntervals(indexes: string, completions: number): readonly (Interva
   return indexes === '' ? [] : indexes.split(',').map((part) => parseInterval(part, completions));
 }
 
-/** The number of indexes in a set, or what is wrong with it. */
+/** Returns the number of indexes in a set, or an error message. */
 export function countIndexes(indexes: string, completions: number): number | string {
   let count = 0;
   let previous = -1;

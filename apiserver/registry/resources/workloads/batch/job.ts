@@ -138,7 +138,7 @@ function immutableWhileSuspended(spec: JsonObject): JsonObject {
   };
 }
 
-/** Job */
+/** The defaults, generated selector, validation and warnings of Jobs. */
 export const jobs: WorkloadRules = {
   defaults: jobDefaults,
   prepare: (job, old) =>

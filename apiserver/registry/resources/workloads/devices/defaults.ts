@@ -23,13 +23,13 @@ const spec = inside(
   inside('devices', each('requests', inside('exactly', request), each('firstAvailable', request))),
 );
 
-/** ResourceClaim */
+/** Defaults a ResourceClaim's requests, and the tolerations in its allocation. */
 export const resourceClaimDefaults = all(
   spec,
   inside('status', inside('allocation', inside('devices', each('results', tolerations)))),
 );
 
-/** ResourceClaimTemplate */
+/** Defaults the claim spec in a ResourceClaimTemplate. */
 export const claimTemplateDefaults = inside('spec', spec);
 
 /** Dates the taints in a ResourceSlice's spec that have no time. */

@@ -11,5 +11,5 @@ const classSpec = fields({
   extendedResourceName: textThat(isExtended, 'must be a valid extended resource name'),
 });
 
-/** DeviceClass */
+/** Validates a DeviceClass's selectors, configuration and extended resource name. */
 export const deviceClasses: WorkloadRules = { validate: ({ spec }) => classSpec(spec, 'spec') };

@@ -1,4 +1,4 @@
-/** A device of a ResourceSlice, but for where it is available (k8s: resource/validation). */
+/** A device of a ResourceSlice, except for its node selection (k8s: resource/validation). */
 import { invalidField, requiredField, tooManyField } from '../../../../machinery/field-error';
 import { objectAt } from '../../../../machinery/fields';
 import { labelValueProblems } from '../../../../machinery/name-validation';

@@ -7,7 +7,7 @@ import { deviceClaimSpec } from './claim-spec';
 import { prepareClaimStatus, resourceClaimStatusErrors } from './claim-status';
 import { claimTemplateDefaults, resourceClaimDefaults } from './defaults';
 
-/** ResourceClaim */
+/** The defaults and validation of ResourceClaims, whose spec is immutable. */
 export const resourceClaims: WorkloadRules = {
   defaults: resourceClaimDefaults,
   prepareForStatusUpdate: prepareClaimStatus,
@@ -18,7 +18,7 @@ export const resourceClaims: WorkloadRules = {
 
 const templateSpec = fields({ metadata: templateMetadata, spec: deviceClaimSpec });
 
-/** ResourceClaimTemplate */
+/** The defaults and validation of ResourceClaimTemplates, whose spec is immutable. */
 export const resourceClaimTemplates: WorkloadRules = {
   defaults: claimTemplateDefaults,
   validate: ({ spec }) => templateSpec(spec, 'spec'),

@@ -113,7 +113,7 @@ const sliceSpec = all(
   }),
 );
 
-/** ResourceSlice */
+/** The validation and warnings of ResourceSlices. New taints get a timestamp. */
 export const resourceSlices: WorkloadRules = {
   prepare(sent, old, { now }) {
     const slice = dropGatedSliceFields(sent, old);

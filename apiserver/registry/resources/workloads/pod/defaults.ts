@@ -39,7 +39,7 @@ function pullPolicy(field: string, imageField: string): Fill {
       : owner;
 }
 
-/** What is limited and not requested is requested in full. */
+/** A resource that has a limit but no request gets a request equal to the limit. */
 const requestsFromLimits = inside('resources', (resources) => {
   const limits = objectAt(resources, 'limits');
   if (Object.keys(limits).length === 0) return resources;
@@ -70,7 +70,7 @@ const container = all(
 
 const fileMode = absent({ defaultMode: 0o644 });
 
-/** Where volumes come from, in pods and in persistent volumes. */
+/** The defaults of volume sources, in pods and in PersistentVolumes. */
 export const volumeSource = all(
   inside('hostPath', absent({ type: '' })),
   inside('iscsi', emptyText({ iscsiInterface: 'default' })),
@@ -123,7 +123,7 @@ const hostPorts = when(
   ),
 );
 
-/** Old and new name of the service account say the same. */
+/** Keeps the deprecated `serviceAccount` equal to `serviceAccountName`. */
 const serviceAccount: Fill = (spec) => {
   const name = textAt(spec, 'serviceAccountName') || textAt(spec, 'serviceAccount');
   return name === '' ? spec : { ...spec, serviceAccount: name, serviceAccountName: name };

@@ -12,7 +12,7 @@ import { podChangeErrors } from './update';
 import { podErrors, podTemplate } from './validation';
 import { hostNameWarnings, podWarnings } from './warnings/pod-warnings';
 
-/** A pod that no node runs is deleted at once (k8s: CheckGracefulDelete). */
+/** A pod that is unscheduled or finished gets no grace period (k8s: CheckGracefulDelete). */
 function gracePeriodSeconds(pod: KubernetesObject, requested: number | undefined): number {
   const phase = textAt(pod, 'status', 'phase');
   if (textAt(pod, 'spec', 'nodeName') === '') return 0;
@@ -21,7 +21,7 @@ function gracePeriodSeconds(pod: KubernetesObject, requested: number | undefined
   return wanted < 0 ? 1 : wanted;
 }
 
-/** Pod */
+/** The defaults, validation, warnings and graceful deletion of Pods. */
 export const pods: WorkloadRules = {
   defaults: podDefaults,
   prepareForCreate: prepareNewPod,
@@ -39,7 +39,7 @@ export const pods: WorkloadRules = {
   parts: { ephemeralcontainers: ephemeralContainersPart, resize: resizePart },
 };
 
-/** PodTemplate */
+/** The defaults, validation and warnings of PodTemplates. */
 export const podTemplates: WorkloadRules = {
   defaults: templateDefaults,
   prepare: dropping(podSpecGatesAt('template', 'spec')),

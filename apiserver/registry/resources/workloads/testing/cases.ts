@@ -9,7 +9,7 @@ import { parse } from 'yaml';
 import { applyMergePatch } from '../../../../machinery/merge-patch';
 import type { JsonObject } from '../../../../machinery/object';
 
-/** One case. */
+/** An object to create, patches to apply to it, and the expected last response. */
 export interface WorkloadCase {
   /** Pod, if left out. */
   readonly kind?: string;

@@ -8,7 +8,7 @@ import { textAt } from '../../../../../machinery/fields';
 import { all, object, type Check, type FieldErrors } from '../../../validation/check';
 import { qualifiedName } from '../../../validation/formats';
 
-/** Fields that a reference may name at all; where it stands decides which of them it may. */
+/** All fields that a reference may name. Each place of use allows a subset. */
 const knownFields: readonly string[] = [
   ...['metadata.annotations', 'metadata.labels', 'metadata.name', 'metadata.namespace'],
   ...['metadata.uid', 'spec.nodeName', 'spec.restartPolicy', 'spec.serviceAccountName'],

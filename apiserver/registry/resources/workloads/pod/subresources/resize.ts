@@ -1,6 +1,6 @@
 /**
- * `pods/resize` (K46): what the containers of a pod may use is changed while they run. Nothing else
- * of the pod changes that way. Pure. k8s: core/validation, ValidatePodResize.
+ * `pods/resize` (K46): changes the resources of a running pod's containers, and nothing else. Pure.
+ * k8s: core/validation, ValidatePodResize.
  */
 import {
   forbiddenField,
@@ -32,10 +32,10 @@ const RESIZABLE = ['cpu', 'memory'];
 /** Writes the resources of a pod and its containers. */
 export const resizePart: ObjectPart = { prepare: withNewResources, errors: resizeErrors };
 
-/** The old pod with the resources that the new one asks for. */
+/** The old pod with the resources of the new one. */
 function withNewResources(object: KubernetesObject, old: KubernetesObject): KubernetesObject {
   const [spec, before] = [objectAt(object, 'spec'), objectAt(old, 'spec')];
-  // With other containers than before, the pod is validated, and rejected, as it was sent.
+  // If the number of containers changed, the pod is validated, and rejected, as it was sent.
   if (LISTS.some((list) => listAt(spec, list).length !== listAt(before, list).length))
     return object;
   const lists = LISTS.filter((name) => before[name] !== undefined || spec[name] !== undefined);
@@ -45,7 +45,7 @@ function withNewResources(object: KubernetesObject, old: KubernetesObject): Kube
   return { ...withOwnersOf(old, object), spec: changed };
 }
 
-/** Others than before, or in another order: they are left for {@link resizeErrors} to refuse. */
+/** Renamed or reordered containers are left as sent, for {@link resizeErrors} to reject. */
 function resized(containers: Containers, before: JsonObject, list: string): Containers {
   const known = objectsAt(before, list);
   if (!haveSameNames(containers, known)) return containers;
@@ -60,7 +60,6 @@ function haveSameNames(some: Containers, others: Containers): boolean {
   return sameJson(namesOf(some), namesOf(others));
 }
 
-/** What is wrong with a change of resources. */
 function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
   if (isMirrorPod(old.metadata)) {
     return [forbiddenField('[]', 'static pods cannot be resized')];
@@ -83,7 +82,7 @@ function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
   return [...errors, ...LISTS.flatMap((list) => containerChangeErrors(spec, before, list))];
 }
 
-/** A kubelet that can resize says what its running containers have. */
+/** A kubelet that supports resizing reports the resources of its running containers. */
 function canNodeResize(pod: KubernetesObject): boolean {
   const running = listAt(pod, 'status', 'containerStatuses').find(
     (status) => valueAt(status, 'state', 'running') !== undefined,
