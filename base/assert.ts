@@ -1,9 +1,9 @@
 /**
- * Assertions that stay on in production. They state facts about the program, never about its
- * input: a failed one is a bug, and ends the process (style: errors, rule 3).
+ * Assertions that stay on in production. They state facts about the program, never about its input:
+ * a failed one is a bug, and ends the process.
  */
 
-/** A fact about the program that does not hold. Only `bin/` catches it, to log it and exit. */
+/** A violated invariant. Only `bin/` catches it, to log it and exit. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
   readonly values: Readonly<Record<string, unknown>>;
@@ -28,7 +28,7 @@ export function assert(
   if (!condition) throw new InvariantError(mustHold, values);
 }
 
-/** Closes a switch over a union: does not compile while a member is not handled. */
+/** Exhaustiveness check for a switch over a union: fails to compile if a case is missing. */
 export function assertNever(value: never): never {
   throw new InvariantError('every member of the union is handled', {
     value: JSON.stringify(value),

@@ -4,12 +4,12 @@
  */
 
 /**
- * What is known about a write that failed: `none` means that it certainly did not happen,
- * `unknown` that it may have happened or may still happen.
+ * What is known about a write that failed: `none` means that it certainly did not happen, `unknown`
+ * that it may have happened or may still happen.
  */
 export type Outcome = 'none' | 'unknown';
 
-/** The facts of an operational failure. */
+/** The retry and outcome metadata of a {@link KeelsonError}. */
 export interface KeelsonErrorOptions {
   readonly retriable: boolean;
   readonly outcome?: Outcome;

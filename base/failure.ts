@@ -7,7 +7,7 @@ export class CommandError extends Error {
   override readonly name = 'CommandError';
 }
 
-/** The sentence for a user. Bugs say that they are bugs. */
+/** Describes an error for a user, and says so if it is a bug in keelson. */
 export function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof CommandError || error instanceof KeelsonError) return error.message;

@@ -1,22 +1,22 @@
 /**
- * `/healthz`, `/livez`, `/readyz` and their single checks, as Kubernetes answers them (K64): what a
- * path asks, and the text that says what was found. Running the checks is their owner's work.
+ * `/healthz`, `/livez`, `/readyz` and their individual checks, as Kubernetes serves them (K64).
+ * Parses the request and formats the response; the caller runs the checks.
  */
 
-/** The three questions: is it up, should it be restarted, should it get requests. */
+/** The three probes: is it up, should it be restarted, should it get requests. */
 export type HealthPath = 'healthz' | 'livez' | 'readyz';
 
-/** What a request asks. */
+/** A parsed health request. */
 export interface HealthQuestion {
   readonly path: HealthPath;
-  /** Only this check is wanted. */
+  /** Set if the request names a single check. */
   readonly name: string | undefined;
-  /** Checks that are not made, and count as passed. */
+  /** Checks that are skipped and count as passed. */
   readonly excluded: ReadonlySet<string>;
   readonly isVerbose: boolean;
 }
 
-/** What one check found: a problem, or that all is well. */
+/** The result of one check; `problem` is undefined if it passed. */
 export interface HealthFinding {
   readonly name: string;
   readonly problem: string | undefined;
@@ -24,7 +24,7 @@ export interface HealthFinding {
   readonly isWarning?: boolean;
 }
 
-/** An answer in plain text. */
+/** A plain-text health response. */
 export interface HealthAnswer {
   readonly status: 200 | 500;
   readonly text: string;
@@ -38,7 +38,7 @@ export function healthQuestion(path: string, query: URLSearchParams): HealthQues
   return { path: root, name, excluded, isVerbose: query.has('verbose') };
 }
 
-/** Says what the checks that were asked for found; undefined if one was named that there is not. */
+/** Formats the results of the requested checks; undefined if a named check does not exist. */
 export function healthAnswer(
   question: HealthQuestion,
   findings: readonly HealthFinding[],
@@ -54,7 +54,7 @@ export function healthAnswer(
   }
   if (failed === undefined && !question.isVerbose) return { status: 200, text: 'ok' };
   const lines = findings.map(({ name, problem, isWarning = false }) => {
-    // The reason may name keys or addresses, and anybody may ask.
+    // The reason may name keys or addresses, and the endpoint is unauthenticated.
     if (problem !== undefined && isWarning)
       return `[!]${name} warning: see /${question.path}/${name}`;
     if (problem !== undefined) return `[-]${name} failed: reason withheld`;

@@ -4,12 +4,12 @@
  */
 import type { MarkName } from './mark-names';
 
-/** Told the name of each mark as it is reached. */
+/** Called with the name of each mark as it is reached. */
 export type MarkObserver = (name: MarkName) => void;
 
 let observer: MarkObserver | undefined;
 
-/** Says that a rare branch was reached. */
+/** Records that a rare branch was reached. */
 export function mark(name: MarkName): void {
   observer?.(name);
 }

@@ -3,7 +3,7 @@
  * `AsyncIterable`s over one of these: the consumer's speed is the backpressure.
  */
 
-/** What a queue does with an item that no longer fits: refuse it, and say so to the producer. */
+/** The capacity of a queue. `push` rejects an item that does not fit by returning false. */
 export interface BoundedQueueOptions<T> {
   /** The most weight held at once; an item is always accepted by an empty queue. */
   readonly capacity: number;
@@ -22,7 +22,7 @@ export class BoundedQueue<T> implements AsyncIterable<T> {
   #head = 0;
   #weight = 0;
   #end: { readonly error: Error | undefined } | undefined;
-  /** The consumer, while it waits: then the next item does not go through the queue. */
+  /** Set while the consumer waits; the next item then bypasses the queue. */
   #waiting: ((result: Result<T> | Promise<Result<T>>) => void) | undefined;
   #isReturned = false;
 
@@ -30,12 +30,12 @@ export class BoundedQueue<T> implements AsyncIterable<T> {
     this.#options = options;
   }
 
-  /** The weight of what waits. */
+  /** The total weight of the queued items. */
   get weight(): number {
     return this.#weight;
   }
 
-  /** The number of items that wait. */
+  /** The number of queued items. */
   get length(): number {
     return this.#items.length - this.#head;
   }
@@ -56,7 +56,7 @@ export class BoundedQueue<T> implements AsyncIterable<T> {
     return true;
   }
 
-  /** Ends the stream after what is queued; with an error the consumer then gets that error. */
+  /** Ends the stream after the queued items. If `error` is given, the consumer then gets it. */
   end(error?: Error): void {
     this.#end ??= { error };
     this.#release();
@@ -91,14 +91,14 @@ export class BoundedQueue<T> implements AsyncIterable<T> {
     };
   }
 
-  /** Lets a consumer go that waits for what will not come; not within the producer's call. */
+  /** Wakes a waiting consumer at the end of the stream, outside the producer's call. */
   #release(): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     if (waiting !== undefined) void Promise.resolve().then(() => waiting(this.#last()));
   }
 
-  /** The end of the stream, or once its error. */
+  /** The final result: rejects once with the stream's error, if any, and is otherwise done. */
   #last(): Promise<Result<T>> {
     const error = this.#isReturned ? undefined : this.#end?.error;
     this.#finish();

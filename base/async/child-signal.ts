@@ -1,10 +1,10 @@
 /**
- * Signals that end with their parent. A signal with many listeners looks like a leak to node and
- * to readers, so the parent has one, however many children there are.
+ * Abort signals that follow a parent. Many listeners on one signal look like a leak to Node, so all
+ * children share a single listener on the parent.
  */
 import { ABORTED, sharedAbortController } from './shared-abort';
 
-/** A signal of its own. Its owner ends it when what it was for is over. */
+/** A child signal. Its owner calls `end` when the work is finished, which aborts it. */
 export interface ChildSignal {
   readonly signal: AbortSignal;
   readonly end: () => void;

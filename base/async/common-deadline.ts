@@ -1,28 +1,28 @@
 /**
- * One timer for many things that may each take equally long, as requests do: who began first is
- * late first. A timer for each would cost a request more than its authorization.
+ * One timer for many operations with the same timeout, such as requests: they expire in the order
+ * in which they began. A timer per request would cost more than authorizing it.
  */
 import type { Clock } from '../ports/clock';
 
-/** Something that ends in time or is late; `expire` is undefined when it is over. */
+/** One operation's deadline; `expire` is undefined once it has ended or expired. */
 export interface Due {
   expire: (() => void) | undefined;
   readonly dueMs: number;
 }
 
-/** Those that are over stay in the list until they are most of it, and so many. */
+/** Finished entries are pruned once they outnumber the open ones by this many. */
 const OVER_MAX = 256;
 /**
- * The timer looks so often whether anything is left to wait for. To cancel it as soon as nothing is
- * would make one for each of many short requests.
+ * The longest timer interval, so that the timer lapses soon after the last operation. Cancelling it
+ * at once would create a new timer for each of many short requests.
  */
 const LOOK_MS = 1_000;
 
-/** Ends what takes longer than `ms`. */
+/** Expires operations that take longer than `ms`. */
 export class CommonDeadline {
   readonly #clock: Clock;
   readonly #ms: number;
-  /** In the order in which they began, and so in that in which they are late. */
+  /** In order of start, and so of expiry. */
   #dues: Due[] = [];
   #open = 0;
   #hasTimer = false;
@@ -32,7 +32,7 @@ export class CommonDeadline {
     this.#ms = ms;
   }
 
-  /** Calls `expire` when the time is over, unless {@link end} is called with the result before. */
+  /** Calls `expire` after the timeout, unless the result is passed to {@link end} first. */
   begin(expire: () => void): Due {
     const due = { expire, dueMs: this.#clock.monotonicMs() + this.#ms };
     this.#dues.push(due);
@@ -41,7 +41,7 @@ export class CommonDeadline {
     return due;
   }
 
-  /** Something is over in time; of no effect if it was late. */
+  /** Cancels a deadline; no effect if it has expired. */
   end(due: Due): void {
     if (due.expire === undefined) return;
     due.expire = undefined;

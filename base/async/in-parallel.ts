@@ -1,8 +1,8 @@
-/** The same for many, a few at a time. */
+/** Runs asynchronous work over many items with bounded concurrency. */
 
 /**
- * Does `work` for each item, at most `width` at once. After a failure nothing new is begun; it is
- * thrown when all that had begun has ended.
+ * Calls `work` for each item, at most `width` at once. After a failure no new work starts, and the
+ * error is thrown once the running calls have finished.
  */
 export async function inParallel<Item>(
   items: Iterable<Item>,

@@ -1,10 +1,10 @@
 /**
  * A sorted map in memory: chunks of sorted arrays, at most {@link CHUNK_MAX} pairs each. Inserting
  * moves at most one chunk's items, ranging is a walk over arrays, and a snapshot is O(1): map and
- * snapshot share all chunks, and whoever changes one afterwards copies that chunk (and the list of
- * chunks, once) first. Users: the memory engine and the watch cache.
+ * snapshot share all chunks, and a later write first copies the chunk (and the list of chunks,
+ * once). Users: the memory engine and the watch cache.
  *
- * Not for changing while iterating: iterate a snapshot then.
+ * To modify the map during an iteration, iterate over a snapshot.
  */
 import { assert } from '../assert';
 
@@ -19,7 +19,7 @@ export interface OrderedRange<K> {
   readonly reverse?: boolean;
 }
 
-/** What can be read of a map, live or at the moment of a snapshot. */
+/** The read-only view of a map or of its snapshot. */
 export interface ReadonlyOrderedMap<K, V> {
   readonly size: number;
   get(key: K): V | undefined;
@@ -37,7 +37,7 @@ export interface ReadonlyOrderedMap<K, V> {
 interface Chunk<K, V> {
   keys: K[];
   values: V[];
-  /** The map that may change this chunk in place; anyone else copies it first. */
+  /** The map that may change this chunk in place; any other copies it first. */
   owner: object;
 }
 
@@ -122,12 +122,12 @@ export class OrderedMap<K, V> implements ReadonlyOrderedMap<K, V> {
     this.#size = 0;
   }
 
-  /** The present state, unchanged by what follows here. */
+  /** An O(1) snapshot that later changes do not affect. */
   snapshot(): ReadonlyOrderedMap<K, V> {
     return this.fork();
   }
 
-  /** A map of its own that begins as this one is now. Neither sees the other's changes. */
+  /** An independent, writable copy. Neither map sees the other's changes. */
   fork(): OrderedMap<K, V> {
     const copy = new OrderedMap<K, V>(this.#compare);
     copy.#chunks = this.#chunks;

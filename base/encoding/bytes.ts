@@ -38,12 +38,12 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
-/** A copy with memory of its own: for bytes kept longer than the call that brought them (R94). */
+/** An owned copy, for bytes that outlive the call that delivered them (R94). */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** The same memory, for numbers of fixed width. */
+/** A `DataView` on the same memory. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -56,7 +56,7 @@ export function prefixRangeEnd(prefix: Uint8Array): Uint8Array | undefined {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] as number;
     if (byte < 0xff) {
-      // Not slice(): of a Buffer that is a view, and the prefix would change.
+      // Not slice(): on a Buffer it returns a view, and the prefix would change.
       const end = copyBytes(prefix.subarray(0, i + 1));
       end[i] = byte + 1;
       return end;

@@ -1,7 +1,6 @@
 /**
- * CRC-32 (IEEE, as zlib computes it) of everything kept or sent. The native function is injected
- * by `node/`, since it is three to ten times faster; the fallback here gives the same values where
- * there is no `node:zlib`.
+ * CRC-32 (IEEE, as in zlib) for all stored and sent data. `node/` injects the native function,
+ * which is three to ten times faster; the fallback here gives the same values without `node:zlib`.
  */
 
 /** The checksum of `bytes`, continued from `start` (that of what came before, 0 at first). */
@@ -24,7 +23,7 @@ export const pureCrc32: Crc32 = (bytes, start = 0) => {
 
 let current: Crc32 = pureCrc32;
 
-/** The checksum with the fastest function there is: both give the same values. */
+/** The checksum, using the native function if one is installed. */
 export const crc32: Crc32 = (bytes, start = 0) => current(bytes, start);
 
 /** Sets the native function once per process; it must agree with {@link pureCrc32}. */

@@ -12,7 +12,7 @@ const C2 = 0xab0e_9789 | 0;
 const C3 = 0x38b3_4ae5;
 const C4 = 0xa1e3_8b93 | 0;
 
-/** The sum of nothing. */
+/** The hash sum of an empty set: all lanes zero. */
 export function emptyHash128(): Hash128 {
   return new Int32Array(4);
 }

@@ -1,14 +1,14 @@
 /**
- * Pieces of an answer that wait for their client. One that waits several times takes memory once,
- * and counts so: a thousand watches of one client get the same events.
+ * Response chunks that wait for their client. A chunk queued several times is held and counted
+ * once, since a thousand watches of one client get the same events.
  */
 
-/** The place in the queue. */
+/** The overhead of one queue slot. */
 const PLACE_BYTES = 64;
-/** So many that have left stay in the list before it is moved: each time would cost its length. */
+/** Sent slots are compacted only after this many, since compacting copies the array. */
 const LEFT_MAX = 1_024;
 
-/** In the order in which they leave. */
+/** A FIFO queue of chunks that tracks the memory they hold. */
 export class SendQueue {
   readonly #pieces: Uint8Array[] = [];
   /** How often each piece is queued. */
@@ -16,7 +16,7 @@ export class SendQueue {
   #first = 0;
   #heldBytes = 0;
 
-  /** What it takes to hold them, which may be less than there is to send. */
+  /** The memory held, which may be less than the bytes left to send. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
@@ -41,7 +41,7 @@ export class SendQueue {
     this.#pieces.push(piece);
   }
 
-  /** Takes the first one away. */
+  /** Removes the first chunk. */
   shift(): void {
     const piece = this.#pieces[this.#first];
     if (piece === undefined) return;

@@ -1,11 +1,11 @@
-/** A stream of HTTP/2 as Node's streams are: for what is not a call of gRPC, and rare. */
+/** Adapts an HTTP/2 stream to a Node `Duplex`, for the rare requests that are not gRPC calls. */
 import { Duplex } from 'node:stream';
 import type { Http2Stream, StreamReader } from './stream';
 
-/** What waits for a client before its writer has to. */
+/** Bytes queued for the client before backpressure applies. */
 const QUEUED_BYTES_MAX = 64 * 1024;
 
-/** The request's body, and the answer's. */
+/** Reads the request body and writes the response body. */
 export class StreamDuplex extends Duplex implements StreamReader {
   readonly #stream: Http2Stream;
   #written: (() => void) | undefined;
@@ -46,7 +46,7 @@ export class StreamDuplex extends Duplex implements StreamReader {
 
   override _final(done: () => void): void {
     this.#stream.end();
-    // Whoever has finished is destroyed, and what waits for the client with it.
+    // A finished Duplex is destroyed, which would drop queued data, so wait for the stream.
     if (this.#stream.isClosed) done();
     else this.#written = done;
   }

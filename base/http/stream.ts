@@ -81,7 +81,7 @@ export class Http2Stream {
     return this.#queue.heldBytes + this.#joinedBytes;
   }
 
-  /** Whether the reader's `onClose` is past. */
+  /** Whether the reader's `onClose` has been called. */
   get isClosed(): boolean {
     return this.#isClosed;
   }

@@ -1,4 +1,4 @@
-/** `host:port` as text: what flags, files and messages show. IPv6 hosts stand in brackets. */
+/** Parses and formats `host:port` for flags, files and messages. IPv6 hosts are in brackets. */
 import { nodeError, systemCode } from './errors';
 import type { KeelsonError } from '../error';
 

@@ -1,18 +1,18 @@
-/** AES-GCM by node's own library: nonce, ciphertext and tag in one piece. */
+/** AES-GCM with `node:crypto`. The output is nonce, ciphertext and tag, concatenated. */
 import { createCipheriv, createDecipheriv, randomBytes, type CipherGCMTypes } from 'node:crypto';
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** The secret, and what is authenticated beside the text. */
+/** The secret key, and the additional authenticated data (AAD). */
 export interface Key {
   readonly secret: Uint8Array;
   readonly authenticated: Uint8Array;
 }
 
-/** Seals and opens; the length of the secret (16, 24, 32 bytes) says which AES it is. */
+/** Encrypts and decrypts; the key length (16, 24 or 32 bytes) selects the AES variant. */
 export const aesGcm = {
-  /** Encrypts under a nonce from the system: one that comes twice would give both texts away. */
+  /** Encrypts with a random nonce. A repeated nonce would reveal both plaintexts. */
   seal(plain: Uint8Array, { secret, authenticated }: Key): Uint8Array {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv(algorithmOf(secret), secret, nonce);
@@ -20,7 +20,7 @@ export const aesGcm = {
     return Buffer.concat([nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
   },
 
-  /** Decrypts; undefined if anything about it was changed. */
+  /** Decrypts; undefined if authentication fails. */
   open(sealed: Uint8Array, { secret, authenticated }: Key): Uint8Array | undefined {
     if (sealed.length < NONCE_BYTES + TAG_BYTES) return undefined;
     const nonce = sealed.subarray(0, NONCE_BYTES);
@@ -32,7 +32,7 @@ export const aesGcm = {
     try {
       decipher.final();
     } catch {
-      // The tag does not fit: what was decrypted so far must not be used.
+      // The tag does not match, so the plaintext must not be used.
       return undefined;
     }
     return plain;

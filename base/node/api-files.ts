@@ -1,7 +1,7 @@
 /**
- * Reads the generated tables of built-in Kubernetes types (K92): the API server takes them as a
- * function, since it knows no disk. They are in `dist/api`, beside the built code, and there the
- * sources find them too once the package was built.
+ * Reads the generated tables of built-in Kubernetes types (K92). The API server has no disk access,
+ * so this is injected. The tables are in `dist/api`, where the sources also find them after a
+ * build.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What certificates and requests for them say, for those who have to judge what they are sent. */
+/** Parses untrusted certificates and certificate signing requests. */
 import { webcrypto, X509Certificate } from 'node:crypto';
 
 /**
@@ -13,7 +13,7 @@ export async function requestedOrganizations(pem: string): Promise<readonly stri
     const request = new Pkcs10CertificateRequest(pem);
     return (await request.verify(webcrypto)) ? request.subjectName.getField('O') : undefined;
   } catch {
-    // The library fails in many ways for what is no request.
+    // The library throws many kinds of error for malformed input.
     return undefined;
   }
 }

@@ -6,14 +6,14 @@ export interface CertifiedKey {
   readonly key: string;
 }
 
-/** What an authority is called and how long it lasts. */
+/** The name and validity period of a CA certificate. */
 export interface AuthorityRequest {
   readonly commonName: string;
   readonly validDays: number;
   readonly nowMs: number;
 }
 
-/** What a leaf certificate says. */
+/** The subject, names, usages and validity period of a leaf certificate. */
 export interface CertificateRequest {
   readonly commonName: string;
   /** Kubernetes reads these as groups. */

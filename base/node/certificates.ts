@@ -1,10 +1,10 @@
 /**
- * A cluster's own certificates: an authority, and leaves it signs. Node can verify certificates
- * but not build them: that is `certificate-signer.ts`. Keys are P-256, which take under a
+ * A cluster's own certificates: a CA, and the leaves that it signs. Node can verify certificates
+ * but not build them; `certificate-signer.ts` does that. Keys are P-256, which take under a
  * millisecond to generate and work with every Kubernetes client.
  *
- * An authority is renewed with its key and name kept, so that certificates it signed before stay
- * valid; a leaf is renewed with a new key.
+ * A CA is renewed with the same key and name, so that the certificates it signed stay valid; a leaf
+ * is renewed with a new key.
  */
 import {
   createPrivateKey,
@@ -19,7 +19,7 @@ import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certi
 
 export type { AuthorityRequest, CertificateRequest, CertifiedKey };
 
-/** Makes a new authority. */
+/** Creates a self-signed CA with a new key. */
 export async function createAuthority(request: AuthorityRequest): Promise<CertifiedKey> {
   const keys = await generateKeys();
   return { certificate: signer().signAuthority(request, keys), key: pemOf(keys.privateKey) };
@@ -37,7 +37,7 @@ export function renewAuthority(
   });
 }
 
-/** Makes a key and has its certificate signed by `authority`. */
+/** Generates a key and a certificate for it, signed by `authority`. */
 export async function issueCertificate(
   authority: CertifiedKey,
   request: CertificateRequest,
@@ -46,12 +46,12 @@ export async function issueCertificate(
   return { certificate: signer().signLeaf(authority, request, publicKey), key: pemOf(privateKey) };
 }
 
-/** When a certificate ends, in milliseconds since 1970. */
+/** When a certificate expires, in milliseconds since 1970. */
 export function certificateEndMs(certificate: string): number {
   return Date.parse(new X509Certificate(certificate).validTo);
 }
 
-/** What a certificate in a file must be, so that it need not be made again. */
+/** The requirements that a stored certificate must meet to avoid being reissued. */
 export interface CertificateDemand {
   readonly authority: string;
   readonly dnsNames: readonly string[];
@@ -62,7 +62,7 @@ export interface CertificateDemand {
   readonly validUntilMs: number;
 }
 
-/** Why a certificate has to be made again; undefined if it is as demanded. */
+/** Why a certificate must be reissued; undefined if it meets the requirements. */
 export function certificateFault(
   pair: CertifiedKey,
   demand: CertificateDemand,

@@ -1,12 +1,12 @@
 /**
- * Runs a large file with what V8 compiled of it at an earlier start, as `module.enableCompileCache`
- * does from Node 22.1 on. Compiling is most of what a process of a cluster does until it is ready.
+ * Runs a large file with V8's code cache from an earlier start, as `module.enableCompileCache` does
+ * from Node 22.1 on. Compilation takes most of a cluster process's startup time.
  *
- * The compiled code lies beside the file, so whoever may change the one may change the other:
+ * The cache is stored beside the file, so the same permissions protect both:
  *
- *     0   f64   when the file was changed last, in ms
+ *     0   f64   the file's modification time, in ms
  *     8   u32   crc32 of the rest: V8 itself does not notice damage
- *     12  ...   compiled code, refused by V8 if it is of another version or has other flags
+ *     12  ...   compiled code, rejected by V8 if it is of another version or has other flags
  */
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -16,12 +16,12 @@ import { crc32 } from 'node:zlib';
 
 const HEADER_BYTES = 12;
 
-/** By then a process has run what a start needs; V8 forgets code that is not used for long. */
+/** By then the startup code has been compiled; later, V8 would flush unused code. */
 const KEEP_AFTER_MS = 5000;
 
 /**
- * Runs a CommonJS file of ASCII alone that exports nothing. Processes with the same `use` run the
- * same part of it, and share what is kept.
+ * Runs an ASCII-only CommonJS file that exports nothing. Processes with the same `use` run the same
+ * part of it, and share a cache.
  */
 export function runWithCompiledCode(path: string, use: string): void {
   const cachePath = `${path}.${use}-${process.version}-${process.arch}.cache`;
@@ -55,7 +55,7 @@ function readCompiled(cachePath: string, changedMs: number): Buffer | undefined 
   return crc32(compiled) === bytes.readUInt32LE(8) ? compiled : undefined;
 }
 
-/** Under another name first: several processes may start, and end, at the same time. */
+/** Writes to a temporary name first, since several processes may write at the same time. */
 function writeCompiled(cachePath: string, changedMs: number, compiled: Buffer): void {
   const header = Buffer.alloc(HEADER_BYTES);
   header.writeDoubleLE(changedMs, 0);
@@ -65,7 +65,7 @@ function writeCompiled(cachePath: string, changedMs: number, compiled: Buffer): 
     writeFileSync(aside, Buffer.concat([header, compiled]));
     renameSync(aside, cachePath);
   } catch {
-    // A package that belongs to somebody else, or a full disk: each start compiles anew.
+    // A read-only package directory or a full disk: each start then compiles again.
     rmSync(aside, { force: true });
   }
 }
@@ -74,7 +74,7 @@ function keepLater(keep: () => void): void {
   const once = (): void => {
     clearTimeout(timer);
     process.off('exit', once);
-    // A failed start has compiled too little, and what is kept is never replaced.
+    // A failed start has compiled too little, and a valid cache is never replaced.
     if (Number(process.exitCode ?? 0) === 0) keep();
   };
   const timer = setTimeout(once, KEEP_AFTER_MS).unref();

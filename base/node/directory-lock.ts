@@ -4,9 +4,9 @@
  * directory's device and inode. The socket is all that 0.1.0 and platforms without file locks have;
  * it does not hold across network namespaces, or between Node.js 20 and later versions.
  *
- * Linux: a socket in the abstract namespace, which is atomic and leaves no file. Elsewhere
- * (macOS): a socket file in the directory for temporary files; one that nobody answers on is
- * stale and replaced, which two processes starting in the same millisecond could both do.
+ * Linux: a socket in the abstract namespace, which is atomic and leaves no file. Elsewhere (macOS):
+ * a socket file in the directory for temporary files; one that accepts no connection is stale and
+ * replaced, which two processes starting in the same millisecond could both do.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, ftruncateSync, writeFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ export const DEFAULT_LOCK_GUARD: LockGuard = process.platform === 'linux' ? 'abs
 
 const HOLDER_FILE = 'lock';
 
-/** Takes the lock of a directory that exists, or says who holds it. */
+/** Locks an existing directory, or reports which process holds the lock. */
 export async function lockDirectory(
   directory: string,
   guard: LockGuard = DEFAULT_LOCK_GUARD,
@@ -76,7 +76,7 @@ async function readHolder(directory: string): Promise<string | undefined> {
     const text = (await readFile(join(directory, HOLDER_FILE), 'utf8')).trim();
     return text === '' ? undefined : text;
   } catch {
-    // The holder may not have written it yet: that it holds the lock is known all the same.
+    // The holder may not have written the file yet; the lock is held either way.
     return undefined;
   }
 }

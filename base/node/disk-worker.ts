@@ -4,7 +4,7 @@
  * acknowledgement, and so cause an election. Synchronous calls are also cheaper: no queue, no
  * second trip between threads.
  *
- * A request costs one memory copy into shared memory and one futex wake; the answer is one
+ * A request costs one memory copy into shared memory and one futex wake; the response is one
  * message. Measured on 2 cores with Node 20, 300 B a batch: 40 µs CPU on both threads together
  * including the write, without the sync (a message each way: 48 to 57 µs).
  *
@@ -30,7 +30,7 @@ interface Job {
   readonly reject: (error: Error) => void;
 }
 
-/** Writes and syncs on a thread of its own, one request after the other. */
+/** Writes and syncs on a dedicated thread, one request at a time. */
 export class DiskWorker {
   readonly #control = new Int32Array(new SharedArrayBuffer(6 * 4));
   readonly #data = new Uint8Array(new SharedArrayBuffer(DATA_BYTES));
@@ -58,7 +58,7 @@ export class DiskWorker {
     );
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', () => this.#fail(new Error('the WAL writer thread exited')));
-    // The thread keeps the process alive only while somebody waits for it.
+    // The thread keeps the process alive only while a write is pending.
     this.#worker.unref();
   }
 
@@ -76,7 +76,7 @@ export class DiskWorker {
     });
   }
 
-  /** Ends the thread; a write under way fails. */
+  /** Stops the thread; pending writes fail. */
   async close(): Promise<void> {
     this.#fail(new Error('the disk was closed'));
     await this.#worker.terminate();
@@ -123,7 +123,7 @@ export class DiskWorker {
   }
 }
 
-/** Runs in the thread. Everything it uses is a parameter or of the language: it is sent as text. */
+/** Runs in the thread. It is sent as text, so it may use only its parameters and built-ins. */
 function runDiskWorker(
   fs: typeof Fs,
   threads: {

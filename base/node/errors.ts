@@ -1,4 +1,4 @@
-/** The closed table of what the real edges fail with (network addresses, directories, keys). */
+/** The closed table of errors from the Node adapters (network addresses, directories, keys). */
 import { KeelsonError, type KeelsonErrorOptions } from '../error';
 
 /** What each code means for a caller that could try again. */
@@ -16,7 +16,7 @@ export const NODE_ERRORS = {
 /** A code of the table. */
 export type NodeErrorCode = keyof typeof NODE_ERRORS;
 
-/** Makes a failure; whether it is retriable comes from the table. */
+/** Creates an error whose `retriable` comes from the table. */
 export function nodeError(
   code: NodeErrorCode,
   message: string,

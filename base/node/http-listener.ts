@@ -10,33 +10,33 @@ import { ClientTrust, trustAnchors } from '../tls';
 import { formatAddress, listenError, parseAddress } from './address';
 import { nodeError } from './errors';
 
-/** A process's certificate, its key, and whom it trusts; all PEM. */
+/** A process's certificate, key and trusted CAs; all PEM. */
 export interface TlsIdentity {
   readonly certificate: string;
   readonly key: string;
-  /** Authorities; the other side must show a certificate of one of them. */
+  /** Trusted CAs. The peer must present a certificate signed by one of them. */
   readonly authority: string;
 }
 
 /** A server that is listening. */
 export interface HttpListener {
-  /** What was really bound, `host:port`. */
+  /** The bound address, `host:port`. */
   readonly address: string;
   close(): Promise<void>;
 }
 
-/** An answer of the health and metrics listener. */
+/** A response of the health and metrics listener. */
 export interface HttpAnswer {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
 }
 
-/** Who has said nothing by then has nothing to say; busy machines take seconds for a handshake. */
+/** Timeout for a client's first bytes. Busy machines take seconds for a handshake. */
 const HANDSHAKE_MS = 15_000;
 /**
- * The system asks a silent client for a sign of life. Else one whose machine has lost its power
- * would keep its watches for ever: WebSockets have pings of their own, others have not.
+ * TCP keepalive. Without it, a client whose machine lost power would keep its watches forever:
+ * WebSockets have their own pings, but other connections do not.
  */
 const SIGNS_OF_LIFE = { keepAlive: true, keepAliveInitialDelay: 30_000 } as const;
 
@@ -46,15 +46,15 @@ const NOT_FOUND: HttpAnswer = {
   body: 'not found\n',
 };
 
-/** Who else is served on the port of WebSockets. */
+/** Serves other protocols on the WebSocket port. */
 export interface WebHandler {
   /** Takes over a connection whose client speaks HTTP/2. */
   onHttp2(socket: Socket): void;
-  /** Answers a request that is no WebSocket's. */
+  /** Handles an HTTP/1.1 request that is not a WebSocket upgrade. */
   onRequest(request: IncomingMessage, response: ServerResponse): void;
 }
 
-/** What a client of HTTP/2 says first (RFC 9113 3.4); no method of HTTP/1.1 begins so. */
+/** The start of the HTTP/2 client preface (RFC 9113 3.4); no HTTP/1.1 method begins like it. */
 const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0');
 const NOBODY: Pick<WebHandler, 'onRequest'> = {
   onRequest: (_request, response) => {
@@ -65,7 +65,7 @@ const NOBODY: Pick<WebHandler, 'onRequest'> = {
 
 const clientTrusts = new WeakMap<Server, ClientTrust>();
 
-/** The server under WebSockets: mutual TLS, or plain where that was asked for. */
+/** Creates the HTTP server for WebSocket upgrades: mutual TLS, or plaintext without `tls`. */
 export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandler): Server {
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
     (web ?? NOBODY).onRequest(request, response);
@@ -88,8 +88,8 @@ export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandl
 }
 
 /**
- * Node's server takes every connection for one of HTTP/1.1. With TLS the client has said by now
- * what it speaks; without, its first bytes do.
+ * Routes HTTP/2 connections away from Node's server, which assumes HTTP/1.1. With TLS, ALPN
+ * identifies the protocol; without it, the first bytes do.
  */
 function separateHttp2(
   server: Server,
@@ -148,12 +148,12 @@ function secureOptions(tls: TlsIdentity): https.ServerOptions {
   };
 }
 
-/** How long connections may take for their goodbyes. */
+/** The grace period for connections to close on shutdown. */
 const GOODBYE_MS = 1_000;
 
 /**
- * Makes the way to end a server; call it before the server listens. Node's own way waits for
- * connections on which nobody has said anything yet.
+ * Returns a function that closes the server; call this before it listens. Node's own `close` would
+ * wait for connections that have not sent anything yet.
  */
 export function closerOf(server: Server): () => Promise<void> {
   const sockets = new Set<Socket>();

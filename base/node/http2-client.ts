@@ -1,7 +1,7 @@
 /**
- * HTTP/2 connections to servers of others, with TLS and a client certificate where they want one. A
- * server that falls silent is asked for a sign of life, and left if it gives none: else a machine
- * that lost its power would hold requests and watches for minutes.
+ * HTTP/2 client connections, optionally with TLS and a client certificate. Keepalive pings close
+ * the connection to an unresponsive server; otherwise a machine that lost power would block
+ * requests and watches for minutes.
  */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import type {
@@ -15,19 +15,19 @@ import { trustAnchors } from '../tls';
 
 /** Certificates for `https`, PEM. */
 export interface Http2ClientTls {
-  /** Whom to trust; the system's authorities if absent. */
+  /** Trusted CAs; the system's if absent. */
   readonly authority?: string;
   readonly certificate?: string;
   readonly key?: string;
 }
 
-/** Servers of gRPC end a connection that asks more often than every 5 seconds, or for nothing. */
+/** gRPC servers close a connection that pings more often than every 5 seconds, or while idle. */
 const PING_INTERVAL_MS = 5_500;
 const PING_TIMEOUT_MS = 3_000;
-/** What a server may send before it is read; the default of 64 KiB waits a round trip for each. */
+/** The receive window. The default of 64 KiB would cost a round trip per 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
-/** Makes connections; `tls` is asked anew for each, so that certificates may be renewed. */
+/** Creates a client. `tls` is called for each connection, so certificates can be renewed. */
 export function http2Client(tls: () => Http2ClientTls): Http2Client {
   return {
     connect: (url, timeoutMs, onGone) => {
@@ -81,7 +81,7 @@ class NodeHttp2Connection implements Http2Connection {
     this.#requests += 1;
     let trailers: Http2Headers = {};
     let reason = '';
-    // An answer without a body has its trailers in place of headers.
+    // A response without a body carries its trailers in the headers.
     stream.on('response', (given) => (trailers = given as Http2Headers));
     stream.on('trailers', (given) => (trailers = given as Http2Headers));
     stream.on('data', (piece: Buffer) => answer.onData(piece));
@@ -114,7 +114,7 @@ class NodeHttp2Connection implements Http2Connection {
       if (!isAlive)
         session.destroy(new Error(`keepalive ping timed out after ${PING_TIMEOUT_MS} ms`));
     };
-    // After a stall of this process a sign may have come and not been read: so that comes first.
+    // After a stall of this process the ack may be waiting unread, so poll for I/O first.
     const timer = setTimeout(() => setImmediate(judge), PING_TIMEOUT_MS);
     timer.unref();
     session.ping((error) => {

@@ -1,4 +1,7 @@
-/** The real edges: clock, chance, disk, sockets, certificates. Only the top floor imports them. */
+/**
+ * Node adapters for clock, randomness, disk, sockets and certificates. Only the top layer imports
+ * them.
+ */
 export { formatAddress, isLoopback, listenError, parseAddress, type HostPort } from './address';
 export { readApiFile } from './api-files';
 export { isCertificate, requestedOrganizations } from './certificate-reader';

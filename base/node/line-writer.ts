@@ -1,8 +1,8 @@
 /**
- * Lines to a file descriptor without ever waiting for its reader (R69). Node writes to a pipe
- * synchronously, so a process whose standard error nobody reads would stop at its 65th kilobyte:
- * a replica that logs would lose its leadership to a forgotten `| less`. Here one write is under
- * way at a time, the rest waits in a bounded queue, and what does not fit is dropped and counted.
+ * Writes lines to a file descriptor without ever blocking on its reader (R69). Node writes to a
+ * pipe synchronously, so a process whose standard error is not read would stop after 64 KiB: a
+ * replica that logs would lose its leadership to a forgotten `| less`. Here one write is in flight
+ * at a time, the rest waits in a bounded queue, and overflow is dropped and counted.
  *
  *   write(line) -> queue (bounded) -> one write to the system -> next
  *
@@ -16,13 +16,13 @@ import { Socket } from 'node:net';
 export interface LineWriterOptions {
   /** 1 or 2, or any descriptor opened for writing. */
   readonly fd: number;
-  /** The most that waits, in UTF-16 units of the lines. */
+  /** The queue's capacity, in UTF-16 code units. */
   readonly queuedMax?: number;
-  /** The line that tells how many were dropped, once there is room again. */
+  /** Formats the line that reports how many were dropped, once there is room again. */
   readonly describeDropped: (count: number) => string;
 }
 
-/** Writes a chunk and calls back once, with whatever became of it. */
+/** Writes a chunk and calls back once, whether or not it succeeded. */
 type Sink = (chunk: string, written: () => void) => void;
 
 const QUEUED_MAX = 256 * 1024;
@@ -47,7 +47,7 @@ export class LineWriter {
     this.#sink = options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd);
   }
 
-  /** Lines dropped since the last time that was said in the output. */
+  /** Lines dropped since the last report in the output. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -76,14 +76,14 @@ export class LineWriter {
     });
   }
 
-  /** Writes what waits at once, for a process that is about to end; a full pipe loses the rest. */
+  /** Writes the queue synchronously, for a process about to exit; a full pipe loses the rest. */
   flushNow(): void {
     const rest = this.#takeQueue();
     if (rest === '') return;
     try {
       writeSync(this.#options.fd, rest);
     } catch {
-      // A full pipe (EAGAIN) or one without a reader (EPIPE): there is nobody left to tell.
+      // A full pipe (EAGAIN) or one without a reader (EPIPE): there is nowhere to report it.
     }
   }
 

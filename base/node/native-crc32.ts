@@ -1,4 +1,4 @@
-/** Tells `crc32.ts` of zlib's function, where this Node has it (20.15, 22.2 and later). */
+/** Installs zlib's CRC-32 in `crc32.ts`, if this Node has it (20.15, 22.2 and later). */
 import * as zlib from 'node:zlib';
 import { pureCrc32, useNativeCrc32, type Crc32 } from '../encoding/crc32';
 

@@ -1,10 +1,10 @@
-/** The process's own clock: `performance.now` for durations, `Date.now` for people. */
+/** The real clock: `performance.now` for durations, `Date.now` for timestamps. */
 import type { Cancel, Clock } from '../ports/clock';
 
 /** Node's timers keep their delay in 31 bits and run at once beyond it. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Real time. */
+/** A `Clock` on Node's timers. */
 export class RealClock implements Clock {
   monotonicMs(): number {
     return performance.now();
@@ -17,7 +17,7 @@ export class RealClock implements Clock {
   /** Node's timers count whole milliseconds and may run a fraction early: then it waits again. */
   after(ms: number, run: () => void): Cancel {
     if (ms <= 0) {
-      // A timer may run in the same phase as its caller; between here and there sockets are read.
+      // Unlike a timer, which may fire in the caller's phase, this lets sockets be read first.
       const immediate = setImmediate(run);
       return () => clearImmediate(immediate);
     }

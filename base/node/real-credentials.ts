@@ -1,12 +1,12 @@
-/** Passwords by bcrypt, on the threads that node has for such work, and signatures by HMAC. */
+/** Password hashing with bcrypt on Node's thread pool, and signatures with HMAC. */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Credentials } from '../ports/credentials';
 
-/** As etcd's: some 60 ms. Each step more doubles it. */
+/** The bcrypt cost, as in etcd: about 60 ms. Each increment doubles it. */
 const COST = 10;
 const SECRET_BYTES = 32;
 
-/** The real ones; tests take a lower cost, 4 at least. */
+/** The production `Credentials`. Tests use a lower cost; the minimum is 4. */
 export function realCredentials(cost = COST): Credentials {
   return {
     hashPassword: (password) => bcrypt().hash(password, cost),
@@ -25,8 +25,8 @@ function sign(text: string, secret: string): string {
 }
 
 /**
- * Loaded when the first password is there: most stores have none. Not by `import()`, which code
- * that was compiled at an earlier start does not have.
+ * Loaded on first use, since most stores have no passwords. Not with `import()`, which is
+ * unavailable to code loaded from the compile cache.
  */
 function bcrypt(): typeof import('@node-rs/bcrypt') {
   return require('@node-rs/bcrypt') as typeof import('@node-rs/bcrypt');

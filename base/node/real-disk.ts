@@ -1,8 +1,8 @@
 /**
- * Files of a real directory tree as a `Disk`. Log writes (`writeAndSync`) go through one thread of
- * their own (`disk-worker.ts`, R91); all else is asynchronous and may share libuv's pool. Files
- * are readable by their owner alone. A failure of a write, sync or close is final for the file:
- * whoever gets it ends the process and never syncs again (R61).
+ * Files of a real directory tree as a `Disk`. Log writes (`writeAndSync`) go through a dedicated
+ * thread (`disk-worker.ts`, R91); all else is asynchronous and may share libuv's pool. Files are
+ * readable by their owner alone. A failure of a write, sync or close is final for the file: the
+ * caller ends the process and never syncs again (R61).
  */
 import * as fs from 'node:fs';
 import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
@@ -27,12 +27,12 @@ const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /** One read of {@link RealDisk.readFile}. */
 const READ_BYTES = 256 * 1024;
-/** The end of the name of a file that {@link RealDisk.replaceFile} has not put in place yet. */
+/** The suffix of the temporary file that {@link RealDisk.replaceFile} writes first. */
 const ASIDE = '.tmp';
 
-/** Who wants to know how the disk does. */
+/** Hooks for disk metrics. */
 export interface RealDiskOptions {
-  /** Told how long each write of the log took, its sync included. */
+  /** Called with the duration of each log write, including its sync. */
   readonly onLogSync?: (seconds: number) => void;
 }
 
@@ -128,7 +128,7 @@ export class RealDisk implements Disk {
     return lockDirectory(this.#resolve(path));
   }
 
-  /** Ends the thread that writes the log. Files still open keep working for all else. */
+  /** Stops the log writer thread. Open files keep working for other operations. */
   async close(): Promise<void> {
     await this.#worker?.close();
     this.#worker = undefined;
@@ -145,8 +145,8 @@ export class RealDisk implements Disk {
 }
 
 /**
- * The whole file, in memory of which only what is not zero takes space: a segment of the log is
- * mostly zeros, and a replica that has just started would otherwise hold 64 MiB more.
+ * Reads a whole file without touching the memory pages of its zero ranges. A log segment is mostly
+ * zeros, and a replica that has just started would otherwise hold 64 MiB more.
  */
 async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
   const { size } = await handle.stat();
@@ -221,7 +221,7 @@ class RealFile implements DiskFile {
     const written = this.#worker().writeAndSync(this.#fd, offset, bytes);
     if (tell === undefined) return written;
     const onDone = (): void => tell((performance.now() - startMs) / 1_000);
-    // A failure is the caller's, who ends the process (R61).
+    // The caller handles a failure, by ending the process (R61).
     written.then(onDone, () => undefined);
     return written;
   }
@@ -247,7 +247,7 @@ class RealFile implements DiskFile {
     await closeAsync(this.#fd);
   }
 
-  /** A descriptor's number is given to the next file opened: using it late would hit that one. */
+  /** Descriptor numbers are reused, so a use after close would hit another file. */
   #assertOpen(): void {
     assert(!this.#isClosed, 'a file is used before it is closed', { fd: this.#fd });
   }

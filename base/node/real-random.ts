@@ -1,4 +1,4 @@
-/** Chance for a real process: a seeded stream whose seed comes from the system and is logged. */
+/** Randomness for a real process: a seeded stream whose seed comes from the OS and is logged. */
 import { randomBytes } from 'node:crypto';
 import { SeededRandom, type Random } from '../ports/random';
 

@@ -1,11 +1,12 @@
 /**
- * Log lines on standard error: JSON for machines, or one readable line each. Never blocks and
- * never decides (R69): see `line-writer.ts`. Values of secrets are never passed to a logger.
+ * Log lines on standard error: JSON for machines, or one readable line each. Logging never blocks
+ * and never affects behaviour (R69): see `line-writer.ts`. Values of secrets are never passed to a
+ * logger.
  */
 import { escapeControls } from '../encoding/escape-controls';
 import type { LogFields, Logger } from '../ports/logger';
 
-/** How much is said. */
+/** The log levels, from most to least verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 /** A level of {@link LOG_LEVELS}. */
@@ -66,7 +67,7 @@ export class StderrLogger implements Logger {
   }
 }
 
-/** The line that stands for lines that were dropped, in either form. */
+/** The line that reports dropped lines, in either format. */
 export function droppedLine(format: LogFormat, count: number): string {
   const message = 'log lines dropped: output is blocked';
   return format === 'json'

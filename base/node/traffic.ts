@@ -1,16 +1,16 @@
-/** Bytes of frames by protocol and peer, over all links that there were. */
+/** Counts frame bytes by protocol and peer, across all past and present links. */
 import type { Protocol } from '../ports/network';
 
-/** What went to and came from one peer by one protocol. Its links add to it. */
+/** The byte counters for one peer and protocol, shared by its links. */
 export interface Traffic {
   readonly protocol: Protocol;
-  /** The first name that its certificate proves; without certificates its host. */
+  /** The first DNS name in its certificate; its host without TLS. */
   readonly peer: string;
   sentBytes: number;
   receivedBytes: number;
 }
 
-/** Finds the record of a link once, so that a frame costs an addition. */
+/** Each link looks up its record once, so counting a frame costs only an addition. */
 export class TrafficTable {
   readonly #all = new Map<string, Traffic>();
 

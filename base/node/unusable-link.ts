@@ -1,7 +1,7 @@
 /** The link to an address that cannot even be dialled. */
 import type { Link, LinkHandler } from '../ports/network';
 
-/** Ends at once: the handler hears of it as of any dial that failed, in a turn of its own. */
+/** A link that closes at once. The handler is notified asynchronously, as for any failed dial. */
 export function unusableLink(address: string, handler: LinkHandler, why: string): Link {
   queueMicrotask(() => handler.onClose({ code: 1006, message: why }));
   const nothing = (): void => undefined;

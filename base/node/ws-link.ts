@@ -1,7 +1,7 @@
 /**
  * One WebSocket as a `Link`.
  *
- *   dial -> opening -> open -> closed          send() queues while open, else says false
+ *   dial -> opening -> open -> closed          send() queues while open, else returns false
  *   accept ----------> open -> closed          onClose once, never from inside close()
  *
  * Frames of one turn leave in one write: the socket is corked at the first and uncorked after the
@@ -15,21 +15,21 @@ import { assert } from '../assert';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
 import type { Traffic } from './traffic';
 
-/** Limits and times of a network; all have defaults. */
+/** Size limits and timeouts of a network; all have defaults. */
 export interface WsNetworkLimits {
   /** Larger frames are not sent, and end a link when they arrive (R93). */
   readonly frameBytesMax: number;
   /** More than this unsent ends the link: its owner did not watch `bufferedBytes`. */
   readonly bufferedBytesMax: number;
-  /** Until the other machine answers at all: its system does, however busy its processes are. */
+  /** Timeout of the TCP connect, which the remote OS completes however busy its processes are. */
   readonly connectTimeoutMs: number;
-  /** For each further step, which takes turns of both processes. */
+  /** Timeout of each later handshake step, which needs CPU time in both processes. */
   readonly handshakeTimeoutMs: number;
   readonly pingIntervalMs: number;
   readonly deadAfterMs: number;
 }
 
-/** The limits where none are given. */
+/** The default limits. */
 export const WS_NETWORK_LIMITS: WsNetworkLimits = {
   frameBytesMax: 16 * 1024 * 1024,
   bufferedBytesMax: 64 * 1024 * 1024,
@@ -53,7 +53,7 @@ export const CLOSE = {
   overload: 1013,
 } as const;
 
-/** A link over a WebSocket that somebody else dialled or accepted, and watches. */
+/** A link over a WebSocket that `WsNetwork` dialled or accepted, and monitors. */
 export class WsLink implements Link {
   readonly remoteAddress: string;
   onLocalClose: ((reason: CloseReason) => void) | undefined;
@@ -61,18 +61,18 @@ export class WsLink implements Link {
   readonly #limits: WsNetworkLimits;
   readonly #trafficOf: (link: Link) => Traffic;
   #socket: Socket | undefined;
-  /** Where its bytes are counted, since it is open. */
+  /** Its byte counters, set once it is open. */
   #traffic: Traffic | undefined;
   #peerNames: readonly string[] = [];
   #handler: LinkHandler | undefined;
   #state: 'opening' | 'open' | 'closed' = 'opening';
   #isPaused = false;
   #heardMs = performance.now();
-  /** When life was looked for last, what had been received then, and how long nothing had come. */
+  /** The last liveness check: its time, the bytes received by then, and the silence so far. */
   #look = { atMs: 0, bytes: 0, silentMs: 0 };
   #corkedFrames = 0;
   #wasBurst = false;
-  /** Set while `onDrain` is owed: the amount that must be undercut. */
+  /** Set while `onDrain` is pending: the buffered amount at which it fires. */
   #drainBelow: number | undefined;
 
   constructor(
@@ -80,7 +80,7 @@ export class WsLink implements Link {
     remoteAddress: string,
     options: {
       readonly limits: WsNetworkLimits;
-      /** Asked once, when it is known who is at the other end. */
+      /** Called once, when the peer's identity is known. */
       readonly trafficOf: (link: Link) => Traffic;
     },
   ) {
@@ -105,7 +105,7 @@ export class WsLink implements Link {
     return this.#socket?.bytesRead ?? 0;
   }
 
-  /** The socket is ready; a dialled link gets its handler here and is told so. */
+  /** Opens the link on a ready socket. A dialled link gets its handler, and `onOpen`, here. */
   open(socket: Socket, handler: LinkHandler | undefined): void {
     if (this.#state !== 'opening') return;
     this.#socket = socket;
@@ -173,7 +173,7 @@ export class WsLink implements Link {
     this.end();
     if (webSocket.isPaused) webSocket.resume();
     webSocket.close(code, Buffer.from(message).subarray(0, 120));
-    // The other end may never answer: its process may be stopped or its machine gone.
+    // The peer may never respond: its process may be paused or its machine gone.
     const timer = setTimeout(() => webSocket.terminate(), CLOSE_TIMEOUT_MS);
     timer.unref();
     webSocket.once('close', () => clearTimeout(timer));
@@ -188,11 +188,12 @@ export class WsLink implements Link {
   }
 
   /**
-   * Pings a link on which no frame comes in; ends one on which nothing does. While a large frame
-   * comes in on a slow line the other end's pings wait behind it, and it has to hear of this one.
+   * The liveness check. Pings a link that delivers no frames, and closes one that delivers no
+   * bytes. While a large frame arrives over a slow line, the peer's pings are stuck behind it, so
+   * it needs pings from this end.
    *
-   * A process that was stopped, or had to wait long for a CPU, has not listened meanwhile. So from
-   * one call to the next no more than a ping interval counts as silence of the other end.
+   * A process that was paused or starved of CPU was not reading meanwhile. So at most one ping
+   * interval per call counts as the peer's silence.
    */
   checkLife(nowMs: number): void {
     if (this.#state !== 'open') return;
@@ -213,7 +214,7 @@ export class WsLink implements Link {
 
   /**
    * Holds frames back to the end of the turn. After a turn with several frames the next ones wait
-   * for the end of the poll phase instead, so that answers to requests read from several sockets
+   * for the end of the poll phase instead, so that responses to requests read from several sockets
    * share a write too; a lone frame is not delayed by that (25 µs).
    */
   #cork(): void {
@@ -236,18 +237,18 @@ export class WsLink implements Link {
     if (this.#drainBelow === undefined || this.#state !== 'open') return;
     const unsent = this.#webSocket.bufferedAmount;
     if (unsent > this.#drainBelow) return;
-    // Half of much is still much: whoever goes on only below some amount is told again.
+    // If much is still unsent, fire again later for callers that wait for a lower level.
     this.#drainBelow = unsent > DRAIN_MARK_BYTES ? drainMark(unsent) : undefined;
     this.#handler?.onDrain?.();
   }
 }
 
-/** Never below what small frames alone may leave: they tell nobody when they have left. */
+/** Never below what small frames can leave buffered, since they have no send callback. */
 function drainMark(unsentBytes: number): number {
   return Math.max(unsentBytes / 2, DRAIN_MARK_BYTES);
 }
 
-/** DNS names of the certificate that the other end proved. */
+/** The DNS names in the peer's verified certificate. */
 function namesOf(socket: TLSSocket): readonly string[] {
   const text = socket.getPeerX509Certificate()?.subjectAltName ?? '';
   // Anything unusual is quoted by Node (`DNS:"…"`) and is no name of ours.

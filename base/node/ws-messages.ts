@@ -1,12 +1,12 @@
 /**
- * A WebSocket on which only the server speaks: browsers and dashboards take the events of a watch
- * that way (K35). The HTTP server hands over the connection when it has decided to answer so.
+ * A WebSocket on which only the server sends: browsers and dashboards receive watch events this way
+ * (K35). The HTTP server hands over the connection once it has decided to upgrade.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 
-/** A connection whose client asks for another protocol. */
+/** A connection whose client requested a protocol upgrade. */
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
@@ -16,12 +16,12 @@ export interface Upgrade {
   readonly isProtocol: (name: string) => boolean;
 }
 
-/** Clients of a watch have nothing to say but pings and a close. */
+/** Watch clients send only pings and a close frame. */
 const INCOMING_BYTES_MAX = 4096;
 
 /**
- * Sends each chunk as one message, as fast as the client takes them, and closes normally at
- * the end. A handshake that is wrong is refused with 400. Resolves when nothing is left to do.
+ * Sends each chunk as one message, as fast as the client takes them, and closes normally at the
+ * end. An invalid handshake is rejected with 400. Resolves when nothing is left to do.
  */
 export async function sendMessages(
   { request, socket, head, isProtocol }: Upgrade,
@@ -39,7 +39,7 @@ export async function sendMessages(
     socket.once('close', () => resolve(undefined));
     server.handleUpgrade(request, socket, head, resolve);
   });
-  webSocket?.on('error', () => undefined); // It shows itself by 'close' too.
+  webSocket?.on('error', () => undefined); // 'close' follows every error.
   for await (const message of messages) {
     if (webSocket === undefined || !(await isSent(webSocket, message, binary))) return;
   }

@@ -1,11 +1,11 @@
 /**
- * Links as WebSockets, over TLS with certificates on both sides (T1) or plain where that is asked
- * for. The protocol of a link is the WebSocket subprotocol, so that a change of the wire is a new
- * name and old and new refuse each other before the first frame.
+ * Links as WebSockets, over mutual TLS (T1) or, on request, plaintext. A link's protocol is the
+ * WebSocket subprotocol, so an incompatible wire change gets a new name, and old and new versions
+ * reject each other before the first frame.
  *
- * Who is at the other end: both sides accept only certificates of the cluster's own authority, a
- * dialler also requires the cluster's peer name in the server's certificate, and a link tells the
- * names that were proved (`peerNames`), by which the layer above decides who may do what.
+ * Authentication: both sides accept only certificates from the cluster's CA, and a dialler also
+ * requires the cluster's peer name in the server's certificate. A link exposes the verified names
+ * (`peerNames`), which the layer above uses for authorization.
  */
 import type { ClientRequest, IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -47,7 +47,7 @@ export interface WsNetworkOptions {
     | {
         readonly kind: 'mutualTls';
         readonly identity: TlsIdentity;
-        /** The DNS name that the certificate of whoever is dialled must have. */
+        /** The DNS name that a dialled server's certificate must have. */
         readonly peerName: string;
       };
   readonly limits?: Partial<WsNetworkLimits>;
@@ -57,7 +57,7 @@ export interface WsNetworkOptions {
   readonly checkDial?: ((address: string) => string | undefined) | undefined;
   /** The address to bind in place of the advertised one that `listen` is given. */
   readonly listenAddress?: string | undefined;
-  /** Who is served beside WebSockets where this network listens. */
+  /** Serves other protocols on the same port. */
   readonly web?: WebHandler;
 }
 
@@ -94,7 +94,7 @@ export class WsNetwork implements Network {
     this.#limits = { ...WS_NETWORK_LIMITS, ...options.limits };
   }
 
-  /** What each peer was sent and has sent so far. */
+  /** Bytes sent to and received from each peer so far. */
   get traffic(): readonly Traffic[] {
     return this.#traffic.all;
   }
@@ -137,7 +137,7 @@ export class WsNetwork implements Network {
     try {
       webSocket = this.#connect(this.#redirects?.get(address) ?? address, protocol);
     } catch (error) {
-      // Of an address like 10.0.0.256:1, which may stand in a list of members.
+      // For an invalid address like 10.0.0.256:1, which may appear in a member list.
       if (error instanceof SyntaxError) return unusableLink(address, handler, error.message);
       throw error;
     }
@@ -257,7 +257,7 @@ function chooseProtocol(offered: Set<string>, { headers }: IncomingMessage): str
   return [...offered].find(isAllowed) ?? false;
 }
 
-/** Gives a dial up early if no machine answers: what was sent into a cut link is repeated late. */
+/** Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. */
 function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
   request.once('socket', (socket) => {
     const timer = setTimeout(() => {
@@ -269,7 +269,7 @@ function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
   });
 }
 
-/** Asks every quiet link for a sign of life, and ends those that gave none. */
+/** Periodically pings idle links, and closes unresponsive ones. */
 function startPinger(links: ReadonlySet<WsLink>, limits: WsNetworkLimits): NodeJS.Timeout {
   const timer = setInterval(() => {
     const nowMs = performance.now();

@@ -1,17 +1,19 @@
-/** Time as an injected thing: the real clock, or the simulator's. */
+/** The injected clock: real or simulated. */
 
 /** Ends a timer; calling it again, or after the timer ran, does nothing. */
 export type Cancel = () => void;
 
 /** Where every part of keelson takes its time from. */
 export interface Clock {
-  /** Milliseconds since an arbitrary start. Never falls; durations are measured with it (R11). */
+  /**
+   * Milliseconds since an arbitrary start. Never decreases; durations are measured with it (R11).
+   */
   monotonicMs(): number;
   /** Milliseconds since 1970; may jump. For timestamps and expiry dates, never for consensus. */
   wallMs(): number;
   /**
-   * Runs `run` once, at least `ms` milliseconds from now; with 0, not before what has arrived from
-   * outside by now was delivered.
+   * Calls `run` once, at least `ms` milliseconds from now. With 0, it runs after pending input has
+   * been delivered.
    */
   after(ms: number, run: () => void): Cancel;
 }

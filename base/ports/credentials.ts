@@ -1,14 +1,14 @@
-/** How passwords and tokens are proven: an injected thing, as it takes chance and time. */
+/** Password hashing and token signing, injected because they use randomness and take time. */
 
 /** Hashes passwords, and signs texts. */
 export interface Credentials {
   /** By bcrypt, in its usual form (`$2b$10$…`), and never on the caller's thread. */
   hashPassword(password: string): Promise<string>;
-  /** Whether `hash` was made of that password; some 60 ms of another thread, too. */
+  /** Whether the password matches `hash`. Takes about 60 ms, also on another thread. */
   isPassword(password: string, hash: string): Promise<boolean>;
-  /** 64 hex digits that nobody can guess. */
+  /** A cryptographically random secret of 64 hex digits. */
   makeSecret(): string;
-  /** What only those who know the secret can make of a text. */
+  /** Signs a text with the secret (a MAC). */
   sign(text: string, secret: string): string;
   isSigned(text: string, secret: string, signature: string): boolean;
 }

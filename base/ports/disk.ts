@@ -1,6 +1,6 @@
 /**
- * The disk as an injected thing: real files (`node/real-disk.ts`), or a model that loses and tears
- * what was not synced. Paths use `/` and are relative to the directory the disk was made for.
+ * The injected disk: real files (`node/real-disk.ts`), or a model that loses and tears what was not
+ * synced. Paths use `/` and are relative to the directory the disk was made for.
  */
 
 /** A file opened for reading and writing. */
@@ -45,6 +45,6 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** Bytes that may still be written on the file system of a path, as far as it tells. */
   freeBytes(path: string): Promise<number>;
-  /** Takes the exclusive lock of a directory, or says who holds it (`undefined` if unknown). */
+  /** Takes the exclusive lock of a directory, or reports its holder (`undefined` if unknown). */
   lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }>;
 }

@@ -1,6 +1,6 @@
 /**
- * The calling end of HTTP/2 as an injected thing: what a gRPC client needs of it, and no more. The
- * real one is `node/http2-client.ts`.
+ * The injected HTTP/2 client, limited to what a gRPC client needs. The real one is
+ * `node/http2-client.ts`.
  */
 
 /** Headers or trailers; names are in lower case. */
@@ -8,33 +8,33 @@ export type Http2Headers = Readonly<Record<string, string>>;
 
 /** How a request ended. */
 export type Http2End =
-  /** With the last headers that came: trailers, or those of an answer without a body. */
+  /** Complete, with its trailers, or the headers of a response without a body. */
   | { readonly kind: 'answered'; readonly trailers: Http2Headers }
-  /** Without them. `isRefused`: the server has certainly done nothing. */
+  /** Interrupted. If `isRefused`, the server has certainly not processed it. */
   | { readonly kind: 'broken'; readonly isRefused: boolean; readonly reason: string };
 
-/** Receives an answer. */
+/** Receives a response. */
 export interface Http2Answer {
-  /** A piece of the body, which is the receiver's. */
+  /** A chunk of the body, which the receiver owns. */
   onData(piece: Uint8Array): void;
-  /** Called exactly once, the last. */
+  /** Called exactly once, after all data. */
   onEnd(end: Http2End): void;
 }
 
-/** A request under way. */
+/** A request in flight. */
 export interface Http2Request {
-  /** Sends a piece of the body; the bytes are not the caller's any more. */
+  /** Sends a chunk of the body; the caller must not reuse the bytes. */
   write(piece: Uint8Array): void;
-  /** There is no more body. */
+  /** Ends the request body. */
   finish(): void;
-  /** Nobody waits for the answer any more. */
+  /** Cancels the request. */
   cancel(): void;
 }
 
-/** One connection. */
+/** A connection to one server, shared by concurrent requests. */
 export interface Http2Connection {
   request(headers: Http2Headers, answer: Http2Answer): Http2Request;
-  /** Takes no more requests, and ends when those under way have. May be called twice. */
+  /** Accepts no more requests, and closes when those in flight have ended. Idempotent. */
   close(): void;
 }
 
@@ -42,7 +42,7 @@ export interface Http2Connection {
 export interface Http2Client {
   /**
    * Connects to `http://host:port` or `https://host:port`. `onGone` is called, perhaps twice, when
-   * the server ends the connection or falls silent: it takes no more requests.
+   * the server closes the connection or stops responding: it takes no more requests.
    */
   connect(url: string, timeoutMs: number, onGone: () => void): Promise<Http2Connection>;
 }

@@ -1,4 +1,4 @@
-/** Structured logging as an injected thing. Logging never blocks and never decides (R69). */
+/** The injected structured logger. Logging never blocks and never affects behaviour (R69). */
 
 /** Values beside a message. */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -13,7 +13,7 @@ export interface Logger {
   with(fields: LogFields): Logger;
 }
 
-/** A logger that says nothing. */
+/** A logger that discards everything. */
 export const nullLogger: Logger = {
   debug: () => undefined,
   info: () => undefined,

@@ -1,4 +1,4 @@
-/** What every `Network` must do: run on WebSockets (`node/`) and on the simulated network. */
+/** The conformance suite for `Network`, run on WebSockets (`node/`) and the simulated network. */
 import type { Test } from 'tap';
 import { hasCode } from '../error';
 import type { CloseReason, Link, LinkHandler, Listener, Network, Protocol } from './network';
@@ -9,7 +9,7 @@ export interface NetworkUnderTest {
   readonly client: Network;
   /** An address on which the server may listen; port 0 for any. */
   readonly address: string;
-  /** An address where nobody listens. */
+  /** An address with no listener. */
   readonly deadAddress: string;
   /** The largest frame; undefined where frames and buffers are not limited. */
   readonly frameBytesMax: number | undefined;
@@ -119,7 +119,7 @@ function orderTests(test: AddTest): void {
     await listener.close();
   });
 
-  test('the acceptor is told the protocol that was dialled', async (t, network) => {
+  test('the acceptor receives the protocol that was dialled', async (t, network) => {
     for (const protocol of ['raft', 'kv', 'snapshot'] as const) {
       const { listener, farEvents, near } = await connect(network, protocol);
       near.send(byte(7));
@@ -162,7 +162,7 @@ function endTests(test: AddTest): void {
     await listener.close();
   });
 
-  test('dialling where nobody listens closes the link without opening it', async (t, network) => {
+  test('dialling a closed port closes the link without opening it', async (t, network) => {
     const events = new Recorder();
     const link = network.client.dial(network.deadAddress, 'raft', events);
     t.equal(link.send(byte(1)), false, 'not open yet');
@@ -171,7 +171,7 @@ function endTests(test: AddTest): void {
     t.equal(events.closes.length, 1);
   });
 
-  test('a refused link ends', async (t, network) => {
+  test('a rejected link is closed', async (t, network) => {
     const listener = await network.server.listen(network.address, () => undefined);
     const events = new Recorder();
     network.client.dial(listener.address, 'kv', events);
@@ -192,7 +192,7 @@ function endTests(test: AddTest): void {
     await again.close();
   });
 
-  test('a taken address is refused by its code', async (t, network) => {
+  test('listening on an address in use fails with its error code', async (t, network) => {
     const { listener } = await connect(network);
     const error: unknown = await network.client
       .listen(listener.address, () => undefined)
@@ -216,7 +216,7 @@ function limitTests(test: AddTest): void {
     await listener.close();
   });
 
-  test('unsent bytes are counted, and draining is told', async (t, network) => {
+  test('unsent bytes are counted, and draining calls onDrain', async (t, network) => {
     const { near, far, nearEvents, farEvents, listener } = await connect(network);
     if (network.frameBytesMax === undefined) return;
     far.pause();

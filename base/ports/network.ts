@@ -1,7 +1,7 @@
 /**
- * The network as an injected thing: framed, ordered, message-wise links. Real ones are WebSockets
- * over TLS (`node/ws-network.ts`), simulated ones lose and delay. A link never blocks its sender:
- * the owner watches {@link Link.bufferedBytes} and keeps a bounded queue of its own.
+ * The injected network: links that carry frames in order. Real ones are WebSockets over TLS
+ * (`node/ws-network.ts`), simulated ones lose and delay. A link never blocks its sender: the owner
+ * watches {@link Link.bufferedBytes} and keeps a bounded queue of its own.
  */
 
 /** What travels on a link; chosen by the dialler, offered by the listener. */
@@ -13,9 +13,9 @@ export interface LinkHandler {
   onOpen?(): void;
   /** One frame. The bytes belong to the receiver only during the call (R94). */
   onFrame(frame: Uint8Array): void;
-  /** The link is gone, whoever ended it; also when dialling failed. Called exactly once. */
+  /** The link was closed by either end, or dialling failed. Called exactly once. */
   onClose(reason: CloseReason): void;
-  /** The buffered amount fell below half of what it was when a send was refused or was large. */
+  /** The buffered amount has fallen to half of what it was after a large send. */
   onDrain?(): void;
   /**
    * A dialled link was opened with certificates that have since been replaced, so either end may
@@ -30,20 +30,20 @@ export interface CloseReason {
   readonly message: string;
 }
 
-/** The reason for a person. Without the WebSocket code: every failed dial has the same, 1006. */
+/** A readable close reason. Omits the WebSocket code, which is 1006 for every failed dial. */
 export function describeClose({ message }: CloseReason): string {
   return message === '' ? 'connection closed' : message;
 }
 
 /** One end of an open or opening link. */
 export interface Link {
-  /** Identities that the other end proved with its certificate (its DNS names); empty if plain. */
+  /** The DNS names in the peer's verified certificate; empty without TLS. */
   readonly peerNames: readonly string[];
   /** For logs: the other end's address. */
   readonly remoteAddress: string;
   /** Bytes accepted by `send` and not yet given to the system. */
   readonly bufferedBytes: number;
-  /** Bytes that came in so far, of unfinished frames too; absent where frames come whole. */
+  /** Bytes received so far, including partial frames; absent if frames arrive whole. */
   readonly receivedBytes?: number;
   /** Queues one frame; false if the link is not open, and then nothing was queued. */
   send(frame: Uint8Array): boolean;
@@ -60,10 +60,10 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** Decides about an arriving link: a handler accepts it, undefined refuses it. */
+/** Decides on an incoming link: a handler accepts it, undefined rejects it. */
 export type Acceptor = (link: Link, protocol: Protocol) => LinkHandler | undefined;
 
-/** Where links come from. Addresses are `host:port`; port 0 asks for any free one. */
+/** Dials and accepts links. Addresses are `host:port`; port 0 picks a free one. */
 export interface Network {
   /** Starts accepting. Fails with `NETWORK_ADDRESS_IN_USE` if the address is taken. */
   listen(address: string, accept: Acceptor): Promise<Listener>;

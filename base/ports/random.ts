@@ -1,10 +1,10 @@
 /**
- * Chance as an injected thing. `fork` gives each concern a stream of its own, so that one more
- * draw here does not shift all others when a seed is replayed.
+ * Injected randomness. `fork` gives each concern a stream of its own, so that one more draw here
+ * does not shift all others when a seed is replayed.
  */
 import { assert } from '../assert';
 
-/** A source of chance. */
+/** A source of random values. */
 export interface Random {
   /** An integer in [0, limit), 1 <= limit <= 2^32. */
   below(limit: number): number;
@@ -72,7 +72,7 @@ export class SeededRandom implements Random {
   }
 }
 
-/** FNV-1a with a final mix: only has to spread similar seeds, not to resist anybody. */
+/** FNV-1a with a final mix. It only has to spread similar seeds, not resist an attacker. */
 function hashText(text: string, basis: number): number {
   let hash = basis | 0;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193);

@@ -1,4 +1,4 @@
-/** A clock that moves only when a test says so. */
+/** A clock that moves only when a test advances it. */
 import type { Cancel, Clock } from '../ports/clock';
 
 interface Timer {
@@ -7,7 +7,7 @@ interface Timer {
   readonly run: () => void;
 }
 
-/** Time as a number in a test's hands. */
+/** A `Clock` whose timers run synchronously inside `advance`. */
 export class ManualClock implements Clock {
   #nowMs = 1_000;
   #order = 0;
@@ -28,7 +28,7 @@ export class ManualClock implements Clock {
     return () => this.#timers.delete(timer);
   }
 
-  /** Timers that wait. */
+  /** The number of pending timers. */
   get pending(): number {
     return this.#timers.size;
   }
