@@ -124,6 +124,7 @@ t.test('a holder and a waiter learn that their keys were deleted', async (t) => 
   await simulator.runFor(500);
   await run(store.delete({ prefix: 'job/' }));
   await run(waiter);
+  await simulator.runUntil('the holder is told', () => lock.signal.aborted, 100);
   t.match(lock.signal.reason, { code: 'STORE_KEY_NOT_FOUND' });
 });
 

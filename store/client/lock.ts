@@ -23,7 +23,7 @@ import type { Leases, RenewedLease } from './lease';
 import { INTEGER } from './options';
 import { onAbort, retryUntilAborted } from './retry';
 
-/** Outlasts a silent replica, which `KvClient` leaves after 5 s, plus an election. */
+/** Renewed at a third of this, which leaves time for a failover in every profile. */
 const TTL_SECONDS = 15;
 /** How long a failed acquisition waits for the removal of its entry before it rejects. */
 const CLEANUP_MS = 1_000;

@@ -169,7 +169,7 @@ export async function* eventsAfter(
   revision: Revision,
   options: WatchOptions & { readonly signal: AbortSignal },
 ): AsyncGenerator<WatchEvent, void> {
-  // A watch leaves its listener on the signal, and the caller's may outlive many watches.
+  // A local watch leaves its listener on the signal, and the caller's may outlive many watches.
   const { signal, end } = childSignal(options.signal);
   const startRevision = (revision + 1) as Revision;
   try {

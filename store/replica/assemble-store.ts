@@ -15,6 +15,7 @@ import { CountKeeper } from './maintenance/count-keeper';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
 import { PendingProposals } from './proposals/pending-proposals';
+import { RestartCatchUp, type LogPosition } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
 import { SnapshotReadings } from './snapshots/snapshot-readings';
@@ -48,6 +49,8 @@ export interface AssemblyOptions {
   /** Whether every member is known to support client sessions (S57); true by default. */
   readonly allSupportSessions?: () => boolean;
   readonly sessionsMax?: number | undefined;
+  /** Where the log ended at the start; absent without a log. */
+  readonly logEnd?: LogPosition;
   readonly commitApplyGap: () => number;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
@@ -105,13 +108,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     roundTimeoutMs: electionTimeoutMs,
     createError,
   });
-  const feed = new WatchFeed({
-    state,
-    clock,
-    random: options.random.fork('progress'),
-    progressMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
-    fail,
-  });
+  const restart = new RestartCatchUp(clock, state.applied(), options.logEnd ?? state.applied());
+  const feed = makeFeed(options);
   const leases = makeLeases(options, { reads, proposals, deadlineMs });
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
@@ -124,6 +122,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     readings,
     proposals,
     reads,
+    restart,
     feed,
     leases,
     random: options.random.fork('leases'),
@@ -138,7 +137,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
   });
   const counts = new CountKeeper({ clock, counter: () => state.counter, fail });
-  attach(options, { proposals, reads, feed, leases, counts });
+  attach(options, { proposals, reads, restart, feed, leases, counts });
   const compactor = compactorOf(options, store);
   applier.start();
   return {
@@ -156,10 +155,16 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       leases.stop();
       proposals.stop();
       reads.stop();
+      restart.end();
       feed.stop();
       readings.stop();
     },
   };
+}
+
+function makeFeed({ state, clock, random, watchProgressMs, fail }: AssemblyOptions): WatchFeed {
+  const progressMs = watchProgressMs ?? WATCH_PROGRESS_MS;
+  return new WatchFeed({ state, clock, random: random.fork('progress'), progressMs, fail });
 }
 
 function loadOf(proposals: PendingProposals, feed: WatchFeed): StoreLoad {
@@ -202,13 +207,14 @@ function attach(
   parts: {
     readonly proposals: PendingProposals;
     readonly reads: LinearizableRead;
+    readonly restart: RestartCatchUp;
     readonly feed: WatchFeed;
     readonly leases: LeaseKeeper;
     readonly counts: CountKeeper;
   },
 ): void {
   const { applier, memberId, incarnation } = options;
-  const { proposals, reads, feed, leases, counts } = parts;
+  const { proposals, reads, restart, feed, leases, counts } = parts;
   applier.attach({
     onOutcome: (outcome) => feed.publish(outcome),
     onCommand: (command, result) => {
@@ -226,11 +232,13 @@ function attach(
       leases.termApplied(term);
     },
     onApplied: (index) => {
+      if (restart.pending !== undefined) restart.applied(options.state.applied());
       reads.applied(index);
       counts.wake();
       options.onApplied?.();
     },
     onInstalled: (index, term) => {
+      restart.applied({ index, term });
       feed.restored();
       proposals.installed(term);
       leases.installed(term);

@@ -151,6 +151,32 @@ t.test('a write that a follower forwards as its link is reset is repeated', asyn
   t.equal(await cluster.leader(), leader);
 });
 
+t.test('requests on a member that the client has left move when it loses its leader', async (t) => {
+  const { cluster, follower, run, version } = await setUp(t, 'stranded');
+  const { kv } = clientOf(cluster, follower);
+  await run(kv.txn(INCREMENT));
+  isolate(cluster, follower, PEERS);
+  const requests = Promise.all([kv.txn(INCREMENT), kv.get(KEY)]);
+  await cluster.simulator.runFor(20);
+  // The write fails early, so the client leaves the member, where the read still waits.
+  for (const end of [...cluster.network.ends]) {
+    if (end.isLossy && end.process.name === follower.name) end.close(1006, 'reset');
+  }
+  await cluster.simulator.runUntilSettled(requests, 10 * ELECTION_TIMEOUT_MS);
+  cluster.network.heal();
+  t.equal(await version(), 2);
+});
+
+t.test('a killed member serves no serializable read that is older than before', async (t) => {
+  const { cluster, follower, run } = await setUp(t, 'restart');
+  const { revision } = await run(follower.replica!.kv.txn(INCREMENT));
+  cluster.kill(follower);
+  await cluster.start(follower);
+  const { kv } = follower.replica!;
+  t.ok(kv.localRevision() < revision, 'the write was only in the overlay');
+  t.equal((await run(kv.get(KEY, { serializable: true }))).revision, revision);
+});
+
 t.test('a slow leader causes one extra connection and no repeats (S58)', async (t) => {
   const { cluster, leader, followers, version } = await setUp(t, 'slow');
   const { kv, dials } = clientOf(cluster, leader);

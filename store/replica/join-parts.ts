@@ -110,8 +110,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     electionTimeoutMs,
     ...historyKeptBy(config),
     ...timesOf(config),
-    sessionsMax: config.sessionsMax,
-    allSupportSessions: () => allSupportSessions(state, transport, config.memberId),
+    ...sessionsOf(config, state, transport),
+    logEnd: logEndOf(wal),
     commitApplyGap: gapReader(node, clock),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
@@ -134,6 +134,19 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
   return { clock, electionTimeoutMs, node, transport, state, applier, assembled, ...ends };
+}
+
+function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {
+  const index = log.lastIndex();
+  return { index, term: log.termAt(index) ?? 0 };
+}
+
+function sessionsOf(
+  { sessionsMax, memberId }: ReplicaConfig,
+  state: ReplicaState,
+  transport: PeerTransport,
+): Pick<AssemblyOptions, 'sessionsMax' | 'allSupportSessions'> {
+  return { sessionsMax, allSupportSessions: () => allSupportSessions(state, transport, memberId) };
 }
 
 /** Learners count too: they apply the same log. A member that has not joined yet knows of none. */

@@ -15,9 +15,6 @@ import {
   optimisticDeleteTxn,
   optimisticPutTxn,
   optimisticResult,
-  refusedByAlarms,
-  sessionExpired,
-  type CommandBody,
   type CommandResult,
 } from '../command';
 import { isStoreError, storeError, type StoreError } from '../errors';
@@ -58,8 +55,9 @@ import type {
 import type { Session, WriteAttempt } from '../write-id';
 import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
-import { originalResult } from './proposals/original-result';
+import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
+import type { RestartCatchUp } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { requireFewKeys } from './proposals/txn-keys';
@@ -72,6 +70,7 @@ export interface ReplicatedStoreOptions {
   readonly state: ServedState;
   readonly proposals: PendingProposals;
   readonly reads: LinearizableRead;
+  readonly restart: RestartCatchUp;
   readonly feed: WatchFeed;
   readonly readings: SnapshotReadings;
   readonly leases: LeaseKeeper;
@@ -101,11 +100,20 @@ export class ReplicatedStore implements ServedStore {
   readonly membership: Membership;
   readonly atLeader: LeaseClocks;
   readonly #options: ReplicatedStoreOptions;
+  readonly #writes: ClientWrites;
 
   constructor(options: ReplicatedStoreOptions) {
     this.#options = options;
     this.membership = options.membership;
-    const { leases, state } = options;
+    const { leases, state, proposals, caller, reads } = options;
+    this.#writes = new ClientWrites({
+      state,
+      proposals,
+      caller,
+      overload: () => this.#overload(),
+      catchUp: () => reads.confirm(),
+      checked: (read) => this.#checked(read),
+    });
     this.atLeader = new LeaderLeases({
       keeper: leases,
       revision: () => state.revision(),
@@ -136,7 +144,7 @@ export class ReplicatedStore implements ServedStore {
     const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
-    return this.#write({ kind: 'txn', txn }, options).then(toOptimisticResult);
+    return this.#writes.submit({ kind: 'txn', txn }, options).then(toOptimisticResult);
   }
 
   optimisticDelete(
@@ -147,7 +155,7 @@ export class ReplicatedStore implements ServedStore {
     const refusal = checkKey(key);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticDeleteTxn(key, expectedModRevision);
-    return this.#write({ kind: 'txn', txn }, attempt).then(toOptimisticResult);
+    return this.#writes.submit({ kind: 'txn', txn }, attempt).then(toOptimisticResult);
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {
@@ -159,7 +167,7 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxn(txn) ?? checkRequestBytes(txnBytes(txn)));
     if (isReadOnly(txn)) return this.#read({}, (state) => state.read(txn));
     await requireFewKeys(txn, (...asked) => this.#options.state.ranges.count(...asked), attempt);
-    return pick(await this.#write({ kind: 'txn', txn }, attempt), 'txn').result;
+    return pick(await this.#writes.submit({ kind: 'txn', txn }, attempt), 'txn').result;
   }
 
   async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
@@ -170,7 +178,10 @@ export class ReplicatedStore implements ServedStore {
     for (let attempt = 1; ; attempt++) {
       const leaseId = chosen === NO_ID ? randomHexId(random, 63) : chosen;
       try {
-        const result = await this.#write({ kind: 'leaseGrant', leaseId, ttlSeconds: ttl }, options);
+        const result = await this.#writes.submit(
+          { kind: 'leaseGrant', leaseId, ttlSeconds: ttl },
+          options,
+        );
         const granted = pick(result, 'leaseGrant');
         return {
           revision: granted.revision,
@@ -194,7 +205,7 @@ export class ReplicatedStore implements ServedStore {
     const notRevoked = leases.revoking(leaseId);
     try {
       const { revision } = pick(
-        await this.#write({ kind: 'leaseRevoke', leaseId }, attempt),
+        await this.#writes.submit({ kind: 'leaseRevoke', leaseId }, attempt),
         'leaseRevoke',
       );
       // After a repeat, a lease under this id is one that was granted since.
@@ -223,7 +234,10 @@ export class ReplicatedStore implements ServedStore {
     revision: Revision,
     attempt: WriteAttempt = {},
   ): Promise<{ readonly revision: Revision }> {
-    const result = pick(await this.#write({ kind: 'compact', revision }, attempt), 'compact');
+    const result = pick(
+      await this.#writes.submit({ kind: 'compact', revision }, attempt),
+      'compact',
+    );
     return { revision: result.revision };
   }
 
@@ -231,8 +245,10 @@ export class ReplicatedStore implements ServedStore {
     const { state, allSupportSessions, random, sessionsMax } = this.#options;
     if (state.sessionCount() === 0 && !allSupportSessions()) return undefined;
     const token = random.below(2 ** 32);
-    return pick(await this.#submit({ kind: 'openSession', token, sessionsMax }), 'openSession')
-      .session;
+    return pick(
+      await this.#writes.submit({ kind: 'openSession', token, sessionsMax }),
+      'openSession',
+    ).session;
   }
 
   async currentRevision(): Promise<Revision> {
@@ -256,7 +272,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async clearAlarm({ kind, memberId }: Alarm): Promise<void> {
-    await this.#submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised: false });
+    await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised: false });
   }
 
   auth(): AuthTable {
@@ -264,7 +280,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {
-    const { revision } = pick(await this.#submit({ kind: 'auth', change }), 'auth');
+    const { revision } = pick(await this.#writes.submit({ kind: 'auth', change }), 'auth');
     return { revision };
   }
 
@@ -295,39 +311,6 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.readings.open(withSessions === true ? 'whole' : 'backup');
   }
 
-  /** Submits a client's write. One that has an id may turn out to be applied already. */
-  #write(body: CommandBody, { writeId, isRepeat }: WriteAttempt): Promise<CommandResult> {
-    if (writeId === undefined) return this.#submit(body);
-    const { state, proposals } = this.#options;
-    // An old member would exit on a write id, so none gets into the log before the first session.
-    if (state.sessionCount() === 0) return this.#writeAfterCatchUp(body, { writeId, isRepeat });
-    // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const alarms = isRepeat === true ? [] : state.alarms();
-    const refusal = this.#overload() ?? refusedByAlarms(alarms, body);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    return proposals
-      .submit(body, { writeId })
-      .then((result) =>
-        result.kind === 'repeat'
-          ? this.#checked(originalResult(body, result.outcome, state))
-          : result,
-      );
-  }
-
-  async #writeAfterCatchUp(body: CommandBody, attempt: WriteAttempt): Promise<CommandResult> {
-    await this.#options.reads.confirm();
-    if (this.#options.state.sessionCount() > 0) return this.#write(body, attempt);
-    throw sessionExpired('this cluster has no sessions');
-  }
-
-  /** No `async` here and in the optimistic calls: each would cost a write one promise more. */
-  #submit(body: CommandBody): Promise<CommandResult> {
-    const refusal = this.#overload() ?? refusedByAlarms(this.#options.state.alarms(), body);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    const { proposals, caller } = this.#options;
-    return caller === undefined ? proposals.submit(body) : proposals.submit(body, { caller });
-  }
-
   /**
    * Reads when that is linearizable, or at once where that is enough. `read` is given the state of
    * that moment: a snapshot may have replaced the one of before the confirmation (R85).
@@ -336,8 +319,10 @@ export class ReplicatedStore implements ServedStore {
     { serializable, signal }: ReadOptions,
     read: (state: ServedState) => Promise<T>,
   ): Promise<T> {
-    const { state } = this.#options;
+    const { state, restart } = this.#options;
     refuse(this.#overload());
+    if (serializable === true && restart.pending !== undefined)
+      await abortable(signal, restart.pending);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');
     for (;;) {
       if (signal?.aborted === true) throw signal.reason;

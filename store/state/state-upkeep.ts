@@ -79,6 +79,8 @@ export class StateUpkeep {
   async reclaim(): Promise<void> {
     const { engine, serial, views, isClosed } = this.#options;
     // The view kept for the next read may predate the compactor's deletes, and pin the records.
+    // So would a new view, as long as those deletes are only in the overlay.
+    await this.flush();
     await serial.run(() => {
       views.close();
       return Promise.resolve();

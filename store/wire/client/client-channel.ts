@@ -103,8 +103,9 @@ export class ClientChannel {
   close(): void {
     this.#stalls.close();
     this.requests.close();
-    this.watches.close();
+    // Before the watches: their cancellations could flush writes that were just reported as unsent.
     this.session.close();
+    this.watches.close();
   }
 
   #createSession(options: ChannelOptions): ClientSession {

@@ -11,6 +11,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
+import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
 import type { ServerMessage } from '../messages';
 
@@ -146,7 +147,8 @@ export class ClientSession implements ClientConnectionOwner {
   onStallCheck(stalledChecks: number): void {
     for (const connection of stalledChecks > 0 ? [...this.#draining] : []) {
       connection.checkSilence();
-      if (connection.silentChecks >= DRAINING_SILENT_CHECKS) this.#owner.onAbandoned(connection);
+      const isSilent = connection.silentChecks >= DRAINING_SILENT_CHECKS;
+      if (isSilent || !knowsLeader(connection)) this.#owner.onAbandoned(connection);
     }
     if (this.#current !== undefined) this.#search.onStallCheck(this.#current, stalledChecks);
   }

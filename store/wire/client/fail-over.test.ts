@@ -6,6 +6,7 @@ import type { LinkHandler, Network } from '../../../base/ports/network';
 import { MessageBuffer } from '../../../base/protobuf';
 import { SeededRandom } from '../../../base/ports/random';
 import { Simulator } from '../../../cluster-test/sim';
+import { storeError } from '../../errors';
 import type { GetResult, Revision } from '../../kv';
 import { double, World } from '../../testing/wire-world';
 import { ClientSession, SESSION_TIMES } from './client-session';
@@ -35,6 +36,23 @@ t.test('a read that is sent again is not older than what came meanwhile (S50)', 
   first.process.kill();
   await world.run(reading);
   t.same(asked, [false], 'a replica that lags confirms first');
+});
+
+t.test('a repeat that meets corruption leaves the outcome unknown', async (t) => {
+  const world = new World('corrupt');
+  const { kv } = await world.store();
+  let received = 0;
+  const silent = () => {
+    received += 1;
+    return new Promise<never>(() => undefined);
+  };
+  const first = await world.serve('a', double(kv, { optimisticPut: silent }));
+  const corrupt = () => Promise.reject(storeError('STORE_CORRUPT', 'checksum mismatch'));
+  await world.serve('b', double(kv, { optimisticPut: corrupt }));
+  const write = world.client(['a', 'b']).optimisticPut(utf8('k'), utf8('1'), NONE);
+  await world.simulator.runUntil('the write has arrived', () => received === 1);
+  first.process.kill();
+  await t.rejects(world.run(write), { code: 'STORE_TIMEOUT', outcome: 'unknown' });
 });
 
 t.test('a connection outlives the time that its dial had', async (t) => {

@@ -27,6 +27,9 @@ const NOT_SERVED: ReadonlySet<StoreErrorCode> = new Set([
 /** This attempt may have taken effect, and another one may succeed. */
 const UNDECIDED: ReadonlySet<StoreErrorCode> = new Set(['RAFT_LEADER_CHANGED', 'STORE_TIMEOUT']);
 
+/** These can describe the replica, and then say nothing about an earlier attempt. */
+const OF_THE_REPLICA: ReadonlySet<StoreErrorCode> = new Set(['STORE_OVERLOADED', 'STORE_CORRUPT']);
+
 /** A table so busy that it evicts each new session before its first write must not block writes. */
 const SESSIONS_PER_WRITE_MAX = 2;
 
@@ -132,8 +135,7 @@ export class PendingRequest {
 
   /** Ends it with the failure of an attempt, which may be the write's recorded result. */
   reject(error: StoreError): void {
-    const isOfAttempt = NOT_SERVED.has(error.code) || error.code === 'STORE_OVERLOADED';
-    if (isOfAttempt) this.giveUp(error);
+    if (NOT_SERVED.has(error.code) || OF_THE_REPLICA.has(error.code)) this.giveUp(error);
     else this.#end(error);
   }
 
