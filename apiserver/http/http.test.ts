@@ -19,7 +19,7 @@ const infoOf = (method: string, url: string): ReturnType<typeof requestInfoOf> =
   return requestInfoOf({ method, path, query: new URLSearchParams(query) });
 };
 
-t.test('a path and a method say what a request is about (K26, K27)', (t) => {
+t.test('request info is derived from the path and method (K26, K27)', (t) => {
   const table: readonly [string, string, string][] = [
     // method, URL, verb group/version ns resource/subresource name
     ['GET', '/api/v1/pods', 'list  v1  pods/ '],
@@ -96,7 +96,7 @@ t.test('the first clause of Accept that can be served wins, in any order (K29, T
   t.end();
 });
 
-t.test('answers are indented when asked for, or for people (K38)', (t) => {
+t.test('responses are indented on request, or for curl and browsers (K38)', (t) => {
   t.ok(isPretty(new URLSearchParams('pretty=true'), undefined));
   t.notOk(isPretty(new URLSearchParams('pretty=false'), 'curl/8.0'));
   t.ok(isPretty(new URLSearchParams(), 'curl/8.0'));
@@ -116,7 +116,7 @@ t.test('warnings are escaped, not repeated, and bounded (K38)', (t) => {
   t.end();
 });
 
-t.test('methods that a client invents leave nothing behind (K65)', async (t) => {
+t.test('unknown HTTP methods create no new metric series (K65)', async (t) => {
   const metrics = apiMetrics(new MetricsRegistry());
   const clock = new ManualClock();
   const meter = new RequestMeter({ clock, logger: nullLogger, metrics, isKnown: () => false });
@@ -150,7 +150,7 @@ t.test('custom resources have no protobuf (K31)', async (t) => {
 });
 
 t.test(
-  'a compressed answer keeps what it varies by, and ends with its reader (K38, K57)',
+  'a compressed response keeps its Vary header, and ends when its reader stops (K38, K57)',
   async (t) => {
     let isOver = false;
     async function* endless(): AsyncGenerator<Uint8Array, void, undefined> {

@@ -1,6 +1,6 @@
 /**
- * The way of every request, in K66's order. Each stage is a function of its own that answers or
- * hands on; a failure answers in that stage's form and nothing after it runs.
+ * The request pipeline, in the order of K66. Each stage either responds or calls the next one. A
+ * failing stage produces its own error response, and no later stage runs.
  *
  *   measure → panic guard → audit id → request info → shutdown gate → deadline → compression
  *   → authentication → audit → impersonation → injected faults → rate limiting → authorization
@@ -39,7 +39,7 @@ import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StorePatience } from './filters/store-patience';
 import { Warnings } from './encoding/warnings';
 
-/** What the stages are made of. */
+/** Dependencies of the pipeline's stages. */
 export interface PipelineParts extends InFlightParts {
   readonly clock: Clock;
   readonly random: Random;
@@ -52,11 +52,11 @@ export interface PipelineParts extends InFlightParts {
   readonly authorizer: Authorizer;
   readonly auditLog: AuditLog | undefined;
   readonly interceptor: Interceptor;
-  /** Whether a request comes too late (K41). */
+  /** Whether to reject a request because the server is shutting down (K41). */
   readonly isShuttingDown: (request: ApiRequest) => boolean;
   /** Whether a resource and its subresource are served: other names become no metric labels. */
   readonly isKnown: (info: RequestContext['info']) => boolean;
-  /** For how long the store has answered nobody though somebody waits for it. */
+  /** Time without a store response while requests are pending. */
   readonly storeSilentMs: () => number;
 }
 
@@ -65,7 +65,7 @@ interface TimedParts extends PipelineParts {
   readonly patience: StorePatience;
 }
 
-/** A stage: answers, or awaits `next` with the context, in which it may fill in what it learnt. */
+/** A stage either responds or awaits `next`. It may fill in fields of the context. */
 type Stage = (context: OpenContext, next: Handler) => Promise<ApiResponse>;
 
 const NOBODY: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {} };
@@ -73,7 +73,7 @@ const NOBODY: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {
 const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
   Promise.reject(forbidden({ group: '', resource: '' }, '', 'not authorized'));
 
-/** The whole way; `router` is where it leads. */
+/** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   const meter = new RequestMeter(parts);
   const inFlight = new InFlight(parts);
@@ -115,7 +115,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   };
 }
 
-/** The audit id (a given one is kept) and what the request is about. */
+/** Creates a request's context. A valid `Audit-Id` from the client is kept. */
 function newContext({ random, limits, types }: PipelineParts, request: ApiRequest): OpenContext {
   const given = request.headers['audit-id'] ?? '';
   return {
@@ -134,8 +134,9 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
 }
 
 /**
- * One request's bug must not end the watches of all others: here alone a failed assertion becomes
- * an answer. It is logged with its stack; the store's own invariants are checked in its process.
+ * Turns errors into responses. This is the only place that catches a failed assertion, because a
+ * bug in one request must not end all other clients' watches. The error is logged with its stack.
+ * The store checks its own invariants in its own process.
  */
 async function guardPanics(
   { logger }: PipelineParts,
@@ -146,7 +147,7 @@ async function guardPanics(
     return await next(context);
   } catch (error) {
     if (isApiError(error)) return failed(context, error);
-    // Who has gone is not waiting, and what ended for want of a reader did not fail.
+    // The client has disconnected, so the error is a cancellation and not a server fault.
     if (context.request.signal.aborted) return failed(context, timeout());
     const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
     logger.error('a request failed unexpectedly', {
@@ -165,7 +166,7 @@ function failed(context: RequestContext, error: ApiError): ApiResponse {
   return errorResponse(context, error);
 }
 
-/** K41: a server that stops takes nothing new, but says until the end how it is. */
+/** During shutdown, rejects new requests but still serves probes and metrics (K41). */
 function shutdownGate(
   { isShuttingDown }: PipelineParts,
   context: RequestContext,
@@ -179,7 +180,7 @@ function shutdownGate(
   return Promise.resolve(textResponse(429, text, headers));
 }
 
-/** K41: an answer within the time allowed, or 504; work that goes on is no longer waited for. */
+/** Responds with 504 if the request exceeds its timeout, and stops waiting for its work (K41). */
 async function deadline(
   { clock, limits, metrics, isKnown, common, patience }: TimedParts,
   context: OpenContext,
@@ -229,13 +230,13 @@ function cancellable(context: OpenContext): Cancellation {
   return { abort, release: () => signal.removeEventListener('abort', abort) };
 }
 
-/** Outside of the audit, which writes down what the answer says. */
+/** Runs outside the audit stage, which needs the uncompressed response. */
 function compression(context: RequestContext, next: Handler): Promise<ApiResponse> {
   const isRead = context.info.verb === 'get' || context.info.verb === 'list';
   return isRead && acceptsGzip(context.request) ? next(context).then(compressed) : next(context);
 }
 
-/** K38: `timeout=32s`, `1m30s`, `500ms`; nothing and zero mean the server's own limit. */
+/** Parses `timeout=32s`, `1m30s` or `500ms`. Empty and zero mean the server's limit (K38). */
 function requestedTimeoutMs(context: RequestContext): number | undefined {
   const text = context.request.query.get('timeout') ?? '';
   if (text === '' || text === '0') return undefined;
@@ -251,7 +252,7 @@ function requestedTimeoutMs(context: RequestContext): number | undefined {
 
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
-/** K67: the first method that knows the credential decides; a wrong one is 401. */
+/** The first authenticator that recognizes the credential decides; a bad one gets 401 (K67). */
 async function authentication(
   parts: PipelineParts,
   context: OpenContext,
@@ -259,7 +260,7 @@ async function authentication(
 ): Promise<ApiResponse> {
   const user = await authenticate(context.request, parts);
   parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
-  // Who was refused is written down too.
+  // Failed authentications are audited too.
   if (user === undefined) return audited(parts, context, () => Promise.reject(unauthorized()));
   parts.metrics.authenticatedUsers.increment([userLabel(user.name)]);
   context.record.user = user;
@@ -267,7 +268,7 @@ async function authentication(
   return next(context);
 }
 
-/** K69: from here on the request is that of the user it names, if the one who asks may do so. */
+/** Replaces the user with the impersonated one, if the caller has permission (K69). */
 function impersonation(
   { authorizer }: PipelineParts,
   context: OpenContext,
@@ -292,7 +293,7 @@ async function impersonated(
   return next(context);
 }
 
-/** K72: default deny. */
+/** Denies any request that the authorizer does not allow (K72). */
 async function authorization(
   { authorizer, metrics }: PipelineParts,
   context: OpenContext,

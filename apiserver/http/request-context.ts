@@ -1,4 +1,4 @@
-/** What the stages of the pipeline know about a request, and hand on to the handlers. */
+/** The per-request state that the pipeline's stages build and pass to the handlers. */
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { BuiltinTypes } from '../schema';
@@ -7,7 +7,7 @@ import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import type { RequestRecord } from './filters/request-record';
 import type { Warnings } from './encoding/warnings';
 
-/** One request on its way down. There is one for each request, which the stages fill in. */
+/** The state of one request. All stages share and fill in the same object. */
 export interface RequestContext {
   readonly request: ApiRequest;
   readonly info: RequestInfo;
@@ -15,11 +15,11 @@ export interface RequestContext {
   readonly types: BuiltinTypes;
   readonly auditId: string;
   readonly warnings: Warnings;
-  /** What is written down about the request. */
+  /** Data for logs, metrics and audit. */
   readonly record: RequestRecord;
-  /** Nobody until authentication has passed. */
+  /** An empty user until authentication has passed. */
   readonly user: UserInfo;
-  /** Rejects with 403 if the user may not do this to the target as well. */
+  /** Rejects with 403 unless the user is also allowed this verb on the target. */
   readonly authorize: (verb: string) => Promise<void>;
   /** Aborted when the client is gone or the deadline has passed. */
   readonly signal: AbortSignal;
@@ -34,7 +34,7 @@ export type WatchTap = (
   end: AbortController,
 ) => AsyncIterable<StorageWatchEvent>;
 
-/** The same for the stages: what they learn, all after them know. */
+/** The mutable view of the context, through which a stage sets fields for later stages. */
 export type OpenContext = { -readonly [Field in keyof RequestContext]: RequestContext[Field] };
 
 /** A request whose target is a resource: what the verbs' handlers get. */
@@ -50,5 +50,5 @@ export interface Interceptor {
   onResponse(context: RequestContext, status: number, latencyMs: number): void;
 }
 
-/** The rest of the way of a request. */
+/** The remaining stages of the pipeline. */
 export type Handler = (context: RequestContext) => Promise<ApiResponse>;

@@ -1,11 +1,11 @@
 /**
- * What a request is about, read from its method and URL alone (K26, K27): the authorizer, the
- * metrics and the router all use this one answer, so they cannot disagree.
+ * Derives a request's verb and target from its method and URL alone (K26, K27). The authorizer,
+ * metrics and router all use this result, so they cannot disagree.
  *
  *   /api/v1/[watch/][namespaces/<ns>/]<resource>[/<name>[/<subresource>]]
  *   /apis/<group>/<version>/[watch/]…
  *
- * Everything else, `/api/v1` itself included, is a non-resource request.
+ * Everything else, including `/api/v1` itself, is a non-resource request.
  */
 import type { ApiRequest } from '../machinery/api-handler';
 
@@ -22,7 +22,7 @@ export interface ResourceRequestInfo {
   readonly subresource: string;
   /** Empty for cluster scope and all namespaces; a namespace itself is in its own namespace. */
   readonly namespace: string;
-  /** Whether a namespace stands before the resource; that of a namespace itself does not. */
+  /** Whether `namespaces/<ns>` precedes the resource in the path. False for a Namespace itself. */
   readonly isBelowNamespace: boolean;
   /** Empty for a collection; set for a collection narrowed by `metadata.name` too (K27). */
   readonly name: string;
@@ -39,7 +39,7 @@ export interface NonResourceRequestInfo {
   readonly path: string;
 }
 
-/** What a request is about. */
+/** The verb and target of a request. */
 export type RequestInfo = ResourceRequestInfo | NonResourceRequestInfo;
 
 /** Subresources of a namespace itself; anything else after its name is a resource inside it. */
@@ -92,7 +92,7 @@ export function isControlPath(path: string): boolean {
   return path === CONTROL_PREFIX || path.startsWith('/keelson/v1/');
 }
 
-/** Whether a request may stay open for long: no deadline and no rate limit for it (K41, K71). */
+/** Whether a request is long-running, and so exempt from deadline and rate limit (K41, K71). */
 export function isLongRunning(info: RequestInfo): boolean {
   if (info.kind === 'nonResource') return isControlPath(info.path) && info.path.endsWith('/wait');
   return info.verb === 'watch' || LONG_RUNNING_SUBRESOURCES.has(info.subresource);
@@ -100,7 +100,7 @@ export function isLongRunning(info: RequestInfo): boolean {
 
 const LONG_RUNNING_SUBRESOURCES = new Set(['attach', 'exec', 'proxy', 'log', 'portforward']);
 
-/** Leading and trailing slashes do not matter; each segment is decoded for itself (K26). */
+/** Leading and trailing slashes do not matter; each segment is decoded separately (K26). */
 function decodedSegments(path: string): readonly string[] {
   const all = path.slice(path.startsWith('/') ? 1 : 0).split('/');
   const segments = all.includes('') ? all.filter((segment) => segment !== '') : all;
@@ -108,7 +108,7 @@ function decodedSegments(path: string): readonly string[] {
   try {
     return segments.map(decodeURIComponent);
   } catch {
-    // A stray `%`: an undecodable name is invalid, and K26 refuses names with `%` anyway.
+    // A stray `%`. The name is rejected later, as names may not contain `%` (K26).
     return segments;
   }
 }

@@ -1,7 +1,6 @@
 /**
- * From what a request is about to the handler that answers it (K26 to K28). A resource's path and
- * verb select a handler from one table; what is not served is refused in the form that clients
- * expect, and what is not there yet says so (K46, K91).
+ * Routes a request to its handler by resource path and verb (K26 to K28). Unserved paths get the
+ * errors that clients expect, and unimplemented ones get an explicit error (K46, K91).
  */
 import type { ApiResponse } from '../machinery/api-handler';
 import {
@@ -31,10 +30,10 @@ import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import { textResponse } from './encoding/respond';
 import { servedKind, type HandlerParts, type ServedResource } from './served-resource';
 
-/** Answers a non-resource path, or says that it is not its own. */
+/** Serves a non-resource path. Resolves with undefined for a path that it does not handle. */
 export type NonResourceEndpoint = (context: RequestContext) => Promise<ApiResponse | undefined>;
 
-/** Resources that come and go with their definitions (K89). */
+/** Looks up custom resources, which change as CRDs are created and deleted (K89). */
 export interface CustomResourceTable {
   /** The definition that serves its requests; undefined if there is none. */
   definitionOf(target: GroupVersionResource): ResourceDefinition | undefined;
@@ -48,7 +47,7 @@ export interface ServedTables {
   readonly custom: CustomResourceTable;
 }
 
-/** A resource with its store; without one it is a review, which is answered and never stored. */
+/** A resource with its store. One without a store is a review, which is never persisted. */
 export type RoutedResource = ServedResource | Pick<ServedResource, 'definition'>;
 
 type VerbHandler = (
@@ -74,7 +73,7 @@ const OBJECT_VIEWS: ReadonlySet<string> = new Set(['finalize', 'scale', 'status'
 /** Subresources that need a node behind the API. */
 const NODE_VIEWS: ReadonlySet<string> = new Set(['exec', 'attach', 'portforward', 'proxy']);
 
-/** All that is served, found by path. */
+/** Dispatches requests to resource handlers and non-resource endpoints. */
 export class Router {
   readonly #parts: HandlerParts;
   readonly #endpoints: readonly NonResourceEndpoint[];
@@ -96,7 +95,7 @@ export class Router {
     }
   }
 
-  /** Whether a request's resource is served, and has the subresource that is asked for. */
+  /** Whether the requested resource and subresource are served. */
   isKnown(info: RequestInfo): boolean {
     if (info.kind !== 'resource') return false;
     const builtin = this.#resources.get(keyOf(info))?.definition;
@@ -136,14 +135,14 @@ export class Router {
 
   async #answerResource(context: ResourceRequestContext): Promise<ApiResponse> {
     const { info } = context;
-    // K28: clients turn both into the same words, but only a known group version has a Status.
+    // Only a known group version gets its 404 as a Status; clients print the same message (K28).
     if (!this.#groupVersions.has(groupVersionOf(info))) return this.#answerCustom(context);
     const resource = this.#resources.get(keyOf(info));
     if (resource === undefined) throw resourceNotServed();
     const { definition } = resource;
     checkPlace(definition, info);
     if (definition.deprecation !== undefined) context.warnings.add(definition.deprecation);
-    // What follows is for objects that are no objects, and parts of others that act.
+    // Stored objects are served here. The rest handles reviews, actions and subresources.
     if (info.subresource === '' && 'store' in resource) {
       return this.#answerStored(context, resource);
     }
@@ -162,7 +161,7 @@ export class Router {
   }
 
   #answerStored(context: ResourceRequestContext, resource: ServedResource): Promise<ApiResponse> {
-    // `/watch/` in the path makes a watch of any method (K26); only reading is one.
+    // `/watch/` in the path gives any method the verb watch (K26), but only reads are allowed.
     const { info, request } = context;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (info.verb === 'watch' && !isRead) throw methodNotAllowed();
@@ -174,7 +173,7 @@ function isForResource(context: RequestContext): context is ResourceRequestConte
   return context.info.kind === 'resource';
 }
 
-/** k8s: what a definition does not allow is no path at all. */
+/** k8s: a path that does not match the CRD's scope is a 404. */
 function fitsScope({ isNamespaced }: ResourceDefinition, info: ResourceRequestInfo): boolean {
   if (info.namespace !== '') return isNamespaced;
   return !isNamespaced || info.verb === 'list' || info.verb === 'watch';
@@ -194,10 +193,10 @@ function checkPlace({ isNamespaced }: ResourceDefinition, info: ResourceRequestI
       throw badRequest(`invalid resource name ${JSON.stringify(name)}: [${problems.join(', ')}]`);
     }
   }
-  // Not even a namespace is below one: rights in that would count for any other.
+  // This includes Namespaces: otherwise permissions in one namespace would apply to any other.
   if (!isNamespaced && info.isBelowNamespace) throw resourceNotServed();
   if (!isNamespaced || info.namespace !== '') return;
-  // Across all namespaces there are only collections to read.
+  // Only list and watch work across all namespaces.
   if (info.isNamed) throw resourceNotServed();
   if (info.verb !== 'list' && info.verb !== 'watch') throw methodNotAllowed();
 }

@@ -25,7 +25,7 @@ export interface HandlerParts {
   readonly metrics: ApiMetrics;
   readonly watches: OpenWatches;
   readonly admission: Pick<AdmissionChain, 'mutate' | 'validate'>;
-  /** Whether this server asks itself. */
+  /** Whether the request comes from this server's own loopback client. */
   readonly isOwn: (request: ApiRequest) => boolean;
   /** By `group/resource` and `group/resource/subresource` (K70). */
   readonly reviews: ReadonlyMap<string, Review>;
@@ -35,7 +35,7 @@ export interface HandlerParts {
 export interface ServedResource {
   readonly definition: ResourceDefinition;
   readonly store: RegistryStore;
-  /** Of a custom resource: reads objects in whichever version they are stored in. */
+  /** For a custom resource: reads objects in their stored version, without conversion. */
   readonly unconverted?: Pick<RegistryStore, 'get' | 'list' | 'watch'>;
   readonly printer: TablePrinter;
   readonly selectable: readonly SelectableField[];
@@ -47,12 +47,12 @@ export interface ServedObject {
   readonly json: Uint8Array;
 }
 
-/** The kind that a resource's bodies and answers have. */
+/** The kind of a resource's request and response bodies. */
 export function servedKind({ group, version, kind }: ResourceDefinition): GroupVersionKind {
   return { group, version, kind };
 }
 
-/** What the bodies of a resource hold, or those of its subresource. */
+/** The expected type of request bodies for a resource or subresource. */
 export function bodyTypeOf(definition: ResourceDefinition, subresource = ''): BodyType {
   if (subresource === 'scale') return { kind: SCALE_KIND };
   return { kind: servedKind(definition), custom: definition.custom };

@@ -1,6 +1,6 @@
 /**
- * Discovery as clients since 1.26 read it: everything under `/api` or `/apis` in one document
- * (K57). It says the same as the legacy documents; a test compares them (T20).
+ * Aggregated discovery, which clients use since 1.26: everything under `/api` or `/apis` in one
+ * document (K57). A test checks that it matches the legacy documents (T20).
  */
 import type { JsonObject } from '../../machinery/object';
 import type { ResourceDefinition, SubresourceDefinition } from '../../registry';
@@ -10,7 +10,7 @@ import { servedGroups, type Registration, type ServedGroup, type ServedVersion }
 /** Versions of `apidiscovery.k8s.io` that are served; they differ in name only. */
 export type AggregatedVersion = 'v2' | 'v2beta1';
 
-/** The Content-Type must say which document it is: without, clients read the legacy one. */
+/** The Content-Type names the document's kind; without it, clients parse the legacy format. */
 export function aggregatedContentType(
   version: AggregatedVersion,
   mediaType = 'application/json',
@@ -24,7 +24,7 @@ export interface AggregatedForm {
   readonly mediaType: 'application/json' | 'application/yaml';
 }
 
-/** What the first fitting clause of `Accept` asks for; undefined means legacy. */
+/** The form that the first matching `Accept` clause requests; undefined means legacy. */
 export function aggregatedFormOf(accept: string | undefined): AggregatedForm | undefined {
   for (const { type: mediaType, parameters } of sortedClauses(accept ?? '')) {
     if (mediaType !== 'application/json' && mediaType !== 'application/yaml') continue;

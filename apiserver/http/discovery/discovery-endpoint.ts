@@ -1,6 +1,6 @@
 /**
- * Answers the discovery paths: which document, in which form, with ETag and 304 (K57, K58). The
- * documents are made when they are first asked for and kept until the list of resources changes.
+ * Serves the discovery paths, with content negotiation, ETag and 304 (K57, K58). Documents are
+ * built on first request and cached until the list of resources changes.
  */
 import { utf8 } from '../../../base/encoding/bytes';
 import { crc32 } from '../../../base/encoding/crc32';
@@ -13,7 +13,7 @@ import { aggregatedContentType, aggregatedDocument, aggregatedFormOf } from './a
 import type { Registration } from './groups';
 import { coreVersions, groupDocument, groupList, resourceList } from './legacy';
 
-/** What matters of a discovery request. */
+/** The parts of a request that discovery uses. */
 export interface DiscoveryRequest {
   /** Decoded, one leading slash, none at the end: `/api`, `/apis/apps/v1`. */
   readonly path: string;
@@ -38,7 +38,7 @@ export class DiscoveryEndpoint {
     this.#resources = resources;
   }
 
-  /** Serves another list from now on: a custom resource came or went. */
+  /** Replaces the served resources after a CRD was added or removed. */
   replaceResources(resources: readonly ResourceDefinition[]): void {
     this.#resources = resources;
     this.#documents.clear();
@@ -50,7 +50,7 @@ export class DiscoveryEndpoint {
     this.#documents.clear();
   }
 
-  /** The answer; undefined if this is no discovery path or nothing is served there (404). */
+  /** Returns undefined if the path is not a discovery path or nothing is served there (404). */
   answer(request: DiscoveryRequest): ApiResponse | undefined {
     const [, root, group, version, more] = request.path.split('/');
     if (more !== undefined) return undefined;
@@ -84,7 +84,7 @@ export class DiscoveryEndpoint {
   ): ApiResponse {
     const vary = { vary: 'Accept' };
     const form = aggregatedFormOf(request.accept);
-    // Not kept: the core document names the address that this client used.
+    // Not cached: the core document contains the address that this client used.
     if (form === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
     const { version, mediaType } = form;
     const document = this.#document(`${root} ${version}`, () => {

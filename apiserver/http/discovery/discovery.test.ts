@@ -33,7 +33,9 @@ function json({ body }: ApiResponse): unknown {
   return JSON.parse(new TextDecoder().decode(body as Uint8Array));
 }
 
-/** Kind, scope, verbs and names of a resource or subresource, in the words of both documents. */
+/**
+ * Kind, scope, verbs and names of a resource or subresource, in a form common to both documents.
+ */
 interface FlatResource {
   readonly name: string;
   readonly kind: string;
@@ -56,7 +58,7 @@ interface LegacyResource {
   readonly categories?: readonly string[];
 }
 
-/** What the legacy documents say, one line a resource or subresource. */
+/** Flattens the legacy documents to one entry per resource or subresource. */
 function fromLegacy(): readonly FlatResource[] {
   return servedGroups(resources).flatMap(({ name: group, versions }) =>
     versions.flatMap(({ version }) => {
@@ -103,7 +105,7 @@ interface AggregatedGroup {
   }[];
 }
 
-/** The same out of the aggregated documents. */
+/** Flattens the aggregated documents in the same way. */
 function fromAggregated(): readonly FlatResource[] {
   const items = (['api', 'apis'] as const).flatMap((root) => {
     const { items: groups } = aggregatedDocument(resources, root, 'v2');
@@ -144,7 +146,7 @@ function kindText({ group, version, kind }: Kind): string {
   return `${group}/${version}/${kind}`;
 }
 
-t.test('aggregated discovery says what the legacy documents say (K57, K58, T20)', (t) => {
+t.test('aggregated discovery matches the legacy documents (K57, K58, T20)', (t) => {
   const legacy = fromLegacy();
   t.ok(legacy.length > 110, `${String(legacy.length)} resources and subresources`);
   t.strictSame(fromAggregated(), legacy);
@@ -290,7 +292,7 @@ function sameKind(a: Kind, b: Kind): boolean {
   return kindText(a) === kindText(b);
 }
 
-t.test('OpenAPI schemas carry patch keys, list types and texts (K60)', (t) => {
+t.test('OpenAPI schemas carry patch keys, list types and descriptions (K60)', (t) => {
   const { components } = json(openapiAnswer('/openapi/v3/api/v1')) as OpenapiDocument;
   const podSpec = components.schemas['io.k8s.api.core.v1.PodSpec'];
   t.match(podSpec?.properties?.['containers'], {
@@ -313,12 +315,12 @@ t.test('OpenAPI schemas carry patch keys, list types and texts (K60)', (t) => {
   t.match(podSpec?.properties?.['resourceClaims'], { 'x-kubernetes-patch-merge-key': 'name' });
   const port = components.schemas['io.k8s.apimachinery.pkg.util.intstr.IntOrString'];
   t.match(port, { format: 'int-or-string', oneOf: [{ type: 'integer' }, { type: 'string' }] });
-  // Fields that came after the release of the swagger are there too.
+  // Fields newer than the swagger file are included too.
   t.ok(components.schemas['io.k8s.api.core.v1.Container']?.properties?.['restartPolicyRules']);
   t.end();
 });
 
-t.test('OpenAPI by digest: for a year, or redirected from a stale one (K60)', (t) => {
+t.test('OpenAPI by hash is cacheable for a year, and a stale hash redirects (K60)', (t) => {
   const { hash } = types.openapi.find((each) => each.path === 'apis/apps/v1') ?? { hash: '' };
   const path = '/openapi/v3/apis/apps/v1';
   t.match(openapiAnswer(path, hash).headers['cache-control'], /public, immutable/);

@@ -1,6 +1,6 @@
 /**
- * Discovery as old clients and `kubectl auth can-i` read it: one document per level (K58). Pure
- * functions of the resources that are served, so custom resources appear by being in the list.
+ * Legacy discovery, for old clients and `kubectl auth can-i`: one document per level (K58). These
+ * are pure functions of the served resources, so custom resources need no special case.
  */
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import type { ResourceDefinition, SubresourceDefinition } from '../../registry';

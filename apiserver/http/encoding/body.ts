@@ -1,6 +1,6 @@
 /**
- * Request bodies: media type, size, syntax, then the typed object (K30, K32, K50). Every fault has
- * the text that Kubernetes gives it.
+ * Decodes request bodies: media type, size, syntax, then the typed object (K30, K32, K50). Error
+ * messages match those of Kubernetes.
  */
 import { textAt } from '../../machinery/fields';
 import {
@@ -30,33 +30,33 @@ import type { FieldValidation } from './write-options';
 /** How many bytes of a bad body its error shows. */
 const SUMMARY_BYTES = 30;
 
-/** What a body holds. */
+/** The kind that a body is expected to have. */
 export interface BodyType {
   readonly kind: GroupVersionKind;
   /** Set for custom resources. */
   readonly custom?: CustomVersion | undefined;
 }
 
-/** What a body may be. */
+/** The expected kind, and the built-in types needed to parse it. */
 export interface ParseOptions extends BodyType {
   readonly types: BuiltinTypes;
 }
 
-/** What turns a body into an object. */
+/** Options for decoding a parsed body into a typed object. */
 export interface DecodeOptions extends ParseOptions {
   readonly fieldValidation: FieldValidation;
   /** `body` by default. */
   readonly source?: ObjectSource;
 }
 
-/** A parsed body that is not typed yet, with what the parser noticed. */
+/** A parsed body that is not typed yet, with the duplicate fields that the parser found. */
 export interface ParsedBody {
   readonly value: JsonObject;
   readonly duplicateFields: readonly string[];
   readonly duplicateErrors?: readonly string[];
 }
 
-/** An invalid body has the text that follows what was expected. */
+/** The message of an invalid body is appended to the error that names the expected kind. */
 type ObjectParseResult =
   | ({ readonly kind: 'parsed' } & ParsedBody)
   | { readonly kind: 'invalid'; readonly message: string };
@@ -84,7 +84,7 @@ export async function readObject(
   return decodeObject(context, parsed, options);
 }
 
-/** Makes the typed object; used for bodies and for what a patch computed. */
+/** Decodes a request body, or the result of a patch, into the typed object. */
 export function decodeObject(
   context: RequestContext,
   parsed: ParsedBody,
@@ -108,7 +108,7 @@ export function decodeObject(
   };
 }
 
-/** Parses a body that may be empty, as DeleteOptions may: undefined then. */
+/** Parses a body that may be empty, such as DeleteOptions. Returns undefined if it is. */
 export async function readOptionalObject(
   context: RequestContext,
   bytesMax: number,
@@ -128,14 +128,14 @@ export function bodyMediaType(context: RequestContext): string {
   return type.trim().toLowerCase() || 'application/json';
 }
 
-/** K30: the parser of the body's media type, chosen before a byte is read. */
+/** Selects the parser by media type, before the body is read (K30). */
 function parserFor(context: RequestContext, { types, kind }: ParseOptions): Parser {
   const type = bodyMediaType(context);
   const isBuiltin = types.schemaName(kind) !== undefined;
   const intoStruct = { keepsNumberText: isBuiltin, mergesDuplicates: isBuiltin };
   if (type === 'application/json') return (bytes) => objectOf(parseJson(bytes, intoStruct));
   if (type === 'application/yaml') return (bytes) => objectOf(parseYaml(bytes));
-  // K31: custom resources have no protobuf.
+  // Custom resources have no protobuf encoding (K31).
   if (!isBuiltin) throw unsupportedMediaType(['application/json', 'application/yaml']);
   if (type !== PROTOBUF_TYPE) throw unsupportedMediaType();
   return (bytes) => parseProtobuf(types, kind, bytes);
@@ -155,8 +155,8 @@ function objectOf(parsed: JsonParseResult): ObjectParseResult {
 }
 
 /**
- * What is there of kind and apiVersion must be right (K30, K42). Built-in resources may leave them
- * out; custom resources, which Kubernetes reads without types, may not.
+ * Checks kind and apiVersion against the expected ones (K30, K42). Built-in resources may omit
+ * them; custom resources, which Kubernetes decodes as unstructured, may not.
  */
 export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
   const apiVersion = textAt(value, 'apiVersion');
@@ -169,7 +169,7 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
         `Object 'Kind' is missing in '${stringifyJson(value)}'`,
     );
   }
-  // Kubernetes still takes an Eviction in the version that older drain tools send.
+  // Kubernetes still accepts an Eviction in the version that older drain tools send.
   const isOldEviction =
     expected === 'policy/v1' && kind.kind === 'Eviction' && apiVersion === 'policy/v1beta1';
   if (apiVersion !== expected && !isOldEviction && (apiVersion !== '' || custom !== undefined)) {
@@ -190,7 +190,7 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
   }
 }
 
-/** An empty list of managers resets them (K54), as `[{}]` does, which the normal form keeps. */
+/** Empty managedFields reset the managers (K54). `[{}]` does too, and survives normalization. */
 function forgottenOwners({ metadata }: JsonObject): { readonly managedFields?: Json } {
   const managedFields = isJsonObject(metadata) ? metadata['managedFields'] : undefined;
   return isJsonArray(managedFields) && managedFields.length === 0 ? { managedFields: [{}] } : {};

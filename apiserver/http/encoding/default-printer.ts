@@ -1,4 +1,4 @@
-/** The table of resources without columns of their own: name and time of creation (K36). */
+/** Table columns for resources that define none: name and creation time (K36). */
 import type { TablePrinter } from '../../machinery/table';
 
 /** k8s: rest.NewDefaultTableConvertor */

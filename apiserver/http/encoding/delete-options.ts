@@ -10,7 +10,7 @@ import type { RequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 import { dryRunErrors, invalidOptions } from './write-options';
 
-/** A deletion as the client wants it. */
+/** The validated options of a delete request. */
 export interface DeleteOptions {
   readonly gracePeriodSeconds: number | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
@@ -23,7 +23,7 @@ export interface DeleteOptions {
 
 const KIND = { group: 'meta.k8s.io', version: 'v1', kind: 'DeleteOptions' };
 
-/** Reads and checks them; a body replaces the query altogether, as in Kubernetes. */
+/** Reads and validates the options. As in Kubernetes, a body replaces the query entirely. */
 export async function readDeleteOptions(
   context: RequestContext,
   { types, limits }: Pick<HandlerParts, 'types' | 'limits'>,
@@ -33,7 +33,7 @@ export async function readDeleteOptions(
   return deleteOptionsOf(body ?? fromQuery(context.request.query));
 }
 
-/** The same from a document that has them as a part. */
+/** Validates options that are already parsed, such as those embedded in an Eviction. */
 export function deleteOptionsOf(source: JsonObject): DeleteOptions {
   const dryRun = stringsOf(source['dryRun']);
   const policy = source['propagationPolicy'] ?? undefined;
@@ -71,11 +71,11 @@ function sentOptions(source: JsonObject): JsonObject {
   return Object.fromEntries(set.map((name) => [name, source[name]]));
 }
 
-/** A body that is something else was not meant as options: deleting would be a wrong answer. */
+/** Rejects a body of another kind: it was not meant as options, so deleting would be unsafe. */
 function checkKind(body: JsonObject): void {
   const kind = textOf(body['kind']) ?? '';
   const apiVersion = textOf(body['apiVersion']) ?? '';
-  // Typed clients name the group and version of what they delete: `autoscaling/v2`.
+  // Typed clients send the group and version of the deleted object, such as `autoscaling/v2`.
   const isKnownVersion = apiVersion === '' || /(^|\/)v\d\w*$/.test(apiVersion);
   if ((kind === '' || kind === 'DeleteOptions') && isKnownVersion) return;
   throw badRequest(
@@ -84,7 +84,7 @@ function checkKind(body: JsonObject): void {
   );
 }
 
-/** k8s: who deletes a job and says nothing of its pods is told that they stay. */
+/** k8s: deleting a Job without a propagation policy warns that its pods are preserved. */
 export function policyWarning(
   resource: GroupResource,
   { propagationPolicy }: DeleteOptions,
@@ -99,7 +99,7 @@ export function policyWarning(
 
 const POLICIES = ['Foreground', 'Background', 'Orphan'] as const;
 
-/** `orphanDependents` is the older way to say it. */
+/** Maps the deprecated `orphanDependents` to a propagation policy. */
 function formerPolicy(orphanDependents: Json | undefined): PropagationPolicy | undefined {
   if (typeof orphanDependents !== 'boolean') return undefined;
   return orphanDependents ? 'Orphan' : 'Background';

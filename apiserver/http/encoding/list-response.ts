@@ -1,4 +1,4 @@
-/** A list as a response: whole if it is short, and otherwise a stream that the socket pulls. */
+/** List responses: one buffer for a short list, otherwise a stream that the socket pulls. */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { PROTOBUF_TYPE } from '../../schema';
 import { EncodedObject, type StoredObject } from '../../storage';
@@ -13,7 +13,7 @@ import {
 } from './list-encoders';
 import { isPretty, type Representation } from './negotiate';
 
-/** Chunks of about this many bytes: one write of a socket, not one per object. */
+/** Approximate chunk size. Batching avoids one socket write per object. */
 const CHUNK_BYTES = 64 * 1024;
 /** One is read ahead, one is being written, and one waits in the socket's queue. */
 const CHUNKS_HELD = 3;
@@ -71,7 +71,7 @@ function* inChunks(pieces: Iterable<Uint8Array>): Generator<Uint8Array, undefine
   return undefined;
 }
 
-/** A short list is written whole, with its length; a long one as the stream the socket pulls. */
+/** Returns a single chunk as a buffer, which gets a Content-Length, and more as a stream. */
 function wholeOrStream(chunks: Generator<Uint8Array, undefined>): ApiResponse['body'] {
   const first = chunks.next();
   let next = chunks.next();

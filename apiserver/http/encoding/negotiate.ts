@@ -1,23 +1,24 @@
 /**
- * Which representation an answer takes (K29): clauses of `Accept` by `q`, wildcards last,
- * otherwise in the client's order; the first one the server can serve wins. Protobuf is served only
- * if nothing else is acceptable: objects are cached as JSON, which goes out without being encoded.
+ * Content negotiation (K29). `Accept` clauses are ordered by `q`, with wildcards last and otherwise
+ * in the client's order; the first one that the server supports wins. Protobuf is served only if
+ * nothing else is acceptable, because objects are cached as JSON, which is sent without
+ * re-encoding.
  */
 import { PROTOBUF_TYPE } from '../../schema';
 
-/** What an answer may be turned into, besides the object itself. */
+/** The shape of a response: the object itself, a Table, or partial object metadata. */
 export type Form =
   | { readonly kind: 'object' }
   | { readonly kind: 'table'; readonly version: 'v1' | 'v1beta1' }
   | { readonly kind: 'partial'; readonly version: 'v1' | 'v1beta1' };
 
-/** How an answer is written. */
+/** The negotiated media type and form of a response. */
 export interface Representation {
   readonly mediaType: 'application/json' | 'application/yaml' | typeof PROTOBUF_TYPE;
   readonly form: Form;
 }
 
-/** Which transformations the asked endpoint can do; a list is partial under another name. */
+/** The forms and encodings that an endpoint supports. Partial lists have their own kind. */
 export interface Servable {
   readonly table: boolean;
   readonly partial: 'PartialObjectMetadata' | 'PartialObjectMetadataList' | undefined;
@@ -27,10 +28,10 @@ export interface Servable {
   readonly protobuf?: readonly Form['kind'][];
 }
 
-/** Plain objects: Status answers and everything that is never transformed. */
+/** For Status responses and other documents that are never transformed. */
 export const PLAIN: Servable = { table: false, partial: undefined, yaml: true };
 
-/** The representation to answer with when nothing was negotiated. */
+/** The default representation when nothing was negotiated. */
 export const JSON_OBJECT: Representation = {
   mediaType: 'application/json',
   form: { kind: 'object' },
@@ -64,7 +65,7 @@ export function negotiate(
   return undefined;
 }
 
-/** Whether an answer is indented: `pretty` decides, else whether a person reads it (K38). */
+/** Whether to indent: `pretty` decides, else whether the agent is curl, Wget or a browser (K38). */
 export function isPretty(query: URLSearchParams, userAgent: string | undefined): boolean {
   const asked = query.get('pretty');
   if (asked !== null) return asked !== '0' && asked.toLowerCase() !== 'false';

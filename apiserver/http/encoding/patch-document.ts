@@ -1,4 +1,4 @@
-/** The body of a PATCH by its media type, and its application to an object (K52, K53). */
+/** Parses the body of a PATCH by its media type, and applies it to an object (K52, K53). */
 import { isJsonArray, isJsonObject, parseJson } from '../../machinery/json';
 import {
   applyJsonPatch,
@@ -27,10 +27,10 @@ export type Patch = { readonly duplicateFields: readonly string[] } & (
 );
 
 const STRATEGIC_TYPE = 'application/strategic-merge-patch+json';
-/** The media type of an applied configuration, which is no patch of an object (K55). */
+/** The media type of server-side apply, whose body is a configuration, not a patch (K55). */
 export const APPLY_TYPE = 'application/apply-patch+yaml';
 
-/** What a PATCH may be. */
+/** The media types that PATCH accepts. */
 const PATCH_TYPES = [
   'application/json-patch+json',
   'application/merge-patch+json',
@@ -45,7 +45,7 @@ export async function readPatch(
   { custom }: ResourceDefinition,
 ): Promise<Patch> {
   const type = bodyMediaType(context);
-  // A strategic patch goes by Go's struct tags, which custom resources do not have.
+  // A strategic merge patch relies on Go struct tags, which custom resources do not have.
   const types = PATCH_TYPES.filter((each) => custom === undefined || each !== STRATEGIC_TYPE);
   if (!types.includes(type)) throw unsupportedMediaType(types);
   const bytes = await context.request.readBody(parts.limits.requestBodyBytesMax);
@@ -68,7 +68,7 @@ export interface PatchTarget {
   readonly types: BuiltinTypes;
 }
 
-/** The object after the patch; 422 for one that does not fit. */
+/** Returns the patched object. Throws 422 if the patch cannot be applied. */
 export function applyPatch(patch: Patch, target: PatchTarget): JsonObject {
   const value = appliedValue(patch, target);
   if (!isJsonObject(value)) throw unprocessablePatch('the result of the patch is not an object');

@@ -1,6 +1,6 @@
 /**
- * Answers: bytes, texts, objects and Status bodies with their headers (K38, K39). A list is
- * written item by item from stored bytes, never as one string.
+ * Builds responses from bytes, text, objects and Status bodies (K38, K39). Lists are encoded item
+ * by item in `list-response.ts`, never as one string.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson, parseTrustedJson, stringifyJson } from '../../machinery/json';
@@ -21,7 +21,7 @@ import type { RequestContext } from '../request-context';
 
 const encoder = new TextEncoder();
 
-/** The representation of this answer; 406 if the client accepts none of ours. */
+/** Negotiates the response's representation. Throws 406 if the client accepts none. */
 export function representationFor(context: RequestContext, servable: Servable): Representation {
   const { accept } = context.request.headers;
   const representation =
@@ -60,7 +60,7 @@ export function protobufResponse(
   );
 }
 
-/** A short text in plain words. */
+/** A plain-text response. */
 export function textResponse(
   status: number,
   text: string,
@@ -118,7 +118,7 @@ export function statusResponse(context: StatusContext, code: number, status: Sta
   return respond(code, representation.mediaType, body);
 }
 
-/** The answer to a request that failed. */
+/** The Status response for a failed request, with Retry-After if the error has one. */
 export function errorResponse(context: StatusContext, error: ApiError): ApiResponse {
   const response = statusResponse(context, error.code, error.status);
   const seconds = error.retryAfterSeconds;
@@ -126,7 +126,7 @@ export function errorResponse(context: StatusContext, error: ApiError): ApiRespo
   return { ...response, headers: { ...response.headers, 'retry-after': String(seconds) } };
 }
 
-/** The same answer with more headers; those that are there stay. */
+/** Adds headers to a response. Existing headers take precedence. */
 export function withHeaders(
   response: ApiResponse,
   headers: Readonly<Record<string, string | readonly string[]>>,

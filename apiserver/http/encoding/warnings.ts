@@ -1,4 +1,4 @@
-/** `Warning` headers: what the server noticed and the client's user should read (K38). */
+/** `Warning` headers, which clients show to their users (K38). */
 
 /** If a response's warnings exceed their limit, each is cut to this many characters. */
 const TRUNCATED_LENGTH = 256;

@@ -1,7 +1,7 @@
 /**
- * Watch events as frames (K33): one JSON object a line, in the negotiated form. The stream pulls
- * from storage only when the socket takes more, so backpressure is the socket's (K20); it always
- * ends between two lines.
+ * Encodes watch events as frames (K33): one JSON object per line, in the negotiated form. The
+ * stream pulls from storage only when the socket can accept more, which gives backpressure (K20).
+ * It always ends on a line boundary.
  *
  *   {"type":"ADDED","object":{…}}\n
  *
@@ -17,7 +17,7 @@ import type { StorageWatchEvent, StoredObject } from '../../storage';
 import type { Form } from './negotiate';
 import type { HandlerParts, ServedResource } from '../served-resource';
 
-/** How the frames of one watch look. */
+/** The form and encoding of one watch's frames. */
 export interface FrameOptions {
   readonly resource: ServedResource;
   readonly form: Form;
@@ -31,9 +31,9 @@ const encoder = new TextEncoder();
 const TYPES = { added: 'ADDED', modified: 'MODIFIED', deleted: 'DELETED' } as const;
 
 /**
- * The newest frames of one form: storage gives the same event to all watchers, most of them at
- * once, so it is written once for all (K20). No more are kept than these: the history holds events
- * for long, and with their frames it would hold each object twice.
+ * Caches the newest frames of one form. Storage delivers the same event to all watchers, usually at
+ * the same time, so it is encoded only once (K20). The cache is small because the history keeps
+ * events for a long time, and keeping their frames too would store each object twice.
  */
 class RecentFrames {
   readonly #frames = new Map<StorageWatchEvent, Uint8Array>();
@@ -56,10 +56,10 @@ class RecentFrames {
 
 const SHARED_BYTES_MAX = 1024 * 1024;
 
-/** By resource, and by how they look. */
+/** Keyed by resource, then by encoding and form. */
 const sharedFrames = new WeakMap<ResourceDefinition, Map<string, RecentFrames>>();
 
-/** Where the watches of one form find what others of it have written. */
+/** The frame cache shared by all watches with these options. */
 function framesOf({ resource, form, includeObject, encoding }: FrameOptions): RecentFrames {
   const ofResource = sharedFrames.get(resource.definition) ?? new Map<string, RecentFrames>();
   sharedFrames.set(resource.definition, ofResource);
@@ -72,8 +72,8 @@ function framesOf({ resource, form, includeObject, encoding }: FrameOptions): Re
 
 /**
  * The frames of a watch. A failure becomes one ERROR event and a clean end (K10). `onEnd` is called
- * when the consumer has them all or walks away, also before any. Not a generator: with a thousand
- * watchers of a write, what each event passes through is most of its cost.
+ * when the stream ends or the consumer stops, even before the first frame. This is not a generator
+ * because, with a thousand watchers, per-event overhead dominates the cost of a write.
  */
 export function watchFrames(
   events: AsyncIterable<StorageWatchEvent>,
@@ -108,7 +108,7 @@ export function watchFrames(
           return source.next().then(onResult).catch(onFailure);
         },
         return: async () => {
-          // First its signal: a generator that waits for an event cannot be returned from.
+          // Abort the signal first: `return` blocks while a generator is waiting for an event.
           const result = end();
           await source.return?.();
           return result;
@@ -118,7 +118,7 @@ export function watchFrames(
   };
 }
 
-/** Makes the frames of one watch, in their order. */
+/** Returns a function that encodes the events of one watch, in order. */
 function framer(
   options: FrameOptions,
   parts: HandlerParts,
@@ -130,7 +130,7 @@ function framer(
   const shared = framesOf(options);
   let isFirst = true;
   return (event) => {
-    // As a Table, the first event of each watch has the columns (K36).
+    // In Table form, only the first event of each watch has the column definitions (K36).
     const isShared = !isFirst || options.form.kind !== 'table';
     const known = isShared ? shared.get(event) : undefined;
     const frame =
@@ -202,7 +202,7 @@ function objectFrame(
   }
 }
 
-/** K15: an empty object with a resourceVersion; as a Table it is one without rows. */
+/** A bookmark is an empty object with a resourceVersion, or a Table without rows (K15). */
 function bookmarkFrame(
   event: StorageWatchEvent & { readonly kind: 'bookmark' },
   options: FrameOptions,

@@ -14,7 +14,7 @@ import { invalid } from '../../machinery/status';
 /** What happens to unknown and duplicate fields of a body (K50). */
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
-/** What every write may carry. */
+/** The options common to all writes. */
 export interface WriteOptions {
   readonly isDryRun: boolean;
   readonly fieldValidation: FieldValidation;
@@ -22,14 +22,14 @@ export interface WriteOptions {
   readonly sent: JsonObject;
 }
 
-/** The name under which the faults of a verb's parameters are reported. */
+/** The kind under which errors in a verb's query parameters are reported. */
 export type OptionsKind = 'CreateOptions' | 'UpdateOptions' | 'PatchOptions' | 'DeleteOptions';
 
 const FIELD_MANAGER_LENGTH_MAX = 128;
 const UNPRINTABLE = /\p{C}/u;
 const ALL_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
 
-/** Reads and checks the parameters; 422 with all faults at once. */
+/** Parses and validates the parameters. Throws one 422 that lists all errors. */
 export function parseWriteOptions(
   query: URLSearchParams,
   kind: OptionsKind | 'ApplyOptions',
@@ -62,13 +62,13 @@ export function parseWriteOptions(
   return { isDryRun, fieldValidation, sent };
 }
 
-/** k8s: any value but `false` and `0` means yes, and so does an empty one. */
+/** k8s: any value except `false` and `0` means true, including the empty string. */
 export function isForced(query: URLSearchParams): boolean {
   const force = query.get('force');
   return force !== null && force !== '0' && force.toLowerCase() !== 'false';
 }
 
-/** Who owns what a request writes (K54): as it says, else what its user agent begins with. */
+/** A write's field manager (K54): the `fieldManager` parameter, else the User-Agent's prefix. */
 export function fieldManagerOf({ query, headers }: ApiRequest): string {
   const given = query.get('fieldManager') ?? '';
   if (given !== '') return given;
@@ -76,13 +76,13 @@ export function fieldManagerOf({ query, headers }: ApiRequest): string {
   return program.replace(ALL_UNPRINTABLE, '').slice(0, FIELD_MANAGER_LENGTH_MAX);
 }
 
-/** What is wrong with the values of `dryRun`; also of the one in a DELETE body. */
+/** Validates `dryRun` values, from the query or from a DELETE body. */
 export function dryRunErrors(values: readonly string[]): readonly FieldError[] {
   if (values.every((value) => value === 'All')) return [];
   return [unsupportedField('dryRun', values, ['All'])];
 }
 
-/** The 422 about a request's own parameters. */
+/** The 422 error for invalid request options. */
 export function invalidOptions(kind: OptionsKind, errors: readonly FieldError[]): Error {
   const causes = errors.map((error) => ({ ...error }));
   return invalid({ group: 'meta.k8s.io', kind }, '', causes);

@@ -33,7 +33,7 @@ export function discoveryEndpoint(discovery: DiscoveryEndpoint): NonResourceEndp
   };
 }
 
-/** Legacy discovery documents are kept as JSON, and get any other encoding here. */
+/** Legacy discovery documents are cached as JSON, and converted to other encodings here. */
 function negotiated(context: RequestContext, response: ApiResponse): ApiResponse {
   const { status, headers, body } = response;
   const isLegacy = headers['content-type'] === 'application/json' && body instanceof Uint8Array;
@@ -83,7 +83,7 @@ export function metricsEndpoint(metrics: MetricsRegistry): NonResourceEndpoint {
   };
 }
 
-/** `/`: what there is (K63). */
+/** `/`: lists the served paths (K63). */
 export function rootEndpoint(paths: () => readonly string[]): NonResourceEndpoint {
   return ({ info }: RequestContext) => {
     if (info.path !== '/' && info.path !== '/index.html') return Promise.resolve(undefined);

@@ -8,22 +8,22 @@ import {
 import type { ApiResponse } from '../../machinery/api-handler';
 import { textResponse } from '../encoding/respond';
 
-/** One thing that can be wrong; resolves with what is, or undefined. */
+/** A named health check. `check` resolves with the problem, or undefined if healthy. */
 export interface HealthCheck {
   readonly name: string;
-  /** Which of the three paths ask it. */
+  /** The health paths that run this check. */
   readonly paths: readonly HealthPath[];
   /** See `HealthFinding.isWarning`. */
   readonly isWarning?: boolean;
   check(): Promise<string | undefined>;
 }
 
-/** Whether a path is one that tells how the server is. */
+/** Whether a path is a health probe. */
 export function isProbe(path: string): boolean {
   return /^\/(healthz|livez|readyz)(\/|$)/.test(path);
 }
 
-/** Answers a health path; undefined if it is none, or names a check that there is not. */
+/** Serves a health path. Returns undefined for any other path, or for an unknown check. */
 export async function answerHealth(
   checks: readonly HealthCheck[],
   path: string,

@@ -1,8 +1,8 @@
 /**
- * OpenAPI v3: an index with a digest per group version, and the documents themselves (K60). Those
- * of built-in kinds were made and digested at build time; those of custom resources come and go. A
- * client that asks with the right digest may keep the answer for a year, one that asks with a stale
- * digest is sent to the right one.
+ * OpenAPI v3: an index with a hash per group version, and the documents themselves (K60). Built-in
+ * documents are generated and hashed at build time; those of custom resources change with their
+ * CRDs. A response requested with the current hash is cacheable for a year, and a stale hash
+ * redirects to the current one.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
@@ -16,24 +16,24 @@ export type ReadApiFile = (name: string) => string;
 export interface OpenapiDocument {
   /** `api/v1`, `apis/apps/v1`. */
   readonly path: string;
-  /** Another one whenever the content is. */
+  /** A hash of the content. */
   readonly hash: string;
   readonly read: () => Uint8Array;
 }
 
 /** The document of a group version of custom resources. */
 export interface CustomOpenapiDocument extends OpenapiDocument {
-  /** The same in OpenAPI v2, without what built-in resources have too. */
+  /** The document in OpenAPI v2, without the definitions shared with built-in resources. */
   readonly readV2: () => OpenapiV2Part;
 }
 
-/** What a document of OpenAPI v2 has for some resources. */
+/** The paths and definitions that some resources contribute to the OpenAPI v2 document. */
 export interface OpenapiV2Part {
   readonly paths: JsonObject;
   readonly definitions: JsonObject;
 }
 
-/** What matters of a request for OpenAPI. */
+/** The parts of a request that the OpenAPI endpoint uses. */
 export interface OpenapiRequest {
   /** Decoded, one leading slash, none at the end. */
   readonly path: string;
@@ -42,7 +42,7 @@ export interface OpenapiRequest {
   readonly ifNoneMatch: string | undefined;
 }
 
-/** All that is served, from one change to the next. */
+/** The served documents, cached until the next change. */
 interface Documents {
   readonly custom: readonly CustomOpenapiDocument[];
   readonly byPath: ReadonlyMap<string, OpenapiDocument>;
@@ -72,8 +72,8 @@ export class OpenapiEndpoint {
   }
 
   /**
-   * Serves these beside the built-in documents from now on. They are made when somebody asks: many
-   * definitions often come one after the other.
+   * Replaces the documents of custom resources. They are built on first request, because CRDs are
+   * often created in bursts.
    */
   replaceCustom(make: () => readonly CustomOpenapiDocument[]): void {
     this.#makeCustom = make;
@@ -96,7 +96,7 @@ export class OpenapiEndpoint {
     return this.#known;
   }
 
-  /** The answer; undefined if there is nothing at this path (404). */
+  /** Returns undefined if nothing is served at this path (404). */
   answer(request: OpenapiRequest): ApiResponse | undefined {
     if (request.path === root) {
       return {

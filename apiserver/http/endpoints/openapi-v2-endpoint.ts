@@ -1,8 +1,8 @@
 /**
- * `/openapi/v2` (K61): kubectl up to 1.27 asks for it before each write and to explain a kind, and
- * every release for a `kind: List`, whose items it checks by itself. The part of the built-in kinds
- * was made at build time of their v3 documents; that of custom resources is made when it is asked
- * for, one group version after the other, and put behind it. Clients keep all of it by its ETag.
+ * `/openapi/v2` (K61). kubectl up to 1.27 fetches it before each write and for `explain`; every
+ * release fetches it to validate the items of a `kind: List` client-side. The built-in part is
+ * generated from the v3 documents at build time. The part for custom resources is built on request,
+ * one group version at a time, and appended. Clients cache the whole document by its ETag.
  */
 import { crc32 } from '../../../base/encoding/crc32';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -15,20 +15,20 @@ import type { CustomOpenapiDocument, OpenapiV2Part, ReadApiFile } from './openap
 import type { NonResourceEndpoint } from '../router';
 
 const protobufType = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
-/** kubectl asks with an `@`, which no media type may have; the answer has none. */
+/** kubectl sends an `@`, which is invalid in a media type, so the response uses a dot. */
 const askedProtobuf = /application\/com\.github\.proto-openapi\.spec\.v2[.@]v1\.0\+protobuf/;
 
 type MediaType = 'application/json' | typeof protobufType;
 
-/** What the endpoint is made of. */
+/** Dependencies of the OpenAPI v2 endpoint. */
 export interface OpenapiV2Options {
   readonly clock: Clock;
   readonly readApiFile: ReadApiFile;
-  /** Those that are served now. */
+  /** Returns the currently served documents of custom resources. */
   readonly customDocuments: () => readonly CustomOpenapiDocument[];
 }
 
-/** Answers with the document. */
+/** Serves the document as JSON or protobuf, with ETag and 304. */
 export function openapiV2Endpoint(options: OpenapiV2Options): NonResourceEndpoint {
   const document = new OpenapiV2(options);
   return async ({ info, request }) => {
@@ -56,7 +56,7 @@ class OpenapiV2 {
   readonly #clock: Clock;
   readonly #readApiFile: ReadApiFile;
   readonly #builtin = new Map<MediaType, Buffer>();
-  /** In protobuf, which kubectl asks for. */
+  /** Caches the protobuf encoding, which kubectl requests. */
   readonly #encoded = new WeakMap<CustomOpenapiDocument, Uint8Array>();
 
   constructor({ clock, readApiFile }: OpenapiV2Options) {
@@ -74,12 +74,12 @@ class OpenapiV2 {
     const parts: OpenapiV2Part[] = [];
     const encoded: Uint8Array[] = [];
     for (const document of custom) {
-      // Others get their turn between two of them: a large one takes some milliseconds.
+      // Yield to the event loop between documents: a large one takes several milliseconds.
       if (document !== custom[0]) await delay(this.#clock, 0);
       if (mediaType === protobufType) encoded.push(this.#encode(document));
       else parts.push(document.readV2());
     }
-    // Protobuf: one message behind another is both in one.
+    // Concatenating protobuf messages merges them.
     return mediaType === protobufType
       ? Buffer.concat([builtin, ...encoded])
       : joinJson(builtin, parts);
@@ -104,7 +104,10 @@ class OpenapiV2 {
   }
 }
 
-/** Puts paths before the built-in ones and definitions behind them, with which the file ends. */
+/**
+ * Inserts paths before the built-in paths, and definitions after the built-in ones, which end the
+ * file.
+ */
 function joinJson(builtin: Buffer, parts: readonly OpenapiV2Part[]): Buffer {
   const start = '"paths":{';
   const at = builtin.indexOf(start) + start.length;

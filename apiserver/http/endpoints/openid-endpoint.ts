@@ -1,6 +1,6 @@
 /**
- * What others need to verify service-account tokens by themselves (K63, K68): the issuer's
- * discovery document (OpenID Connect Discovery 1.0) and its public keys.
+ * Lets third parties verify service account tokens (K63, K68): serves the issuer's discovery
+ * document (OpenID Connect Discovery 1.0) and its public keys.
  */
 import type { ServiceAccountTokens } from '../../auth';
 import { encodeJson } from '../../machinery/json';
@@ -8,7 +8,7 @@ import type { JsonObject } from '../../machinery/object';
 import { methodNotAllowed } from '../../machinery/status';
 import type { NonResourceEndpoint } from '../router';
 
-/** Both documents; keys change seldom, so they may be kept for an hour. */
+/** Serves both documents. Keys rarely change, so clients may cache them for an hour. */
 export function openidEndpoint(tokens: ServiceAccountTokens): NonResourceEndpoint {
   const configuration = (): JsonObject => ({
     issuer: tokens.issuer,

@@ -1,8 +1,8 @@
 /**
- * The stage that writes requests down as the audit policy wants it. A line says that a request
- * came, another that it was answered; of a watch also one that it began. What a request says is
- * known from whoever read its body; an answer is kept only at the level that shows it, and only up
- * to the size of a request.
+ * The audit stage: logs requests as the audit policy specifies. It writes one event when a request
+ * is received and one when the response is complete; a watch also gets one when its response
+ * starts. The handler that reads the body records the request object. The response is buffered only
+ * at the RequestResponse level, and only up to the request size limit.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { auditEventLine, type AuditDecision, type AuditPolicy, type AuditStage } from '../../audit';
@@ -20,14 +20,14 @@ import { observedBody } from './observed-body';
 import type { Handler, RequestContext } from '../request-context';
 import { isLongRunning } from '../request-info';
 
-/** An audit log. */
+/** An audit policy and the sink for its events. */
 export interface AuditLog {
   readonly policy: AuditPolicy;
-  /** Takes a line without its end; false if it was lost. */
+  /** Takes a line without its newline. Returns false if the line was dropped. */
   readonly write: (line: string) => boolean;
 }
 
-/** What the stage is made of. */
+/** Dependencies of the audit stage. */
 export interface AuditParts {
   readonly clock: Clock;
   readonly limits: ApiServerLimits;
@@ -35,7 +35,7 @@ export interface AuditParts {
   readonly auditLog: AuditLog | undefined;
 }
 
-/** Runs the rest of the way and writes it down. */
+/** Runs the remaining stages, and audits the request if an audit log is configured. */
 export function audited(
   parts: AuditParts,
   context: RequestContext,
@@ -67,7 +67,7 @@ async function written(
 
 const STATUS_KIND = { group: '', version: 'v1', kind: 'Status' };
 
-/** Bytes that are kept as long as they are not too many. */
+/** Buffers a body, and discards it once it exceeds the limit. */
 class KeptBody {
   readonly #bytesMax: number;
   #chunks: Uint8Array[] = [];
@@ -87,7 +87,7 @@ class KeptBody {
     else this.#chunks.push(chunk);
   }
 
-  /** The object in it, if it is one. */
+  /** Parses the body. Returns undefined if it is empty, discarded or invalid. */
   parsed(mediaType: string | undefined, types: BuiltinTypes): Json | undefined {
     if (this.#chunks.length === 0) return undefined;
     const bytes = Buffer.concat(this.#chunks);
@@ -97,7 +97,7 @@ class KeptBody {
   }
 }
 
-/** One request that is written down. */
+/** The audit state of one request. */
 class RequestAudit {
   readonly #parts: AuditParts & { readonly auditLog: AuditLog };
   readonly #context: RequestContext;
@@ -119,7 +119,7 @@ class RequestAudit {
     this.#response = new KeptBody(parts.limits.requestBodyBytesMax);
   }
 
-  /** The same answer, written down when its last byte was taken. */
+  /** Wraps a response so that ResponseComplete is logged once its body has been consumed. */
   following(response: ApiResponse): ApiResponse {
     const { status: code, headers, body } = response;
     const isWatch = isLongRunning(this.#context.info);
@@ -137,7 +137,7 @@ class RequestAudit {
     return { ...response, body: observedBody(body, { onChunk: keep, onEnd }) };
   }
 
-  /** Writes a line, unless the policy leaves this stage out. */
+  /** Writes an event, unless the policy omits this stage. */
   log(stage: AuditStage, responseStatus?: Partial<Status>, responseType?: string): void {
     if (this.#decision.omitStages.includes(stage)) return;
     const { clock, metrics, auditLog } = this.#parts;

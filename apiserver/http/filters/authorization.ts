@@ -1,9 +1,9 @@
-/** A request in the authorizer's terms, and its refusal in the client's (K39, K72). */
+/** Maps a request to authorization attributes, and a denial to a 403 (K39, K72). */
 import { refusalText, type AuthorizationAttributes, type Authorizer } from '../../auth';
 import { forbidden, type ApiError } from '../../machinery/status';
 import type { RequestContext } from '../request-context';
 
-/** What the authorizer is asked. */
+/** The attributes that the authorizer decides on. */
 export function authorizationAttributes({ info, user }: RequestContext): AuthorizationAttributes {
   if (info.kind === 'nonResource') {
     return { user, verb: info.verb, target: { kind: 'nonResource', path: info.path } };
@@ -29,7 +29,7 @@ export function refusal(attributes: AuthorizationAttributes, reason: string): Ap
   return forbidden(target, target.name, text);
 }
 
-/** Resolves if the authorizer allows it; else throws the 403. */
+/** Throws a 403 unless the authorizer allows the request. */
 export async function demand(
   authorizer: Authorizer,
   attributes: AuthorizationAttributes,

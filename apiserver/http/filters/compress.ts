@@ -1,33 +1,33 @@
 /**
- * Large answers to GET and LIST are compressed for clients that take gzip (K38). The work is done
- * by node's threads, piece by piece and only as fast as the socket takes the result.
+ * Compresses large GET and LIST responses for clients that accept gzip (K38). Compression runs on
+ * Node's thread pool, chunk by chunk, and only as fast as the socket accepts the output.
  */
 import { pipeline } from 'node:stream';
 import { createGzip, type Gzip } from 'node:zlib';
 import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
 
-/** k8s: what is shorter costs more time than it saves. */
+/** k8s: compressing a smaller response costs more time than it saves. */
 export const GZIP_BYTES_MIN = 128 * 1024;
 
 /** zlib's state at the default settings, and the start of the body that was read ahead. */
 const GZIP_HELD_BYTES = 256 * 1024 + GZIP_BYTES_MIN;
 
-/** Whether a client can read what is compressed. */
+/** Whether the client's Accept-Encoding includes gzip. */
 export function acceptsGzip({ headers }: ApiRequest): boolean {
   const encodings = headers['accept-encoding'];
   return encodings?.split(',').some((each) => each.trim() === 'gzip') === true;
 }
 
-/** The answer, compressed if that is worth it. */
+/** Compresses a 200 response if it is large enough. */
 export async function compressed(answer: ApiResponse): Promise<ApiResponse> {
   if (answer.isProxied === true) return answer;
   if (answer.status !== 200 || answer.hasMessages === true) return answer;
   const body = answer.body instanceof Uint8Array ? answer.body : await wholeIfShort(answer.body);
   if (body instanceof Uint8Array && body.length <= GZIP_BYTES_MIN) return { ...answer, body };
   const gzip = createGzip({ level: 1 });
-  // A failure of the source ends the reader of the result; one that stops reading ends the source.
+  // An error in the source reaches the consumer, and a consumer that stops closes the source.
   pipeline(body instanceof Uint8Array ? [body] : body, gzip, () => undefined);
-  // Discovery varies by the wanted form already, and caches must go on telling those apart (K57).
+  // Discovery already varies by Accept, and caches must keep distinguishing its forms (K57).
   const vary = [answer.headers['vary'] ?? [], 'Accept-Encoding'].flat().join(', ');
   const headers = { ...answer.headers, 'content-encoding': 'gzip', vary };
   const sourceBytes = body instanceof Uint8Array ? body.length : (answer.heldBytes ?? 0);
@@ -35,8 +35,8 @@ export async function compressed(answer: ApiResponse): Promise<ApiResponse> {
 }
 
 /**
- * The stream, ended when its reader lets go of it. A stream's own iterator does not end it before
- * the first byte was read, and its source would wait for ever.
+ * Destroys the stream when its consumer stops. A stream's own iterator does not do so before the
+ * first read, which would leave the source waiting forever.
  */
 function endable(stream: Gzip): AsyncIterable<Uint8Array> {
   return {
@@ -51,7 +51,7 @@ function endable(stream: Gzip): AsyncIterable<Uint8Array> {
   };
 }
 
-/** Reads a stream until it is known to be long; returns all of it if it is not. */
+/** Buffers a stream up to the gzip threshold. Returns the bytes if it ends, else a stream. */
 async function wholeIfShort(
   stream: AsyncIterable<Uint8Array>,
 ): Promise<Uint8Array | AsyncIterable<Uint8Array>> {

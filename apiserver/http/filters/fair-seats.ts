@@ -1,28 +1,27 @@
 /**
- * Who is served next when there are more requests than seats (K71). Each flow, which is a user,
- * queues apart from the others. A seat that falls free goes to the waiting flow that holds the
- * fewest, among equals to the one whose turn was longest ago. So a client that floods the server
- * gets what the others leave, and one that asks now and then waits for one request to end and not
- * for the flood.
+ * Fair queuing for when there are more requests than seats (K71). Each flow (one per user) has its
+ * own queue. A freed seat goes to the waiting flow that holds the fewest seats; ties go to the
+ * least recently served. A client that floods the server thus gets only the spare capacity, and an
+ * occasional client waits for one request to finish, not for the whole flood.
  *
  *   take ──a seat is free──────────▶ seated ──release──▶ the next of all queues
- *    ├────its queue has room──▶ waiting ──▶ seated, or refused: waited too long, gone
+ *    ├────its queue has room──▶ waiting ──▶ seated, or refused: timed out, cancelled
  *    └────its queue is full──▶ refused
  *
- * Invariant: while anybody waits, every seat is taken.
+ * Invariant: while any request is waiting, every seat is taken.
  */
 import { assert } from '../../../base/assert';
 import type { Clock } from '../../../base/ports/clock';
 
-/** Why a request gets no seat, in the words of Kubernetes' metrics. */
+/** Why a request was rejected, as labelled in Kubernetes' metrics. */
 export type SeatRefusal = 'queue-full' | 'time-out' | 'cancelled';
 
-/** What became of a request for a seat; whoever is seated calls `release` once. */
+/** The outcome of a request for a seat. A seated caller must call `release` exactly once. */
 export type Seating =
   | { readonly kind: 'seated'; readonly release: () => void }
   | { readonly kind: 'refused'; readonly reason: SeatRefusal };
 
-/** How many sit, and how many wait how long. */
+/** Limits on seats, queue lengths and waiting time. */
 export interface FairSeatsOptions {
   readonly clock: Clock;
   readonly seatsMax: number;
@@ -36,14 +35,14 @@ type Settle = (seating: Seating) => void;
 interface Flow {
   readonly name: string;
   seats: number;
-  /** In the order in which they came. */
+  /** In arrival order. */
   readonly waiting: Set<Settle>;
 }
 
-/** Seats, and the queues before them. */
+/** A concurrency limit with one queue per flow. */
 export class FairSeats {
   readonly #options: FairSeatsOptions;
-  /** Flows that hold a seat or wait for one; who was seated last comes last. */
+  /** Flows that hold a seat or wait for one, the most recently seated last. */
   readonly #flows = new Map<string, Flow>();
   #taken = 0;
   #waiting = 0;
@@ -63,7 +62,7 @@ export class FairSeats {
     return this.#waiting;
   }
 
-  /** Takes a seat for a flow, now or when its turn comes; an abort gives up waiting. */
+  /** Takes a seat for a flow, queueing if none is free. Aborting the signal cancels the wait. */
   take(name: string, signal: AbortSignal): Promise<Seating> {
     const { seatsMax, waitingPerFlowMax, waitingMax } = this.#options;
     const flow = this.#flows.get(name) ?? { name, seats: 0, waiting: new Set() };

@@ -1,6 +1,6 @@
 /**
- * What is counted about turns, under Kubernetes' names (K65, K71). The priority levels here are
- * `readOnly` and `mutating`, and each has the one flow schema of its name.
+ * Flow control metrics, under Kubernetes' names (K65, K71). The priority levels are `readOnly` and
+ * `mutating`, and each has one flow schema of the same name.
  */
 import type {
   Counter,
@@ -10,7 +10,7 @@ import type {
   MetricsRegistry,
 } from '../../../base/metrics';
 
-/** The metrics of the queues before the seats of one API server. */
+/** The flow control metrics of one API server. */
 export interface FlowMetrics {
   readonly waits: Histogram;
   readonly executions: Histogram;
@@ -21,7 +21,7 @@ export interface FlowMetrics {
   readonly limits: Gauge;
 }
 
-/** Labels of a priority level, without what else a metric has. */
+/** The `priority_level` and `flow_schema` labels of a priority level. */
 export function flowLabels(level: string): readonly string[] {
   return [level, level];
 }

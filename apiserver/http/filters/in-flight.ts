@@ -1,8 +1,8 @@
 /**
- * The stage that bounds how many requests are served at once, readers and writers apart, with a
- * fair queue before each (K71). Exempt are long-running requests, which would hold their seats for
- * ever, `system:masters`, who must get through to mend things, and probes, which would have a busy
- * server restarted.
+ * The stage that limits concurrent requests, separately for reads and writes, each with a fair
+ * queue (K71). It exempts long-running requests, which would hold their seats indefinitely;
+ * `system:masters`, so that administrators can repair an overloaded cluster; and probes, whose
+ * failure would get a busy server restarted.
  */
 import type { Clock } from '../../../base/ports/clock';
 import type { Gauge } from '../../../base/metrics';
@@ -20,10 +20,10 @@ import { textResponse } from '../encoding/respond';
 
 const KINDS = ['readOnly', 'mutating'] as const;
 
-/** Verbs that change nothing; of other paths the methods that change nothing. */
+/** Read-only verbs, and the read-only methods of non-resource paths. */
 const READS = new Set(['get', 'list', 'watch', 'head', 'options']);
 
-/** What the stage is made of. */
+/** Dependencies of the flow control stage. */
 export interface InFlightParts {
   readonly clock: Clock;
   readonly limits: ApiServerLimits;
@@ -64,7 +64,9 @@ export class InFlight {
     show(this.#metrics.waiting, flowLabels, 'waiting');
   }
 
-  /** Goes on when the user's turn has come; 429 if the queue is full or the wait too long. */
+  /**
+   * Runs `next` once a seat is free. Responds with 429 if the queue is full or the wait times out.
+   */
   async serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
     const { info, user, signal } = context;
     if (isExempt(context)) return next(context);

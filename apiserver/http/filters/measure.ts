@@ -1,4 +1,6 @@
-/** The outermost stage: every answer is counted, timed and logged, whatever stage gave it (K65). */
+/**
+ * The outermost stage: counts, times and logs every response, whichever stage produced it (K65).
+ */
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
@@ -8,7 +10,7 @@ import { observedBody } from './observed-body';
 import type { Handler, Interceptor, RequestContext } from '../request-context';
 import { isLongRunning, type RequestInfo, type ResourceRequestInfo } from '../request-info';
 
-/** What measuring needs. */
+/** Dependencies of the measuring stage. */
 export interface MeasureParts {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -17,7 +19,7 @@ export interface MeasureParts {
   readonly isKnown: (info: RequestInfo) => boolean;
 }
 
-/** What is counted for one target of requests. */
+/** The metric series of one request target. */
 interface TargetSeries {
   readonly labels: readonly string[];
   /** By dry run and code. */
@@ -30,7 +32,7 @@ interface TargetSeries {
 /** Bounds the lookup cache, which would otherwise keep the targets of deleted CRDs. */
 const TARGETS_MAX = 4_096;
 
-/** The outermost stage. It keeps each target's series: finding them costs more than counting. */
+/** The outermost stage. It caches each target's series, as a lookup costs more than an update. */
 export class RequestMeter {
   readonly #parts: MeasureParts;
   readonly #targets = new Map<string, TargetSeries>();
@@ -39,7 +41,7 @@ export class RequestMeter {
     this.#parts = parts;
   }
 
-  /** Runs the rest of the way and counts it. */
+  /** Runs the remaining stages and records the outcome. */
   async serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
     const { clock } = this.#parts;
     const startMs = clock.monotonicMs();
@@ -91,7 +93,7 @@ export class RequestMeter {
   }
 }
 
-/** Tells the size of an answer, of a streamed one when it is over. */
+/** Reports the size of a response; for a stream, when it ends. */
 function withSize(response: ApiResponse, tell: (bytes: number) => void): ApiResponse {
   const { body } = response;
   if (body instanceof Uint8Array) {
@@ -105,7 +107,7 @@ function withSize(response: ApiResponse, tell: (bytes: number) => void): ApiResp
   return { ...response, body: observedBody(body, { onChunk, onEnd: () => tell(bytes) }) };
 }
 
-/** One line a request, which its `Audit-Id` finds again; what the server failed at is a warning. */
+/** Logs one line per request, with its `Audit-Id`. A 5xx response is logged as a warning. */
 function logRequest(
   { logger }: MeasureParts,
   { request, info, auditId, record }: RequestContext,
@@ -125,7 +127,7 @@ function logRequest(
   else logger.debug('request completed', fields);
 }
 
-/** Labels of a request; clients choose paths, so what is not served gets no label of its own. */
+/** Metric labels of a request. Clients choose paths, so unserved ones get empty labels. */
 export function targetLabels(info: RequestInfo, isKnown: boolean): readonly string[] {
   const verb = VERBS.has(info.verb) ? info.verb.toUpperCase() : 'OTHER';
   if (info.kind === 'nonResource' || !isKnown) return [verb, '', '', '', '', '', 'apiserver'];

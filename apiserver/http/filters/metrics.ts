@@ -1,4 +1,4 @@
-/** What is counted about requests, under Kubernetes' names (K65). */
+/** Request metrics, under Kubernetes' names (K65). */
 import type { Counter, Gauge, Histogram, MetricsRegistry } from '../../../base/metrics';
 
 /** The request metrics of one API server. */
@@ -102,7 +102,7 @@ type AccessCounters = Pick<
   | 'auditErrors'
 >;
 
-/** Who asked, whether they may, and whether it was written down. */
+/** Counters for authentication, authorization and audit. */
 function accessCounters(
   counter: (name: string, help: string, ...labelNames: string[]) => Counter,
 ): AccessCounters {
@@ -120,7 +120,7 @@ function accessCounters(
   };
 }
 
-/** A user as a label: users are many, so as in Kubernetes only a few go by their name. */
+/** The `username` label. As in Kubernetes, only a few names are kept, to bound cardinality. */
 export function userLabel(name: string): string {
   if (/^(admin|client|kube_proxy|kubelet)$/.test(name)) return name;
   return name.includes('@') ? 'email_id' : 'other';

@@ -1,15 +1,15 @@
-/** Watching a streamed answer go by, for what is counted and written down about it. */
+/** Observes a streamed response body, for metrics and audit. */
 
-/** Who watches. */
+/** Callbacks for the chunks and the end of a body. */
 export interface BodyObserver {
   readonly onChunk: (chunk: Uint8Array) => void;
-  /** Called once: when the stream is over, fails, or nobody reads on. */
+  /** Called once, when the stream ends, fails, or its consumer stops. */
   readonly onEnd: () => void;
 }
 
 /**
- * The same stream. Not a generator: one that was never started does not run when it is returned
- * from, and the stream behind it would never hear that nobody reads.
+ * Wraps a stream. This is not a generator: calling `return` on one that never started runs none of
+ * its code, so the underlying stream would never be closed.
  */
 export function observedBody(
   body: AsyncIterable<Uint8Array>,

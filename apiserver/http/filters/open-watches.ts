@@ -1,21 +1,20 @@
-/** The watches that are open, so that shutdown can end them cleanly, one after the other (K41). */
+/** Tracks open watches, so that shutdown can end them cleanly, one at a time (K41). */
 
 /** All open watches of one API server. */
 export class OpenWatches {
   readonly #ends = new Set<() => void>();
 
-  /** How many are open. */
   get size(): number {
     return this.#ends.size;
   }
 
-  /** Adds a watch that `end` ends cleanly; the result takes it out again. */
+  /** Registers a watch that `end` closes cleanly. Returns a function that unregisters it. */
   add(end: () => void): () => void {
     this.#ends.add(end);
     return () => this.#ends.delete(end);
   }
 
-  /** The ends of those open now, oldest first. */
+  /** The `end` functions of the open watches, oldest first. */
   snapshot(): readonly (() => void)[] {
     return [...this.#ends];
   }

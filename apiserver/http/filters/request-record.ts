@@ -1,27 +1,25 @@
-/**
- * What is learnt about a request only to be written down.
- */
+/** Facts about a request that are collected only for logs, metrics and audit. */
 import type { UserInfo } from '../../auth';
 import type { Json } from '../../machinery/object';
 import type { ApiError } from '../../machinery/status';
 import type { ReadTrace } from '../../storage';
 
-/** Filled while the request goes its way; never decides anything. */
+/** Filled in as the request passes through the pipeline. It never affects the response. */
 export interface RequestRecord extends ReadTrace {
-  /** Who asked; undefined until authentication has passed. */
+  /** The authenticated user; undefined until authentication has passed. */
   user: UserInfo | undefined;
-  /** Whom that user acts as. */
+  /** The user that the authenticated user impersonates. */
   impersonatedUser: UserInfo | undefined;
-  /** The name that a created object got. */
+  /** The name of the created object. */
   objectName: string | undefined;
-  /** What the body says, whatever its media type was; undefined if it cannot be read. */
+  /** The parsed body, whatever its media type; undefined if it cannot be parsed. */
   requestObject: Json | undefined;
   /** The Status that the request failed with. */
   error: ApiError | undefined;
   /** The ids of the faults that fired on the request. */
   faults: readonly string[] | undefined;
   isFailureInjected: boolean;
-  /** Of the audit event: `authorization.k8s.io/decision`, … */
+  /** Annotations of the audit event, such as `authorization.k8s.io/decision`. */
   readonly annotations: Record<string, string>;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Ends requests that wait for a store which answers nobody. The time that a request may take is
- * that of Kubernetes, since much work may need it (K41). But where no replica is reached it would
- * be waited for in vain, while another API server may still reach one: clients go there as soon as
- * this one has answered.
+ * Times out requests early when the store is unresponsive. The normal request timeout is that of
+ * Kubernetes, because large operations may need it (K41). But if this server reaches no replica,
+ * waiting that long is pointless, and another API server may still reach one: clients fail over as
+ * soon as this one responds.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline, type Due } from '../../../base/async/common-deadline';
@@ -11,20 +11,22 @@ import { CommonDeadline, type Due } from '../../../base/async/common-deadline';
 const SILENT_MS = 2_000;
 const LOOK_AGAIN_MS = 500;
 
-/** Looks at each request that lasts. */
+/** Polls the store's responsiveness for each request that has run longer than `requestMs`. */
 export class StorePatience {
   readonly #storeSilentMs: () => number;
   readonly #first: CommonDeadline;
   readonly #again: CommonDeadline;
 
-  /** `storeSilentMs` says for how long nobody was answered though somebody waits. */
+  /** `storeSilentMs` returns the time without a store response while requests are pending. */
   constructor(clock: Clock, requestMs: number, storeSilentMs: () => number) {
     this.#storeSilentMs = storeSilentMs;
     this.#first = new CommonDeadline(clock, requestMs);
     this.#again = new CommonDeadline(clock, LOOK_AGAIN_MS);
   }
 
-  /** A request begins; calls `expire` if it waits in vain. Returns what to call when it is over. */
+  /**
+   * Calls `expire` if the store is unresponsive. Returns a function to call when the request ends.
+   */
   begin(expire: () => void): () => void {
     let again: Due | undefined;
     const look = (): void => {

@@ -1,4 +1,4 @@
-/** Admission of what is posted and never stored as such: evictions, bindings and reviews. */
+/** Admission for objects that are posted but never stored: evictions, bindings and reviews. */
 import type { AdmissionAttributes } from '../../admission';
 import { MergeTypes, withOwners, type Owner, type VersionForm } from '../../apply';
 import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
@@ -39,7 +39,7 @@ export async function admitPosted(
     operation: 'create',
     resource: { group, version, resource },
     kind: posted.kind,
-    // Where the URL names nothing, the object does.
+    // If the URL has no name, use the object's.
     name: name || (object.metadata.name ?? ''),
     object,
     oldObject: undefined,

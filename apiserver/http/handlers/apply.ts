@@ -1,6 +1,6 @@
 /**
- * Server-side apply (K55): a PATCH whose body says what its sender wants of an object, in YAML or
- * JSON. What may be said, and in which words it is refused, is here; who owns what is `apply/`'s.
+ * Server-side apply (K55): a PATCH whose body, in YAML or JSON, is the sender's desired
+ * configuration. This file parses and validates the body; `apply/` tracks field ownership.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { valueAt } from '../../machinery/fields';
@@ -62,7 +62,7 @@ export async function handleApply(
   return showWritten(context, representation, { result, resource, parts });
 }
 
-/** kubectl sends JSON, which is read exactly and much faster; other clients send YAML. */
+/** Tries JSON first, which kubectl sends and which parses exactly and much faster than YAML. */
 function readConfiguration(
   { warnings, record }: ResourceRequestContext,
   bytes: Uint8Array,
@@ -101,7 +101,7 @@ const SCALE_IDENTITY: ReadonlySet<string> = new Set([
   'resourceVersion',
 ]);
 
-/** What a Scale wants, said of the object that it scales. */
+/** Translates an applied Scale into a configuration of the scaled object. */
 function ofScale(
   scale: JsonObject,
   { kind, ...groupVersion }: GroupVersionKind,

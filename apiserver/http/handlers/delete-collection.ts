@@ -1,4 +1,4 @@
-/** DELETE of a collection (K49): the list of what was deleted comes back. */
+/** DELETE of a collection (K49). The response lists the deleted objects. */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectList } from '../../machinery/list-options';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
@@ -9,7 +9,7 @@ import { SERVABLE_LIST, showList } from './list';
 import { selectionOf } from './selection';
 import { writeContext } from './write-context';
 
-/** Deletes what the selectors select. */
+/** Deletes the objects that match the selectors. */
 export async function handleDeleteCollection(
   context: ResourceRequestContext,
   resource: ServedResource,
@@ -25,7 +25,7 @@ export async function handleDeleteCollection(
     ...selectList(listOptions),
     signal: context.signal,
   };
-  // As in Kubernetes, no webhook or policy can keep the objects of a deleted CRD.
+  // As in Kubernetes, no webhook or policy can block deleting the objects of a deleted CRD.
   const isCleanup = parts.isOwn(context.request) && context.request.query.has('unadmitted');
   const store = isCleanup ? resource.store.withoutAdmission() : resource.store;
   const deleted = await store.deleteCollection(list, options, writeContext(context, options));

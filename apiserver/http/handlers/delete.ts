@@ -8,7 +8,7 @@ import type { HandlerParts, ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 import { writeContext } from './write-context';
 
-/** Deletes or marks; the answer says which (K47). */
+/** Deletes the object or marks it for deletion. The response shows which (K47). */
 export async function handleDelete(
   context: ResourceRequestContext,
   resource: ServedResource,

@@ -8,7 +8,7 @@ import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 
-/** Answers with the object; `/status` shows the whole object too. */
+/** Responds with the object. `/status` also returns the whole object. */
 export async function handleGet(
   context: ResourceRequestContext,
   resource: ServedResource,

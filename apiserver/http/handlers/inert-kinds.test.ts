@@ -1,4 +1,4 @@
-/** What is stored without effect (K91): the list of the documentation, kind by kind. */
+/** Checks each kind that is documented as stored without effect (K91). */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -8,7 +8,7 @@ import { INERT_KINDS } from './inert-kinds';
 
 const FLOW = 'flowcontrol.apiserver.k8s.io';
 
-/** An object of each kind, without its name where any will do. */
+/** An object of each kind. The name is omitted where it does not matter. */
 const OBJECTS: Readonly<Record<string, TestBody>> = {
   [`${FLOW}/flowschemas`]: {
     spec: { priorityLevelConfiguration: { name: 'p' }, matchingPrecedence: 100 },
@@ -18,7 +18,7 @@ const OBJECTS: Readonly<Record<string, TestBody>> = {
   },
 };
 
-t.test('each write of a kind without effect is answered with a Warning (K91)', async (t) => {
+t.test('each write of an inert kind gets a Warning (K91)', async (t) => {
   const api = await startTestApi(t);
   const kinds: string[] = [];
   for (const [kind, effect] of INERT_KINDS) {

@@ -22,14 +22,14 @@ import { readerOf, type HandlerParts, type ServedResource } from '../served-reso
 import { selectionOf } from './selection';
 import { includeObjectOf, listMetadata } from './show';
 
-/** What a list can be turned into. */
+/** The forms and encodings that a list supports. */
 export const SERVABLE_LIST: Servable = {
   table: true,
   partial: 'PartialObjectMetadataList',
   yaml: true,
 };
 
-/** Answers with the selected objects. */
+/** Responds with the selected objects. */
 export async function handleList(
   context: ResourceRequestContext,
   resource: ServedResource,
@@ -48,7 +48,7 @@ export async function handleList(
   return showList(context, representation, { list, resource, parts });
 }
 
-/** Answers with a list in the negotiated form. */
+/** Responds with a list in the negotiated form. */
 export function showList(
   context: ResourceRequestContext,
   representation: Representation,

@@ -1,7 +1,7 @@
 /**
- * PATCH (K52): the stored object in the served form, changed by the document of the body, decoded
- * again like a body. Computed anew when another writer was faster, unless the patch names a
- * resourceVersion: then it no longer fits and is a 409.
+ * PATCH (K52): applies the patch to the stored object in its served version, then decodes the
+ * result like a request body. After a concurrent write the patch is applied again, unless it
+ * specifies a resourceVersion, in which case the result is a 409.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -18,7 +18,7 @@ import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { writeContext } from './write-context';
 
-/** Changes the object, or the part of it that the subresource is about. */
+/** Patches the object, or the part of it that the subresource covers. */
 export async function handlePatch(
   context: ResourceRequestContext,
   resource: ServedResource,
@@ -46,7 +46,7 @@ export async function handlePatch(
   return showWritten(context, representation, { result, resource, parts });
 }
 
-/** What one application of a patch works with. */
+/** The inputs of one attempt to apply a patch. */
 interface PatchChange {
   readonly patch: Patch;
   readonly type: BodyType;

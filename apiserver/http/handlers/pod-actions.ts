@@ -1,6 +1,5 @@
 /**
- * What is posted to a pod and stored in it, or ends it (K46): evictions and bindings. Both answer
- * with a Status of success.
+ * Evictions and bindings (K46), which delete or update a pod. Both respond with a success Status.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { invalidField } from '../../machinery/field-error';
@@ -20,21 +19,21 @@ import { parseWriteOptions, type WriteOptions } from '../encoding/write-options'
 import { admitPosted, type Mutated } from './admit-posted';
 import { withNamespace, writeContext } from './write-context';
 
-/** Where pods are, and what guards them. */
+/** The stores of pods and PodDisruptionBudgets. */
 export interface PodStores {
-  /** Without admission, which is asked about what was posted, and not about its effect. */
+  /** Bypasses admission, which runs on the posted object and not on the resulting pod write. */
   readonly pods: RegistryStore;
   readonly budgets: RegistryStore;
 }
 
-/** Answers one of these requests. */
+/** Handles an eviction or a binding. */
 export type PodAction = (
   context: ResourceRequestContext,
   stores: PodStores,
   parts: HandlerParts,
 ) => Promise<ApiResponse>;
 
-/** By the path after the version. `bindings` is the older place, where the body names the pod. */
+/** Keyed by the path after the version. In the legacy `bindings`, the body names the pod. */
 export const POD_ACTIONS: ReadonlyMap<string, PodAction> = new Map([
   ['pods/eviction', handleEviction],
   ['pods/binding', handleBinding],
@@ -91,7 +90,7 @@ async function handleBinding(
       hasOwners: true,
       apply: (pod = { metadata: {} }) => {
         const onNode = bound(pod, body, formatTime(parts.clock.wallMs()));
-        // What the binding says of identity is a precondition, as in any update.
+        // The binding's uid and resourceVersion are preconditions, as in any update.
         const metadata = {
           ...onNode.metadata,
           ...(uid === undefined ? {} : { uid }),
@@ -105,7 +104,7 @@ async function handleBinding(
   return succeeded(context);
 }
 
-/** What was posted, after mutating admission. */
+/** Reads the posted object and runs mutating admission on it. */
 async function readAction(
   context: ResourceRequestContext,
   { kind, pods }: { readonly kind: GroupVersionKind; readonly pods: RegistryStore },

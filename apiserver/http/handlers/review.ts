@@ -1,4 +1,4 @@
-/** POST of a review (K70): answered with 201 and its status, and stored nowhere. */
+/** POST of a review (K70): responds with 201 and the review's status, and stores nothing. */
 import type { Review } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { objectAt } from '../../machinery/fields';
@@ -14,7 +14,7 @@ import { parseWriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
 import { withNamespace } from './write-context';
 
-/** Answers the review of the body. */
+/** Admits and evaluates the review in the request body. */
 export async function handleReview(
   context: ResourceRequestContext,
   { kind, review }: { readonly kind: GroupVersionKind; readonly review: Review },
@@ -35,11 +35,11 @@ export async function handleReview(
   // A subresource keeps the system fields, because they refer to its parent.
   const sent = info.subresource === '' ? withoutSystemFields(body) : body;
   const posted = { kind, object: withDefaults(withNamespace(scope, sent, namespace)), options };
-  // The tokens that this server fills Secrets with are nobody's request, as in Kubernetes.
+  // As in Kubernetes, the tokens that the server itself requests for Secrets skip admission.
   const admitting = parts.isOwn(context.request) ? { ...parts, admission: NO_ADMISSION } : parts;
   const { object, validate } = await admitPosted(context, posted, admitting);
   const result = await review({ object, user, namespace, name, admit: validate });
-  // A token request has asked before signing. The others have no effect but their response.
+  // A TokenRequest was validated before signing. Other reviews have no side effects.
   if (kind.kind !== 'TokenRequest') await validate(object);
   const managedFields = NEW_OBJECTS.has(kind.kind) ? undefined : object.metadata['managedFields'];
   const metadata = { ...objectAt(result, 'metadata'), managedFields };

@@ -1,10 +1,10 @@
-/** What a list, watch or deletecollection selects: path and query as a scope and a predicate. */
+/** Converts the path and query of a list, watch or deletecollection to a scope and a predicate. */
 import type { ListOptions } from '../../machinery/list-options';
 import { parseSelection, type Scope, type SelectionPredicate } from '../../storage';
 import type { ResourceRequestContext } from '../request-context';
 import type { ServedResource } from '../served-resource';
 
-/** Where to look and what to take. */
+/** The range of objects to read, and the filter to apply to them. */
 export interface Selection {
   readonly scope: Scope;
   readonly predicate: SelectionPredicate;

@@ -1,4 +1,4 @@
-/** The answer to a PUT or PATCH: the object as it is now, or its Scale (K46). */
+/** The response to a PUT or PATCH: the updated object, or its Scale (K46). */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { scaleOf, type UpdateResult } from '../../registry';
@@ -8,13 +8,13 @@ import { bytesResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { SERVABLE_OBJECT, showObject } from './show';
 
-/** The form of the answer; 406 before anything is written if the client accepts none. */
+/** Negotiates the response's form, so that a 406 is thrown before anything is written. */
 export function writtenRepresentation(context: ResourceRequestContext): Representation {
   const isScale = context.info.subresource === 'scale';
   return representationFor(context, isScale ? PLAIN : SERVABLE_OBJECT);
 }
 
-/** Answers with what a write left. */
+/** Responds with the result of a write: 201 if it created the object, else 200. */
 export function showWritten(
   context: ResourceRequestContext,
   representation: Representation,

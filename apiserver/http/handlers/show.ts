@@ -1,4 +1,4 @@
-/** One object as an answer: itself, as a one-row Table, or its metadata alone (K36, K37). */
+/** Responses for one object: the object, a one-row Table, or its metadata alone (K36, K37). */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
@@ -9,14 +9,14 @@ import type { RequestContext } from '../request-context';
 import { bytesResponse } from '../encoding/respond';
 import type { HandlerParts, ServedObject, ServedResource } from '../served-resource';
 
-/** What one object can be turned into. */
+/** The forms and encodings that a single object supports. */
 export const SERVABLE_OBJECT: Servable = {
   table: true,
   partial: 'PartialObjectMetadata',
   yaml: true,
 };
 
-/** Answers with an object in the negotiated form. */
+/** Responds with an object in the negotiated form. */
 export function showObject(
   context: RequestContext,
   representation: Representation,

@@ -14,7 +14,7 @@ import { parseWriteOptions } from '../encoding/write-options';
 import { showWritten, writtenRepresentation } from './show-written';
 import { withNamespace, writeContext } from './write-context';
 
-/** Replaces the object, or the part of it that the subresource is about. */
+/** Replaces the object, or the part of it that the subresource covers. */
 export async function handleUpdate(
   context: ResourceRequestContext,
   resource: ServedResource,
@@ -49,7 +49,7 @@ export function updateTarget({ strategy }: ResourceDefinition, subresource: stri
   return strategy.parts[subresource] ?? 'object';
 }
 
-/** K43: what is written must have the URL's name, and no other namespace. */
+/** Checks that the object has the URL's name and no conflicting namespace (K43). */
 export function checkUrlMatch(
   { info }: ResourceRequestContext,
   { definition }: ServedResource,

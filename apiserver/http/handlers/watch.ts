@@ -1,4 +1,4 @@
-/** WATCH (K6, K10, K33, K34): options are checked, then the answer is a stream of frames. */
+/** WATCH (K6, K10, K33, K34): validates the options, then responds with a stream of frames. */
 import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseListOptions, selectWatch } from '../../machinery/list-options';
@@ -12,10 +12,10 @@ import { watchFrames, type FrameOptions } from '../encoding/watch-stream';
 import { selectionOf } from './selection';
 import { includeObjectOf } from './show';
 
-/** What watch events can be turned into. */
+/** The forms and encodings that watch events support. */
 const SERVABLE_WATCH: Servable = { table: true, partial: 'PartialObjectMetadata', yaml: false };
 
-/** Answers with the stream; failures from here on are ERROR events (K10). */
+/** Starts the watch. Once the stream has begun, failures become ERROR events (K10). */
 export async function handleWatch(
   context: ResourceRequestContext,
   resource: ServedResource,
@@ -42,7 +42,7 @@ export async function handleWatch(
     parts.metrics.longRunning.add(labels, -1);
     context.signal.removeEventListener('abort', abort);
   };
-  // However the watch ends, its signal is aborted at its end: nothing is left behind.
+  // Every way of ending the watch aborts this signal, so nothing leaks.
   end.signal.addEventListener('abort', release, { once: true });
   if (context.signal.aborted) abort();
   try {
@@ -71,7 +71,7 @@ function protobufEncoding({ request }: ResourceRequestContext): FrameOptions['en
   return isWebSocket ? 'protobufMessages' : 'protobufStream';
 }
 
-/** K34: what the client asks for, else a random time: clients must not all come back at once. */
+/** The client's timeout, else a random one so that clients do not all reconnect at once (K34). */
 function lifetimeMs(timeoutSeconds: number | undefined, parts: HandlerParts): number {
   if (timeoutSeconds !== undefined && timeoutSeconds > 0) return timeoutSeconds * 1000;
   const least = parts.limits.watchTimeoutMsMin;

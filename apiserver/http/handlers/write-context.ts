@@ -1,11 +1,11 @@
-/** What the registry is told about the request that a write belongs to. */
+/** The request context that the registry receives with a write. */
 import type { KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type WriteContext } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
 import { fieldManagerOf, type WriteOptions } from '../encoding/write-options';
 import { inertWarning } from './inert-kinds';
 
-/** User, namespace and dry run of a request; whoever writes what has no effect is told so. */
+/** Builds the registry's context for a write, and adds a warning if the kind is inert. */
 export function writeContext(
   context: ResourceRequestContext,
   { isDryRun, sent }: Pick<WriteOptions, 'isDryRun' | 'sent'>,
@@ -15,7 +15,8 @@ export function writeContext(
   if (warning !== undefined) warnings.add(warning);
   const isNamespace = info.group === '' && info.resource === 'namespaces';
   return {
-    // A namespace lies in no namespace, although its requests name one for authorization (K26).
+    // A Namespace is cluster-scoped, although its requests carry a namespace for authorization
+    // (K26).
     namespace: isNamespace ? '' : info.namespace,
     subresource: info.subresource,
     user,

@@ -1,7 +1,7 @@
 /** The client's certificate as the authenticators need it (K67); TLS has verified its chain. */
 import type { ApiRequest, VerifiedCertificate } from '../../machinery/api-handler';
 
-/** What of a TLS socket is asked; node's own type would be an import of `node:tls`. */
+/** The part of a TLS socket that is used here, declared to avoid importing `node:tls`. */
 export interface CertifiedSocket {
   /** Whether the chain of the peer's certificate leads to the clients' CA. */
   readonly authorized: boolean;
@@ -12,7 +12,7 @@ export interface CertifiedSocket {
   };
 }
 
-/** Who is at the other end of a connection, as far as TLS knows. */
+/** The identity of a connection's peer, from its TLS handshake. */
 export interface Peer {
   /** The last CN, as in Go, and every O of its verified certificate; undefined if there is none. */
   readonly certificate: VerifiedCertificate | undefined;
@@ -56,7 +56,7 @@ function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number
   return { peer, expiresMs: validTo === undefined ? Infinity : Date.parse(validTo) };
 }
 
-/** node gives one value as a text and several as a list. */
+/** Node returns one value as a string and several as an array. */
 function listOf(value: string | string[] | undefined): readonly string[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? value : [value];

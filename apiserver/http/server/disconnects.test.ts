@@ -1,4 +1,4 @@
-/** A client that vanishes leaves no request behind. */
+/** A client's disconnect must not leak its requests. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';

@@ -16,20 +16,20 @@ import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 import { ResponseBudget } from './response-budget';
 import type { TokenRequests } from './token-requests';
 
-/** What they share. */
+/** Options shared by all connections. */
 export interface Http2ConnectionsOptions {
   readonly handle: ApiHandler;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: ApiServerLimits;
-  /** Of answers that nobody reads (K20). */
+  /** The timeout for responses that the client does not read (K20). */
   readonly unread: CommonDeadline;
 }
 
-/** What a request may send before anybody reads it, as with node's own server. */
+/** Flow control window: body bytes accepted before the handler reads, as in Node's own server. */
 const WINDOW_BYTES = 64 * 1024;
 
-/** All of one server. */
+/** The HTTP/2 connections of one server. */
 export class Http2Connections {
   readonly #options: Http2ConnectionsOptions;
   readonly #connections = new Set<Http2Connection>();
@@ -62,11 +62,11 @@ export class Http2Connections {
       onClose: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
-    // Its handshake took longer than the stop.
+    // The TLS handshake finished after shutdown began.
     if (this.#isClosing) connection.close();
   }
 
-  /** Has clients send what is new elsewhere, and lets answers finish (K41). */
+  /** Sends GOAWAY on every connection, and lets responses in flight finish (K41). */
   close(): void {
     this.#isClosing = true;
     for (const connection of this.#connections) connection.close();

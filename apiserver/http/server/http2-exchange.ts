@@ -1,4 +1,4 @@
-/** One request over HTTP/2: its body as it comes, and the answer as fast as the client takes it. */
+/** One HTTP/2 request: receives its body, and writes the response as fast as the client reads. */
 import type { CommonDeadline } from '../../../base/async/common-deadline';
 import {
   utf8HeaderValue,
@@ -17,20 +17,20 @@ import { errorResponse } from '../encoding/respond';
 /** What all requests of a connection share. */
 export interface ExchangeOptions {
   readonly handle: ApiHandler;
-  /** Of answers that nobody reads (K20). */
+  /** The timeout for responses that the client does not read (K20). */
   readonly unread: CommonDeadline;
   readonly budget: ResponseBudget;
   readonly resetConnection: () => void;
 }
 
-/** Whoever reads a body. */
+/** A pending `readBody` call. */
 interface BodyReader {
   readonly bytesMax: number;
   readonly resolve: (body: Uint8Array) => void;
   readonly reject: (error: Error) => void;
 }
 
-/** What waits for a client before the next piece of a stream is asked for. */
+/** Above this many queued bytes, a streamed response pauses until the client has read them. */
 const QUEUED_BYTES_MAX = 64 * 1024;
 /** HTTP/2 forbids these headers (RFC 9113 8.2.2). */
 const CONNECTION_HEADERS = new Set([
@@ -42,21 +42,21 @@ const CONNECTION_HEADERS = new Set([
 ]);
 const NO_BYTES = Buffer.alloc(0);
 
-/** Between a stream and the handler. */
+/** Adapts one HTTP/2 stream to the API handler. */
 export class Http2Exchange implements StreamReader {
   readonly #options: ExchangeOptions;
   readonly #stream: Http2Stream;
   readonly #controller = new AbortController();
-  /** What has come of it, and room for more. Copied: a piece may hold many times its memory. */
+  /** The body so far, with spare capacity. Copied, as a chunk may pin a much larger buffer. */
   #body: Buffer = NO_BYTES;
   #bytes = 0;
   #hasBody = false;
-  /** The answer has begun: what still comes is dropped. */
+  /** The response has started, so further request data is dropped. */
   #isAnswered = false;
   /** The handler has returned a whole response, so there is nothing left to abort. */
   #isHandlerDone = false;
   #reader: BodyReader | undefined;
-  /** Whoever waits until the client has taken what was sent. */
+  /** Wakes the writer that is waiting for the client to read the queued data. */
   #taken: (() => void) | undefined;
 
   constructor(stream: Http2Stream, options: ExchangeOptions) {
@@ -64,7 +64,7 @@ export class Http2Exchange implements StreamReader {
     this.#options = options;
   }
 
-  /** Has the request answered; `hangUp` is for an answer that ends its connection. */
+  /** Serves the request. Calls `hangUp` if the response closes the connection. */
   async serve(headers: Http2Headers, peer: Peer, hangUp: () => void): Promise<void> {
     const request = this.#request(headers, peer);
     const answer = hasOnlyInvalidCertificate(peer, request)
@@ -76,7 +76,7 @@ export class Http2Exchange implements StreamReader {
     const isHead = request.method === 'HEAD';
     const isRead = request.method === 'GET';
     if (!isHead && !budget.admitsResponse(answer, isRead)) {
-      // A client repeats a refused request, which only a read allows.
+      // Clients retry after REFUSED_STREAM, which is safe only for a read.
       this.#stream.reset(isRead ? 'refusedStream' : 'cancel');
       if (!(answer.body instanceof Uint8Array))
         await answer.body[Symbol.asyncIterator]().return?.();
@@ -115,7 +115,7 @@ export class Http2Exchange implements StreamReader {
   onClose(): void {
     if (!this.#isHandlerDone) this.#controller.abort(ABORTED);
     this.#taken?.();
-    // A client that goes away is no fault of ours.
+    // A client disconnect is not a server error.
     if (!this.#hasBody) {
       this.#reader?.reject(badRequest('the request body is incomplete'));
     }
@@ -136,7 +136,7 @@ export class Http2Exchange implements StreamReader {
     };
   }
 
-  /** The whole body; beyond the limit the rest is not read and the client gets 413 (K30). */
+  /** Reads the whole body. Past the limit it stops reading and rejects with 413 (K30). */
   #readBody(bytesMax: number, headers: Http2Headers): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       if (Number(headers['content-length'] ?? '0') > bytesMax) {
@@ -173,13 +173,13 @@ export class Http2Exchange implements StreamReader {
     if (body instanceof Uint8Array) {
       if (!isHead) stream.write(body);
     } else if (isHead || this.#isOver()) {
-      // Tells it that nobody reads.
+      // Closes the body stream without reading it.
       await body[Symbol.asyncIterator]().return?.();
     } else {
       for await (const piece of body) {
         stream.write(piece);
         if (stream.queuedBytes > QUEUED_BYTES_MAX) await this.#allTaken();
-        // Gone meanwhile: leaving the loop tells the stream so.
+        // The client has disconnected. Leaving the loop closes the body stream.
         if (this.#isOver()) return;
       }
     }
@@ -187,14 +187,15 @@ export class Http2Exchange implements StreamReader {
     await this.#allTaken();
   }
 
-  /** Asked anew each time: it changes while the answer is written. */
+  /** A method, so that TypeScript does not narrow a value that changes across awaits. */
   #isOver(): boolean {
     return this.#stream.isClosed;
   }
 
   /**
-   * Resolves when the client has taken what was sent, or is gone, as one is that takes nothing for
-   * as long as a request may last: what waits for it would stay in memory (K20).
+   * Resolves when the client has read the queued data or the stream has closed. Resets the stream
+   * if that takes longer than the request timeout, so that unread data does not stay in memory
+   * (K20).
    */
   async #allTaken(): Promise<void> {
     if (this.#isOver()) return;

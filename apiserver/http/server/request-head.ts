@@ -1,14 +1,14 @@
-/** The head of a request as node parsed it, in the form that handlers read. */
+/** Converts the URL and headers that Node parsed to the form that handlers use. */
 import { decodeHeaderValue } from '../../../base/http';
 import type { ApiRequest } from '../../machinery/api-handler';
 
-/** What both HTTP versions have of a request's head. */
+/** The header fields common to HTTP/1.1 and HTTP/2 requests. */
 interface RequestHead {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly rawHeaders: readonly string[];
 }
 
-/** Path and query; a client that takes the server for a proxy sends `https://host` before them. */
+/** Splits path and query, dropping the `https://host` prefix of a proxy-style request. */
 export function splitUrl(url: string): readonly string[] {
   const local = url.replace(/^https?:\/\/[^/?]*\/?/i, '/');
   const at = local.indexOf('?');
@@ -16,9 +16,9 @@ export function splitUrl(url: string): readonly string[] {
 }
 
 /**
- * Names are in lower case already; repeated headers are joined as HTTP says. Those of impersonation
- * are joined by line feeds, which no value can contain: the name of a group may have commas, and
- * cut in two it would be other groups (K69).
+ * Joins repeated headers with commas; names are already lower case. Impersonation headers are
+ * joined with line feeds, which no value can contain, because a group name may contain commas and
+ * splitting it would yield different groups (K69).
  */
 export function plainHeaders({ headers, rawHeaders }: RequestHead): ApiRequest['headers'] {
   const plain: Record<string, string | undefined> = {};
@@ -34,10 +34,10 @@ export function plainHeaders({ headers, rawHeaders }: RequestHead): ApiRequest['
   return withToken(plain);
 }
 
-/** Browsers cannot set headers of a WebSocket: the token is among its subprotocols (K35). */
+/** Browsers cannot set WebSocket headers, so they send the token as a subprotocol (K35). */
 const TOKEN = 'base64url.bearer.authorization.k8s.io.';
 
-/** Whether a subprotocol that a client offers is its token, which is not sent back (K35). */
+/** Whether an offered subprotocol carries a token, and so must not be echoed (K35). */
 export function isTokenProtocol(name: string): boolean {
   return name.startsWith(TOKEN);
 }
@@ -49,7 +49,7 @@ function withToken(headers: ApiRequest['headers']): ApiRequest['headers'] {
   return { ...headers, authorization: `Bearer ${Buffer.from(token, 'base64url').toString()}` };
 }
 
-/** The values of a header as they were sent; names and values take turns. */
+/** The values of a header as sent. `raw` alternates names and values. */
 function rawValues(raw: readonly string[], name: string): readonly string[] {
   return raw.filter((_value, at) => at % 2 === 1 && raw[at - 1]?.toLowerCase() === name);
 }

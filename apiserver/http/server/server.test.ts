@@ -1,4 +1,4 @@
-/** The server on a real TLS socket: HTTP/1.1 and HTTP/2, certificates, streams, stop (K33, K40, K41). */
+/** The server over real TLS: both protocols, certificates, streams, shutdown (K33, K40, K41). */
 import { on, once } from 'node:events';
 import { Agent, request as httpsRequest } from 'node:https';
 import t from 'tap';
@@ -16,7 +16,7 @@ t.before(async () => {
 });
 
 t.test(
-  'requests arrive whole over HTTP/1.1, with the verified certificate (K40, K67)',
+  'requests arrive intact over HTTP/1.1, with the verified certificate (K40, K67)',
   async (t) => {
     const target = await startServer(t, echo);
     const {
@@ -48,7 +48,7 @@ t.test(
   },
 );
 
-t.test('a certificate of another authority is 401, whatever it says (K67)', async (t) => {
+t.test('a certificate from another CA gets 401, whatever its subject (K67)', async (t) => {
   const target = await startServer(t, echo);
   const { status, text: body } = await get1(target, { pair: pki.stranger });
   t.equal(status, 401);
@@ -90,7 +90,7 @@ t.test('a body at the limit is read, one byte more is 413 (K30)', async (t) => {
 });
 
 t.test(
-  'HTTP/1.1: headers come before the first event, chunks as they are, a clean end (K33, T21)',
+  'HTTP/1.1: headers precede the first event, chunks are unchanged, the end is clean (K33, T21)',
   async (t) => {
     const stream = new Stream();
     const target = await startServer(t, stream.handle);
@@ -137,7 +137,7 @@ t.test(
   },
 );
 
-t.test('who asks for a protocol that is not there gets an ordinary answer', async (t) => {
+t.test('an upgrade to an unsupported protocol gets an ordinary response', async (t) => {
   const target = await startServer(t, echo);
   const headers = { connection: 'upgrade', upgrade: 'SPDY/3.1' };
   const { status, text } = await get1(target, { path: '/exec', headers });
@@ -145,7 +145,7 @@ t.test('who asks for a protocol that is not there gets an ordinary answer', asyn
   t.match(JSON.parse(text), { path: '/exec' });
 });
 
-t.test('HTTP/2: the same, many on one connection (K33, K40)', async (t) => {
+t.test('HTTP/2: many watches stream on one connection (K33, K40)', async (t) => {
   const streams = new Map<string, Stream>();
   const target = await startServer(t, (request) => {
     const stream = new Stream();
@@ -170,7 +170,7 @@ t.test('HTTP/2: the same, many on one connection (K33, K40)', async (t) => {
   );
 });
 
-t.test('a client that goes away ends its request at once, on both protocols (K41)', async (t) => {
+t.test('a disconnect aborts the request immediately, on both protocols (K41)', async (t) => {
   const first = new Stream();
   const second = new Stream();
   const target = await startServer(t, (request) =>
@@ -187,7 +187,7 @@ t.test('a client that goes away ends its request at once, on both protocols (K41
   t.pass('both were told');
 });
 
-t.test('a client that goes away inside its body is a bad request, not a fault', async (t) => {
+t.test('a disconnect in the middle of the body is a bad request, not a server error', async (t) => {
   let report: (error: unknown) => void = () => undefined;
   const failure = new Promise<unknown>((resolve) => (report = resolve));
   let arrived: () => void = () => undefined;
@@ -206,7 +206,7 @@ t.test('a client that goes away inside its body is a bad request, not a fault', 
   t.match(await failure, { code: 400, message: 'the request body is incomplete' });
 });
 
-t.test('a client that does not read is not read ahead for (K20)', async (t) => {
+t.test('the server does not read ahead for a client that stops reading (K20)', async (t) => {
   const stream = new Stream();
   const target = await startServer(t, stream.handle);
   const { response, abort } = await open1(target);
@@ -225,7 +225,7 @@ t.test('a client that does not read is not read ahead for (K20)', async (t) => {
 });
 
 t.test(
-  'a stop lets answers finish, closes kept connections and sends GOAWAY (K41, T22)',
+  'shutdown lets responses finish, closes keep-alive connections and sends GOAWAY (K41, T22)',
   async (t) => {
     const streams = [new Stream(), new Stream()] as const;
     const target = await startServer(
@@ -257,7 +257,7 @@ t.test(
   },
 );
 
-t.test('a stop lets an answer finish that is the only one, over HTTP/2 (K41)', async (t) => {
+t.test('shutdown lets the only response in flight finish, over HTTP/2 (K41)', async (t) => {
   const stream = new Stream();
   const target = await startServer(t, stream.handle, { shutdownGraceMs: 60_000 });
   const session = await session2(target, { settings: { headerTableSize: 0 } });
@@ -273,7 +273,7 @@ t.test('a stop lets an answer finish that is the only one, over HTTP/2 (K41)', a
   await closed;
 });
 
-t.test('a stop cuts what does not end within the grace', async (t) => {
+t.test('shutdown aborts responses that outlast the grace period', async (t) => {
   const stream = new Stream();
   const target = await startServer(t, stream.handle, { shutdownGraceMs: 50 });
   const { response } = await open1(target);
@@ -283,7 +283,7 @@ t.test('a stop cuts what does not end within the grace', async (t) => {
   t.pass();
 });
 
-t.test('a port in use is the system error that names it', async (t) => {
+t.test('listening on a port in use rejects with EADDRINUSE', async (t) => {
   const target = await startServer(t, echo);
   const second = new ApiHttpServer({
     sendMessages,
@@ -305,7 +305,7 @@ t.test('a port in use is the system error that names it', async (t) => {
   });
 });
 
-t.test('renewed certificates are shown to new connections', async (t) => {
+t.test('new connections get the renewed certificate', async (t) => {
   const target = await startServer(t, echo);
   const nowMs = Date.now();
   const renewed = await issueCertificate(pki.authority, {
@@ -330,20 +330,23 @@ t.test('renewed certificates are shown to new connections', async (t) => {
   await textOf(response);
 });
 
-t.test('groups to act as arrive one by one, in UTF-8, commas and all (K69)', async (t) => {
-  const target = await startServer(t, echo);
-  const utf8 = Buffer.from('jörg').toString('latin1');
-  const headers = { 'Impersonate-Group': ['a, b', utf8], 'User-Agent': 'x' };
-  const { port, authority: ca } = target;
-  const first = await new Promise<string>((resolve, reject) => {
-    const request = httpsRequest({ host: '127.0.0.1', port, ca, headers, agent: false });
-    request.on('response', (response) => void textOf(response).then(resolve, reject));
-    request.on('error', reject);
-    request.end();
-  });
-  t.equal((JSON.parse(first) as { groups: string }).groups, 'a, b\njörg');
-  const session = await session2(target);
-  t.teardown(() => session.destroy());
-  const second = await textOf(session.request({ ':path': '/', ...headers }));
-  t.equal((JSON.parse(second) as { groups: string }).groups, 'a, b\njörg');
-});
+t.test(
+  'impersonated groups arrive separately, in UTF-8, with their commas intact (K69)',
+  async (t) => {
+    const target = await startServer(t, echo);
+    const utf8 = Buffer.from('jörg').toString('latin1');
+    const headers = { 'Impersonate-Group': ['a, b', utf8], 'User-Agent': 'x' };
+    const { port, authority: ca } = target;
+    const first = await new Promise<string>((resolve, reject) => {
+      const request = httpsRequest({ host: '127.0.0.1', port, ca, headers, agent: false });
+      request.on('response', (response) => void textOf(response).then(resolve, reject));
+      request.on('error', reject);
+      request.end();
+    });
+    t.equal((JSON.parse(first) as { groups: string }).groups, 'a, b\njörg');
+    const session = await session2(target);
+    t.teardown(() => session.destroy());
+    const second = await textOf(session.request({ ':path': '/', ...headers }));
+    t.equal((JSON.parse(second) as { groups: string }).groups, 'a, b\njörg');
+  },
+);

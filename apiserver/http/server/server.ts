@@ -1,7 +1,7 @@
 /**
- * The API on a socket: TLS, HTTP/2 by ALPN and HTTP/1.1 on one port (K40), and nothing else. It
- * maps requests to `ApiRequest`s and writes `ApiResponse`s as fast as the socket takes them. A
- * client that goes away aborts its request; a stop lets answers finish and tells clients to go
+ * The API's transport: TLS, with HTTP/2 (by ALPN) and HTTP/1.1 on one port (K40). It maps requests
+ * to `ApiRequest`s and writes `ApiResponse`s as fast as the socket accepts them. A client's
+ * disconnect aborts its request. Shutdown lets responses finish and asks clients to reconnect
  * (GOAWAY, `Connection: close`, K41).
  */
 import { ServerResponse, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
@@ -30,7 +30,7 @@ import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
 import { errorResponse } from '../encoding/respond';
 
-/** A connection whose client asks for another protocol. */
+/** A request to upgrade the connection to another protocol. */
 export interface UpgradeRequest {
   readonly request: IncomingMessage;
   readonly socket: Socket;
@@ -38,10 +38,10 @@ export interface UpgradeRequest {
   readonly isProtocol: (name: string) => boolean;
 }
 
-/** What a server is made of. */
+/** The handler, dependencies and TLS material of a server. */
 export interface ApiHttpServerOptions {
   readonly handle: ApiHandler;
-  /** Answers with a WebSocket that carries each chunk as a message (K35). */
+  /** Responds with a WebSocket that carries each chunk as a message (K35). */
   readonly sendMessages: (
     upgrade: UpgradeRequest,
     messages: AsyncIterable<Uint8Array>,
@@ -68,14 +68,14 @@ export class ApiHttpServer {
   readonly #options: ApiHttpServerOptions;
   readonly #server: Server<typeof Http1Request>;
   readonly #sockets = new Set<Socket>();
-  /** Those among them whose end nothing but {@link ApiHttpServer.close} brings about. */
+  /** The HTTP/1.1 subset, which {@link ApiHttpServer.close} must close itself. */
   readonly #http1Sockets = new Set<Socket>();
   readonly #http2: Http2Connections;
   readonly #resets = new ConnectionResets();
   readonly #clientTrust: ClientTrust;
   readonly #tokenRequests = new TokenRequests();
   readonly #busy = new Set<AbortController>();
-  /** Of answers that nobody reads. */
+  /** The timeout for responses that the client does not read. */
   readonly #unread: CommonDeadline;
   #isStopping = false;
 
@@ -92,7 +92,8 @@ export class ApiHttpServer {
         key: options.key,
         ca: trustAnchors(options.clientCa, options.clock.wallMs()),
         requestCert: true,
-        // Judged per request: no certificate is anonymous or a token, a wrong one is 401 (K67).
+        // Checked per request: without a certificate a token may apply, and a bad one gets 401
+        // (K67).
         rejectUnauthorized: false,
         minVersion: 'TLSv1.2',
         handshakeTimeout: options.limits.requestHeadersMsMax,
@@ -106,7 +107,7 @@ export class ApiHttpServer {
     this.#limitHttp1();
     this.#takeConnections();
     this.#clientTrust = new ClientTrust(this.#server, options.clientCa);
-    // A handshake that failed is the client's affair; it has no request to answer.
+    // A failed handshake is the client's error, and has no request to respond to.
     this.#server.on('tlsClientError', () => undefined);
   }
 
@@ -129,12 +130,12 @@ export class ApiHttpServer {
     this.#clientTrust.replaceAuthority(clientCa);
   }
 
-  /** Ends the requests in flight, watches above all, whose token was revoked. */
+  /** Aborts the requests in flight, mainly watches, whose token was revoked. */
   abortTokenRequests(isRevoked: RequestSelector): void {
     this.#tokenRequests.abort(isRevoked);
   }
 
-  /** Accepts nothing new, lets answers finish, then cuts what is left after the grace (K41). */
+  /** Stops accepting, lets responses finish, and aborts the rest after the grace period (K41). */
   async close(): Promise<void> {
     if (this.#isStopping) return;
     this.#isStopping = true;
@@ -150,7 +151,7 @@ export class ApiHttpServer {
     cancel();
   }
 
-  /** For clients that send byte by byte, or nothing; node answers 408 or closes. */
+  /** Timeouts for slow or silent clients. Node responds with 408 or closes the connection. */
   #limitHttp1(): void {
     const { requestHeadersMsMax, requestTimeoutMs, idleConnectionMsMax } = this.#options.limits;
     Object.assign(this.#server, {
@@ -161,7 +162,7 @@ export class ApiHttpServer {
     });
   }
 
-  /** Node's server takes every connection for one of HTTP/1.1. */
+  /** Dispatches connections by ALPN, because Node's server would treat all of them as HTTP/1.1. */
   #takeConnections(): void {
     const [serveHttp1] = this.#server.listeners('secureConnection');
     this.#server.removeAllListeners('secureConnection');
@@ -182,7 +183,7 @@ export class ApiHttpServer {
     });
   }
 
-  /** Ends kept-alive HTTP/1.1 connections on which nothing runs; the others end by themselves. */
+  /** Closes keep-alive HTTP/1.1 connections once no HTTP/1.1 request is in flight. */
   #closeIdle(): void {
     if (this.#busy.size > 0) return;
     for (const socket of this.#http1Sockets) socket.destroySoon();
@@ -213,7 +214,7 @@ export class ApiHttpServer {
     this.#busy.add(controller);
     const abort = (): void => controller.abort(ABORTED);
     response.on('close', abort);
-    // A broken connection shows itself by 'close' too; without a listener it would throw.
+    // A broken connection also emits 'close', but an 'error' without a listener would throw.
     response.on('error', abort);
     request.on('error', abort);
     const disconnect = (): void => void request.socket.destroy();
@@ -259,7 +260,7 @@ export class ApiHttpServer {
     signal: AbortSignal,
   ): Promise<void> {
     if (isAborted(signal)) return endBody(answer);
-    // The rest of a body that is still on its way leaves no room for another request.
+    // The connection cannot be reused while part of the request body is still unread.
     writeHead(response, answer, this.#isStopping || !request.complete);
     if (answer.body instanceof Uint8Array) {
       if (request.method === 'HEAD') response.end();
@@ -272,11 +273,11 @@ export class ApiHttpServer {
       response.end();
       return;
     }
-    // K33: the client sees the headers before the first event.
-    // `flushHeaders` would encode them as UTF-8 a second time.
+    // Sends the headers before the first event (K33). `flushHeaders` would encode them as UTF-8 a
+    // second time.
     response.write(Buffer.alloc(0));
     for await (const chunk of answer.body) {
-      // Gone meanwhile: leaving the loop tells the stream so.
+      // The client has disconnected. Leaving the loop closes the body stream.
       if (isAborted(signal)) return;
       if (!response.write(chunk)) await this.#settled(response, 'drain', signal);
     }
@@ -285,9 +286,9 @@ export class ApiHttpServer {
   }
 
   /**
-   * Resolves when the socket takes more, or has given all to the system so that a stop does not
-   * cut it, or when there is nobody to write to. Who takes nothing for as long as a request may
-   * last is gone: what waits for such a client would stay in memory (K20).
+   * Resolves when the socket drains, when it has flushed everything to the OS so that shutdown
+   * cannot truncate it, or when the client disconnects. Destroys the response if that takes longer
+   * than the request timeout, so that unread data does not stay in memory (K20).
    */
   async #settled(
     response: ServerResponse,
@@ -323,8 +324,8 @@ function requestOf(
 }
 
 /**
- * The whole body; beyond the limit the rest is not read and the client gets 413 (K30). Not by
- * `for await`: leaving that loop would destroy the socket, and with it the answer.
+ * Reads the whole body. Past the limit it stops reading and rejects with 413 (K30). It avoids `for
+ * await`, because leaving that loop would destroy the socket before the response is sent.
  */
 function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
   const tooLarge = (): Error => requestEntityTooLarge({ limit: bytesMax });
@@ -345,7 +346,7 @@ function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Arra
       reject(tooLarge());
     };
     request.on('data', onData);
-    // A client that goes away is no fault of ours, whatever node calls it.
+    // A client disconnect is not a server error, whichever event Node emits.
     const onGone = (): void => reject(badRequest('the request body is incomplete'));
     request.once('error', onGone);
     request.once('close', onGone);
@@ -386,12 +387,12 @@ function settled(
   });
 }
 
-/** Read anew each time: it changes while the caller waits. */
+/** A function, so that TypeScript does not narrow a value that changes across awaits. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** Tells a stream that nobody reads it. */
+/** Closes a streamed body without reading it. */
 async function endBody({ body }: ApiResponse): Promise<void> {
   if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
 }

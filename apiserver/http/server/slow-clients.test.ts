@@ -1,4 +1,4 @@
-/** Clients that are slow, silent or half gone, on real sockets (K20, K30, K41). */
+/** Slow, silent and half-closed clients, on real sockets (K20, K30, K41). */
 import { EventEmitter, once } from 'node:events';
 import { constants } from 'node:http2';
 import { Readable } from 'node:stream';
@@ -15,7 +15,7 @@ import {
 import { echo, startServer, Stream } from '../../testing/test-server';
 import { open1, open2, session2, textOf, type Target } from '../../testing/tls-client';
 
-/** What a client gets that speaks by hand; resolves when the server has closed. */
+/** Talks to the server over a raw TLS socket. Resolves with its output once it closes. */
 async function talk(
   { port, authority: ca }: Target,
   speak: (socket: TLSSocket) => void,
@@ -27,7 +27,7 @@ async function talk(
   return textOf(socket);
 }
 
-t.test('clients that send slowly or nothing are told so and cut', async (t) => {
+t.test('clients that send slowly or not at all time out and are disconnected', async (t) => {
   const limits = { requestHeadersMsMax: 5000, requestTimeoutMs: 6000, idleConnectionMsMax: 1000 };
   const target = await startServer(t, echo, limits);
   const post = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n{';
@@ -46,7 +46,7 @@ t.test('clients that send slowly or nothing are told so and cut', async (t) => {
   t.pass('so does one of HTTP/2');
 });
 
-t.test('a quiet watch keeps its connection, a client that half closes ends it', async (t) => {
+t.test('a quiet watch keeps its connection, and a half-close ends it', async (t) => {
   const streams = [new Stream(), new Stream()] as const;
   const target = await startServer(
     t,
@@ -69,29 +69,32 @@ t.test('a quiet watch keeps its connection, a client that half closes ends it', 
   t.pass('the connection was quiet before, and is idle only now');
 });
 
-t.test('a client that stops reading is cut, with what waits for it (K20)', async (t) => {
-  const streams = [new Stream(), new Stream()] as const;
-  const target = await startServer(
-    t,
-    (request) => streams[request.path === '/1' ? 0 : 1].handle(request),
-    { requestTimeoutMs: 100 },
-  );
-  for (const stream of streams) for (let i = 0; i < 400; i++) stream.push('x'.repeat(64 * 1024));
-  const { response } = await open1(target, { path: '/1' });
-  response.pause();
-  const session = await session2(target);
-  t.teardown(() => session.destroy());
-  const { stream } = await open2(session, '/2');
-  stream.pause();
-  await Promise.all(streams.map(({ aborted }) => aborted));
-  t.ok(
-    streams.every(({ pulled }) => pulled < 400),
-    'before it has all',
-  );
-  t.notOk(session.destroyed, 'other requests of the connection go on');
-});
+t.test(
+  'a client that stops reading is cut off, and its pending data is released (K20)',
+  async (t) => {
+    const streams = [new Stream(), new Stream()] as const;
+    const target = await startServer(
+      t,
+      (request) => streams[request.path === '/1' ? 0 : 1].handle(request),
+      { requestTimeoutMs: 100 },
+    );
+    for (const stream of streams) for (let i = 0; i < 400; i++) stream.push('x'.repeat(64 * 1024));
+    const { response } = await open1(target, { path: '/1' });
+    response.pause();
+    const session = await session2(target);
+    t.teardown(() => session.destroy());
+    const { stream } = await open2(session, '/2');
+    stream.pause();
+    await Promise.all(streams.map(({ aborted }) => aborted));
+    t.ok(
+      streams.every(({ pulled }) => pulled < 400),
+      'before it has all',
+    );
+    t.notOk(session.destroyed, 'other requests of the connection go on');
+  },
+);
 
-t.test('HTTP/2: an answer before the end of the body ends the request (K30)', async (t) => {
+t.test('HTTP/2: a response before the end of the body ends the request (K30)', async (t) => {
   const target = await startServer(t, echo);
   const session = await session2(target);
   t.teardown(() => session.destroy());
@@ -104,7 +107,7 @@ t.test('HTTP/2: an answer before the end of the body ends the request (K30)', as
   t.match(JSON.parse(Buffer.concat(chunks).toString()), { code: 413 });
 });
 
-t.test('HTTP/2: a body of a hundred thousand pieces is one body', async (t) => {
+t.test('HTTP/2: a body in a hundred thousand frames is reassembled', async (t) => {
   const target = await startServer(t, async (request) => {
     const body = await request.readBody(200_000);
     return { status: 200, headers: {}, body: Buffer.from(String(body.length)) };
@@ -135,7 +138,7 @@ t.test('HTTP/2: a body of a hundred thousand pieces is one body', async (t) => {
   t.equal(response, '165000');
 });
 
-t.test('HTTP/2: who asks whether to send a body is told to', async (t) => {
+t.test('HTTP/2: Expect: 100-continue gets a 100 response', async (t) => {
   const target = await startServer(t, echo);
   const session = await session2(target);
   t.teardown(() => session.destroy());

@@ -6,7 +6,7 @@ type Headers = ApiRequest['headers'];
 /** Selects requests by their headers. */
 export type RequestSelector = (request: Pick<ApiRequest, 'headers'>) => boolean;
 
-/** Those of one server. */
+/** The token-authenticated requests of one server. */
 export class TokenRequests {
   readonly #requests = new Map<() => void, Headers>();
 
