@@ -1,6 +1,6 @@
 /**
- * Ownership and server-side apply as pure functions (K54, K55): the cases that structured-merge-
- * diff is known for, as small stories, then properties of random ones.
+ * Field ownership and server-side apply as pure functions (K54, K55): the well-known
+ * structured-merge-diff cases as short scenarios, then property tests.
  */
 import fc from 'fast-check';
 import t from 'tap';
@@ -9,52 +9,52 @@ import type { Json, JsonObject } from '../machinery/object';
 import { configurationProblem } from './index';
 import { isThere, Story, storyType, timeless, unordered } from './testing/story';
 
-t.test('what is applied is owned, and the same again changes nothing (K55, T16)', async (t) => {
-  const story = new Story();
-  const configuration = {
-    a: 1,
-    struct: { x: 1 },
-    labels: { k: 'v' },
-    items: [{ name: 'i', x: 1 }],
-  };
-  t.equal(await story.apply('m', configuration), undefined);
-  t.same(story.fields, configuration);
-  t.same(story.owned('m'), [
-    {
-      'f:a': {},
-      'f:struct': { 'f:x': {} },
-      'f:labels': { 'f:k': {} },
-      'f:items': { 'k:{"name":"i"}': { '.': {}, 'f:name': {}, 'f:x': {} } },
-    },
-  ]);
-  const before = story.object;
-  await story.apply('m', configuration);
-  t.same(timeless(story.object), timeless(before));
-});
-
 t.test(
-  'another value of what others own is a conflict, until it is forced (K55, T16)',
+  'applied fields are owned, and applying them again changes nothing (K55, T16)',
   async (t) => {
     const story = new Story();
-    await story.apply('one', { a: 1, b: 1 });
-    t.equal(
-      await story.apply('two', { a: 2 }),
-      'Apply failed with 1 conflict: conflict with "one": .a',
-    );
-    t.equal(
-      await story.apply('two', { a: 2, b: 2 }),
-      'Apply failed with 2 conflicts: conflicts with "one":\n- .a\n- .b',
-    );
-    t.same(story.fields, { a: 1, b: 1 }, 'nothing is written');
-    t.equal(await story.apply('two', { a: 2 }, { isForced: true }), undefined);
-    t.same(story.owned('one'), [{ 'f:b': {} }]);
-    t.match(
-      await story.apply('one', { a: 1, b: 1 }),
-      /"two": \.a/,
-      'now the other one has a conflict',
-    );
+    const configuration = {
+      a: 1,
+      struct: { x: 1 },
+      labels: { k: 'v' },
+      items: [{ name: 'i', x: 1 }],
+    };
+    t.equal(await story.apply('m', configuration), undefined);
+    t.same(story.fields, configuration);
+    t.same(story.owned('m'), [
+      {
+        'f:a': {},
+        'f:struct': { 'f:x': {} },
+        'f:labels': { 'f:k': {} },
+        'f:items': { 'k:{"name":"i"}': { '.': {}, 'f:name': {}, 'f:x': {} } },
+      },
+    ]);
+    const before = story.object;
+    await story.apply('m', configuration);
+    t.same(timeless(story.object), timeless(before));
   },
 );
+
+t.test("changing another manager's field is a conflict unless forced (K55, T16)", async (t) => {
+  const story = new Story();
+  await story.apply('one', { a: 1, b: 1 });
+  t.equal(
+    await story.apply('two', { a: 2 }),
+    'Apply failed with 1 conflict: conflict with "one": .a',
+  );
+  t.equal(
+    await story.apply('two', { a: 2, b: 2 }),
+    'Apply failed with 2 conflicts: conflicts with "one":\n- .a\n- .b',
+  );
+  t.same(story.fields, { a: 1, b: 1 }, 'nothing is written');
+  t.equal(await story.apply('two', { a: 2 }, { isForced: true }), undefined);
+  t.same(story.owned('one'), [{ 'f:b': {} }]);
+  t.match(
+    await story.apply('one', { a: 1, b: 1 }),
+    /"two": \.a/,
+    'now the other one has a conflict',
+  );
+});
 
 t.test('equal values are shared, and stay until the last owner drops them (K55)', async (t) => {
   const story = new Story();
@@ -67,24 +67,21 @@ t.test('equal values are shared, and stay until the last owner drops them (K55)'
   t.same(story.owned('two'), []);
 });
 
-t.test(
-  'a plain write takes what it changes, and leaves the rest to its owners (K54)',
-  async (t) => {
-    const story = new Story();
-    await story.apply('applier', { a: 1, struct: { x: 1 } });
-    await story.update('writer', { a: 2, struct: { x: 1, y: 1 } });
-    t.same(story.owned('applier'), [{ 'f:struct': { 'f:x': {} } }]);
-    t.same(story.owned('writer'), [{ 'f:a': {}, 'f:struct': { 'f:y': {} } }]);
-    t.equal(
-      await story.apply('applier', { a: 1, struct: { x: 1 } }),
-      'Apply failed with 1 conflict: conflict with "writer" using v1: .a',
-    );
-    await story.apply('applier', { struct: { x: 1 } });
-    t.same(story.fields, { a: 2, struct: { x: 1, y: 1 } }, 'what another owns stays');
-    await story.update('writer', { struct: undefined });
-    t.same([story.owned('applier'), story.owned('writer')], [[], [{ 'f:a': {} }]]);
-  },
-);
+t.test('an update takes ownership of the fields it changes, and only those (K54)', async (t) => {
+  const story = new Story();
+  await story.apply('applier', { a: 1, struct: { x: 1 } });
+  await story.update('writer', { a: 2, struct: { x: 1, y: 1 } });
+  t.same(story.owned('applier'), [{ 'f:struct': { 'f:x': {} } }]);
+  t.same(story.owned('writer'), [{ 'f:a': {}, 'f:struct': { 'f:y': {} } }]);
+  t.equal(
+    await story.apply('applier', { a: 1, struct: { x: 1 } }),
+    'Apply failed with 1 conflict: conflict with "writer" using v1: .a',
+  );
+  await story.apply('applier', { struct: { x: 1 } });
+  t.same(story.fields, { a: 2, struct: { x: 1, y: 1 } }, 'what another owns stays');
+  await story.update('writer', { struct: undefined });
+  t.same([story.owned('applier'), story.owned('writer')], [[], [{ 'f:a': {} }]]);
+});
 
 t.test('lists: items are merged by key in the order of the configuration (K55)', async (t) => {
   const cases: readonly [live: string, configuration: string, merged: string][] = [
@@ -111,7 +108,7 @@ t.test('lists: items are merged by key in the order of the configuration (K55)',
 });
 
 t.test(
-  'lists: an item goes with all that is in it, unless another owns the item (K55)',
+  'lists: a dropped item is removed whole, unless another manager owns it (K55)',
   async (t) => {
     const story = new Story();
     await story.apply('one', {
@@ -133,32 +130,29 @@ t.test(
   },
 );
 
-t.test(
-  'keys that are left out have their default; atomic values are one field (K55)',
-  async (t) => {
-    const story = new Story();
-    await story.update('writer', {
-      ports: [{ port: 1, protocol: 'TCP', x: 1 }],
-      list: [1],
-      whole: { k: 'v' },
-      freeWhole: { k: 'v' },
-    });
-    await story.apply('m', {
-      ports: [
-        { port: 1, x: 1 },
-        { port: 1, protocol: 'UDP' },
-      ],
-    });
-    t.same(story.fields['ports'], [
-      { port: 1, protocol: 'TCP', x: 1 },
+t.test('omitted list keys take their default; an atomic value is one field (K55)', async (t) => {
+  const story = new Story();
+  await story.update('writer', {
+    ports: [{ port: 1, protocol: 'TCP', x: 1 }],
+    list: [1],
+    whole: { k: 'v' },
+    freeWhole: { k: 'v' },
+  });
+  await story.apply('m', {
+    ports: [
+      { port: 1, x: 1 },
       { port: 1, protocol: 'UDP' },
-    ]);
-    t.match(
-      await story.apply('m', { list: [1, 2], whole: { l: 'w' }, freeWhole: { l: 'w' } }),
-      /using v1:\n- \.freeWhole\n- \.list\n- \.whole$/,
-    );
-  },
-);
+    ],
+  });
+  t.same(story.fields['ports'], [
+    { port: 1, protocol: 'TCP', x: 1 },
+    { port: 1, protocol: 'UDP' },
+  ]);
+  t.match(
+    await story.apply('m', { list: [1, 2], whole: { l: 'w' }, freeWhole: { l: 'w' } }),
+    /using v1:\n- \.freeWhole\n- \.list\n- \.whole$/,
+  );
+});
 
 t.test('a map that loses its last field becomes null, without a conflict (K55)', async (t) => {
   const story = new Story();
@@ -174,7 +168,7 @@ t.test('a map that loses its last field becomes null, without a conflict (K55)',
 });
 
 t.test(
-  'null leaves what has parts to its owners, and conflicts with other values (K55)',
+  'null leaves granular values to their owners, and conflicts with atomic ones (K55)',
   async (t) => {
     const story = new Story();
     const parts = { labels: { k: 'v' }, struct: { x: 1 }, set: ['p'], items: [{ name: 'i' }] };
@@ -192,7 +186,7 @@ t.test(
   },
 );
 
-t.test('what nobody declared is merged where it is an object', async (t) => {
+t.test('undeclared fields are merged if they are objects', async (t) => {
   const story = new Story();
   await story.apply('one', { free: { deep: { p: 1 }, list: [1] } });
   t.equal(await story.apply('two', { free: { deep: { q: [2] } } }), undefined);
@@ -200,7 +194,7 @@ t.test('what nobody declared is merged where it is an object', async (t) => {
   t.same(story.fields, { free: { deep: { p: 1, q: [2] }, list: [1] } });
 });
 
-t.test('a configuration is checked as it was sent, in the words of Kubernetes', (t) => {
+t.test("a configuration is validated as sent, with Kubernetes' messages", (t) => {
   const cases: readonly [JsonObject, string | undefined][] = [
     [
       { kind: 'X', apiVersion: 'v1', metadata: { labels: { a: 'b' } }, free: { z: [1] } },
@@ -230,7 +224,7 @@ t.test('a configuration is checked as it was sent, in the words of Kubernetes', 
   t.end();
 });
 
-t.test('each version owns in its own words (K55)', async (t) => {
+t.test('each entry names its fields in its own version (K55)', async (t) => {
   const story = new Story();
   await story.apply('two', { first: 1 }, { version: 'v2' });
   t.same(story.fields, { a: 1 });
@@ -242,60 +236,51 @@ t.test('each version owns in its own words (K55)', async (t) => {
   t.same(story.fields, {});
 });
 
-t.test(
-  'entries: subresources, those before the first apply, the oldest of many (K54)',
-  async (t) => {
-    const story = new Story();
-    await story.update('writer', { a: 1, status: { x: 1 } });
-    t.same(story.owned('writer'), [{ 'f:a': {} }], 'what the write cannot change is not owned');
-    await story.update('writer', { b: 1 }, { subresource: 'scale' });
-    t.match(await story.apply('m', { b: 2 }), /"writer" with subresource "scale" using v1: \.b/);
-    await story.update('writer', { metadata: { managedFields: [] } });
-    t.same(story.entries, [], 'an empty list forgets all owners');
-    await story.update('writer', { a: 3 });
-    t.same(story.entries, [], 'until somebody applies');
-    t.match(await story.apply('m', { a: 4 }), /"before-first-apply" using v1: \.a/);
-    await story.apply('m', { a: 3 });
-    for (let i = 0; i < 12; i++)
-      await story.update(`w${String(i)}`, { labels: { [`k${String(i)}`]: 'v' } });
-    const updates = story.entries.filter(({ operation }) => operation === 'Update');
-    t.equal(updates.length, 3, 'each write took the label of the one before');
-    for (let i = 0; i < 12; i++) {
-      const labels = { ...(story.fields['labels'] as JsonObject), [`n${String(i)}`]: 'v' };
-      await story.update(`w${String(i)}`, { labels });
-    }
-    t.equal(story.entries.filter(({ operation }) => operation === 'Update').length, 10);
-    t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': {}, 'f:n1': {} } }]);
-  },
-);
+t.test('entries: subresources, before-first-apply, and merging of the oldest (K54)', async (t) => {
+  const story = new Story();
+  await story.update('writer', { a: 1, status: { x: 1 } });
+  t.same(story.owned('writer'), [{ 'f:a': {} }], 'what the write cannot change is not owned');
+  await story.update('writer', { b: 1 }, { subresource: 'scale' });
+  t.match(await story.apply('m', { b: 2 }), /"writer" with subresource "scale" using v1: \.b/);
+  await story.update('writer', { metadata: { managedFields: [] } });
+  t.same(story.entries, [], 'an empty list forgets all owners');
+  await story.update('writer', { a: 3 });
+  t.same(story.entries, [], 'until somebody applies');
+  t.match(await story.apply('m', { a: 4 }), /"before-first-apply" using v1: \.a/);
+  await story.apply('m', { a: 3 });
+  for (let i = 0; i < 12; i++)
+    await story.update(`w${String(i)}`, { labels: { [`k${String(i)}`]: 'v' } });
+  const updates = story.entries.filter(({ operation }) => operation === 'Update');
+  t.equal(updates.length, 3, 'each write took the label of the one before');
+  for (let i = 0; i < 12; i++) {
+    const labels = { ...(story.fields['labels'] as JsonObject), [`n${String(i)}`]: 'v' };
+    await story.update(`w${String(i)}`, { labels });
+  }
+  t.equal(story.entries.filter(({ operation }) => operation === 'Update').length, 10);
+  t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': {}, 'f:n1': {} } }]);
+});
 
-t.test(
-  'a client may rewrite the list of owners, nonsense in it changes nothing (K54)',
-  async (t) => {
-    const story = new Story();
-    await story.update('writer', { a: 1 });
-    const [entry = {}] = story.entries;
-    for (const managedFields of [
-      [{ ...entry, operation: 'X' }],
-      [{ ...entry, fieldsV1: { x: {} } }],
-    ]) {
-      await story.update('writer', { metadata: { managedFields } });
-      t.same(story.entries, [entry]);
-    }
-    const moved = { ...entry, manager: 'kubectl', operation: 'Apply' };
-    await story.update('kubectl', { metadata: { managedFields: [moved] } });
-    t.same(story.entries, [moved]);
-    story.object = { ...story.object, metadata: { managedFields: [{ manager: 'broken' }] } };
-    await t.rejects(
-      story.apply('m', { a: 1 }),
-      /failed to decode managed fields: operation must be/,
-    );
-    await story.update('writer', { a: 2 });
-    t.same(story.entries, [], 'a plain write forgets a list that cannot be read');
-  },
-);
+t.test('a client may rewrite managedFields, and invalid entries are ignored (K54)', async (t) => {
+  const story = new Story();
+  await story.update('writer', { a: 1 });
+  const [entry = {}] = story.entries;
+  for (const managedFields of [
+    [{ ...entry, operation: 'X' }],
+    [{ ...entry, fieldsV1: { x: {} } }],
+  ]) {
+    await story.update('writer', { metadata: { managedFields } });
+    t.same(story.entries, [entry]);
+  }
+  const moved = { ...entry, manager: 'kubectl', operation: 'Apply' };
+  await story.update('kubectl', { metadata: { managedFields: [moved] } });
+  t.same(story.entries, [moved]);
+  story.object = { ...story.object, metadata: { managedFields: [{ manager: 'broken' }] } };
+  await t.rejects(story.apply('m', { a: 1 }), /failed to decode managed fields: operation must be/);
+  await story.update('writer', { a: 2 });
+  t.same(story.entries, [], 'a plain write forgets a list that cannot be read');
+});
 
-t.test('kubectl has no conflict with what it applied on the client side (K55)', async (t) => {
+t.test('kubectl does not conflict with its own client-side apply (K55)', async (t) => {
   const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
   const story = new Story();
   const last = JSON.stringify({ apiVersion: 'v1', a: 1, b: 1 });
@@ -311,7 +296,7 @@ t.test('kubectl has no conflict with what it applied on the client side (K55)', 
   );
 });
 
-/** Every field has one value, so that nobody disagrees; whoever writes chooses which to name. */
+/** Each field has one possible value, so managers never conflict. Each applies a subset. */
 const intent = fc.record(
   {
     a: fc.constant(1),
@@ -328,7 +313,7 @@ const intent = fc.record(
   { requiredKeys: [] },
 );
 
-t.test('intents without conflicts give the same object in any order (K55)', async () => {
+t.test('conflict-free configurations give the same object in any order (K55)', async () => {
   const both = fc
     .array(intent, { minLength: 2, maxLength: 4 })
     .chain((all) =>
@@ -351,7 +336,7 @@ t.test('intents without conflicts give the same object in any order (K55)', asyn
   );
 });
 
-t.test('owners name only what is there, and an apply is done at once (K54, K55)', async () => {
+t.test('managers own only existing fields, and apply is idempotent (K54, K55)', async () => {
   const step = fc.record({
     manager: fc.constantFrom('m', 'n', 'o'),
     isApply: fc.boolean(),

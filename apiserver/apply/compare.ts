@@ -1,6 +1,6 @@
 /**
- * What a write changed, as sets of fields (K54): the base of all ownership. One walk over both
- * objects and their type; it costs next to nothing where they are the same.
+ * Computes the fields that a write changed, the basis of ownership tracking (K54). One walk covers
+ * both objects and their type, and is cheap where they are equal.
  */
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
@@ -10,9 +10,9 @@ import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merg
 
 /** The fields that differ between two objects. */
 export interface Changes {
-  /** Fields that are no longer there. */
+  /** Fields that were removed. */
   readonly removed: FieldSet;
-  /** Fields that were not there, or have another value now. */
+  /** Fields that were added or changed. */
   readonly set: FieldSet;
 }
 
@@ -69,7 +69,7 @@ class Comparison implements Changes {
       this.fields(map, old ?? emptyObject, now ?? emptyObject);
       this.#path.pop();
     } else if (list?.isAtomic === false && isListOrNull(old) && isListOrNull(now)) {
-      // Most writes leave most lists alone: then nothing needs a name.
+      // Most writes leave most lists unchanged, so skip naming their items.
       if (sameJson(old, now)) return;
       // Between null and an empty list, it is the list itself that changes.
       if (!old?.length && !now?.length) insert(this.set, this.#path, name, MEMBER);
@@ -111,7 +111,7 @@ function isListOrNull(value: Json): value is readonly Json[] | null {
   return value === null || isJsonArray(value);
 }
 
-/** A value that is new or gone: itself and everything in it. */
+/** The field set of an added or removed value: the value itself and all its descendants. */
 function wholeOf(type: MergeType, value: Json): FieldSet {
   const contents: Record<string, Json> = {};
   const { map, list } = type;
@@ -127,7 +127,7 @@ function wholeOf(type: MergeType, value: Json): FieldSet {
   return nodeOf(contents, true) ?? MEMBER;
 }
 
-/** Puts a node into a set that is being built; what lies above it is no member by that. */
+/** Inserts a node into a set under construction, without making its ancestors members. */
 function insert(set: FieldSet, path: readonly string[], name: string, node: FieldSet): void {
   let at = set as Record<string, Json>;
   for (const step of path) {

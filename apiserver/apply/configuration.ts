@@ -1,4 +1,4 @@
-/** What an applied configuration says (K55): the fields it owns, and what is wrong with it. */
+/** The fields that an applied configuration owns, and its validation (K55). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../machinery/object';
 import { elementText, MEMBER, nodeOf, type FieldSet } from './field-set';
@@ -6,8 +6,8 @@ import { itemName, namedItems, UnnamedItem } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
 /**
- * The fields that a configuration names. A struct or list is not owned by naming what is in it,
- * an item of a list and a key of a map are, and so is what is said to be empty.
+ * The fields that a configuration owns. Naming a child does not make its struct or list owned. List
+ * items, map keys and explicitly empty values are owned themselves.
  */
 export function fieldsOf(type: MergeType, configuration: JsonObject): FieldSet {
   return type.map === undefined ? {} : fieldsOfMap(type.map, configuration);
@@ -43,8 +43,8 @@ function partsOf(type: MergeType, value: Json): FieldSet {
 }
 
 /**
- * What is wrong with a configuration, in the words that Kubernetes uses; undefined if nothing is.
- * It is checked as it was sent, so that a field that does not exist is an error and no silence.
+ * Validates a configuration, and returns Kubernetes' message or undefined. It is checked as sent,
+ * so that an unknown field is an error instead of being dropped silently.
  */
 export function configurationProblem(
   type: MergeType,

@@ -1,10 +1,10 @@
-/** The 409 of an apply that would change what others own (K39, K55). */
+/** The 409 for an apply that would change fields owned by other managers (K39, K55). */
 import { ApiError } from '../machinery/status';
 import { pathsOf } from './field-set';
 import type { Owner } from './managed-fields';
 import type { OwnerConflicts } from './ownership';
 
-/** The error with a cause for each field; clients show the text, and so do people. */
+/** Builds the error, with one cause per field. Clients show its message to users. */
 export function conflictError(conflicts: readonly OwnerConflicts[]): ApiError {
   const sorted = conflicts
     .map(({ owner, fields }) => ({ name: ownerText(owner), paths: pathsOf(fields) }))

@@ -1,6 +1,6 @@
 /**
- * What goes when an owner applies less than the time before (K55): the fields that it says no more
- * and that nobody else owns. k8s: merge.Updater, prune.
+ * Prunes the fields that a manager applied before, no longer applies, and shares with no other
+ * manager (K55). k8s: merge.Updater, prune.
  */
 import type { Json, JsonObject } from '../machinery/object';
 import { compareObjects } from './compare';
@@ -19,10 +19,10 @@ import { removeFields } from './merge';
 import { fieldTypeOf, type MergeType } from './merge-type';
 import type { OwnedKind, VersionForm } from './owned-kind';
 
-/** Every object has metadata, whoever owns what is in it. */
+/** `metadata` itself is never pruned, even if none of its fields is owned. */
 const neverDropped: FieldSet = { 'f:metadata': MEMBER };
 
-/** The merged object without what `previous` had and nobody has now. */
+/** Removes from the merged object the fields that `previous` owned and no manager owns now. */
 export async function withoutDropped(
   kind: OwnedKind,
   merged: JsonObject,
@@ -47,7 +47,7 @@ export async function withoutDropped(
   return left;
 }
 
-/** What is left, and again what somebody owns in another version. */
+/** The pruned object, with the fields that are owned in another version restored. */
 async function restored(
   form: VersionForm,
   objects: { readonly merged: JsonObject; readonly left: JsonObject; readonly fields: FieldSet },
@@ -66,7 +66,7 @@ function fieldsByVersion(entries: readonly ManagedEntry[]): ReadonlyMap<string, 
   return fields;
 }
 
-/** The set with each declared field above a member: who owns a part holds the whole together. */
+/** Adds the declared ancestors of each member, so that owning a child keeps its parent. */
 function withNamedFields({ map, list }: MergeType, set: FieldSet): FieldSet {
   const named: Record<string, Json> = {};
   for (const name in set) {

@@ -1,14 +1,14 @@
 /**
- * Sets of fields, in the form that `metadata.managedFields` has on the wire (K54), so that nothing
- * is converted on the way in or out. A set is a tree whose names say what they select:
+ * Field sets, in the wire format of `metadata.managedFields` (K54), so that reads and writes need
+ * no conversion. A set is a tree whose names select:
  *
  *   f:NAME       a field of an object or a key of a map
  *   k:{"a":1}    the list item with these keys
  *   v:"x"        the item of a set
- *   i:0          an item by its place (nobody writes these any more)
+ *   i:0          an item by index (no longer written)
  *
- * A node without children is a member; one with children is a member too if it has the name `.`.
- * The root is never a member: nobody owns a whole object. Pure, and no set is ever changed.
+ * A node without children is a member; one with children is also a member if it has the name `.`.
+ * The root is never a member, as no manager owns a whole object. Sets are immutable.
  */
 import { isJsonObject, parseJsonText, stringifyJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
@@ -24,7 +24,7 @@ export const NO_FIELDS: FieldSet = {};
 
 const self = '.';
 
-/** What stays of fields that are in one set or in both. */
+/** Which fields a set operation keeps, by the operands that contain them. */
 interface Rule {
   readonly onlyLeft: boolean;
   readonly onlyRight: boolean;
@@ -41,7 +41,7 @@ export function union(left: FieldSet, right: FieldSet): FieldSet {
   return isNothing(right) ? left : combineChildren(left, right, unionRule);
 }
 
-/** Fields of `left` that are not in `right`; what lies below a field of `right` stays. */
+/** Fields of `left` that are not in `right`. Descendants of a member of `right` are kept. */
 export function difference(left: FieldSet, right: FieldSet): FieldSet {
   return isNothing(right) ? left : combineChildren(left, right, differenceRule);
 }
@@ -112,8 +112,8 @@ export function valueName(value: Json): string {
 }
 
 /**
- * Checks a set that somebody else wrote, and gives names one spelling; undefined if it is none.
- * Names of a kind that is not known are left out, as Kubernetes does: a later version has them.
+ * Validates a field set from a client or the store and normalizes its names; undefined if it is
+ * invalid. As in Kubernetes, names with an unknown prefix are skipped for forward compatibility.
  */
 export function readFieldSet(value: Json | undefined): FieldSet | undefined {
   if (!isJsonObject(value)) return undefined;
@@ -143,7 +143,7 @@ function readName(name: string): string {
   return keyName(Object.entries(parsed.value).map(([key, each]) => [key, each ?? null]));
 }
 
-/** All fields of a set as people read them: `.spec.containers[name="a"].image`. */
+/** All fields of a set as readable paths, such as `.spec.containers[name="a"].image`. */
 export function pathsOf(set: FieldSet): readonly string[] {
   const names = Object.keys(set)
     .filter((name) => name !== self)

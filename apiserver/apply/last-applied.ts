@@ -1,7 +1,7 @@
 /**
- * The way from client-side to server-side apply: `kubectl apply` notes in an annotation what it
- * applied, so what still is as noted there is no conflict for kubectl, and as long as the
- * annotation is there, it is kept true for whoever goes back. k8s: lastAppliedManager and -Updater.
+ * Migration from client-side to server-side apply. `kubectl apply` records what it applied in an
+ * annotation, and fields that still match it do not conflict for kubectl. While the annotation
+ * exists it is kept current, so that users can switch back. k8s: lastAppliedManager and -Updater.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { textAt } from '../machinery/fields';
@@ -12,14 +12,14 @@ import { configurationProblem, fieldsOf } from './configuration';
 import { difference, NO_FIELDS, type FieldSet } from './field-set';
 import type { MergeType } from './merge-type';
 
-/** The manager whose applies are taken for those of `kubectl apply`. */
+/** The field manager whose applies are treated as those of `kubectl apply`. */
 export const KUBECTL = 'kubectl';
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
-/** k8s: all annotations of an object together. */
+/** k8s: the limit on the total size of an object's annotations. */
 const annotationsBytesMax = 256 * 1024;
 
-/** The fields that client-side apply set and nobody has changed since. */
+/** The fields that client-side apply set and that are unchanged since. */
 export function lastAppliedFields(type: MergeType, apiVersion: string, live: JsonObject): FieldSet {
   const parsed = parseJsonText(annotationOf(live) ?? '');
   const applied = parsed.kind === 'parsed' ? parsed.value : undefined;
@@ -29,7 +29,7 @@ export function lastAppliedFields(type: MergeType, apiVersion: string, live: Jso
   return difference(difference(fieldsOf(type, applied), changes.set), changes.removed);
 }
 
-/** The object with its annotation, if it has one, saying what was applied now. */
+/** Updates the last-applied annotation to this configuration, if the object has one. */
 export function withLastApplied(object: JsonObject, configuration: JsonObject): JsonObject {
   if (annotationOf(object) === undefined) return object;
   const text = `${stringifyJson(withAnnotation(configuration, undefined))}\n`;

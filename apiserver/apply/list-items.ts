@@ -10,7 +10,7 @@ export interface NamedItem {
   readonly item: Json;
 }
 
-/** Why an item of a list has no name; the text is Kubernetes'. */
+/** Thrown for a list item that cannot be identified. The message is that of Kubernetes. */
 export class UnnamedItem extends Error {
   override readonly name = 'UnnamedItem';
 }
@@ -45,7 +45,7 @@ function setName(item: Json): string {
   throw new UnnamedItem('not supported: associative list with lists as elements');
 }
 
-/** All items with their names; one that has none is known by its place. */
+/** All items with their names. An item without a valid key is named by its index. */
 export function namedItems(list: ListType, items: readonly Json[]): readonly NamedItem[] {
   return items.map((item, index) => {
     try {
@@ -57,7 +57,7 @@ export function namedItems(list: ListType, items: readonly Json[]): readonly Nam
   });
 }
 
-/** Whether a set has an item that is known only by its place. */
+/** Whether a set has an item that is identified only by its index. */
 export function hasUnnamedItem(set: FieldSet): boolean {
   for (const name in set) {
     if (name.startsWith('i:') || hasUnnamedItem(set[name] as FieldSet)) return true;
@@ -65,7 +65,7 @@ export function hasUnnamedItem(set: FieldSet): boolean {
   return false;
 }
 
-/** The items by name: usually one each; of several nobody can say which is which. */
+/** Groups items by name. Items that share a name cannot be distinguished. */
 export function itemsByName(items: readonly NamedItem[]): ReadonlyMap<string, readonly Json[]> {
   const found = new Map<string, Json[]>();
   for (const { name, item } of items) {

@@ -1,14 +1,14 @@
 /**
- * The entries of `metadata.managedFields` (K54): who owns which fields, in which version, through
- * which subresource. Read only where an object is written, and written in one order, so that equal
- * ownership has equal bytes (K44).
+ * The entries of `metadata.managedFields` (K54): which manager owns which fields, in which version
+ * and through which subresource. They are parsed only on writes, and serialized in a canonical
+ * order so that equal ownership yields equal bytes (K44).
  */
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { parseTime } from '../machinery/time';
 import { isNothing, readFieldSet, union, type FieldSet } from './field-set';
 
-/** Who writes, and in what way: what tells entries apart. */
+/** The identity of an entry: its manager, and how that manager wrote. */
 export interface Owner {
   readonly manager: string;
   readonly operation: 'Apply' | 'Update';
@@ -20,7 +20,7 @@ export interface Owner {
 
 /** One owner with its fields. */
 export interface ManagedEntry extends Owner {
-  /** When the owner last changed something; undefined if nobody knows. */
+  /** When the owner last changed something; undefined if unknown. */
   readonly time: string | undefined;
   readonly fields: FieldSet;
 }
@@ -29,13 +29,13 @@ export interface ManagedEntry extends Owner {
 const updateEntriesMax = 10;
 const oldUpdates = 'ancient-changes';
 
-/** What entries of one owner have in common: who applies is the same in all versions. */
+/** A key that identifies an owner. An applier has the same key in all versions. */
 export function ownerId({ manager, operation, apiVersion, subresource }: Owner): string {
   const version = operation === 'Apply' ? '' : apiVersion;
   return JSON.stringify([manager, operation, subresource, version]);
 }
 
-/** The entries of an object; `invalid` says why they cannot be read, as Kubernetes says it. */
+/** Parses an object's entries. On failure, `invalid` holds Kubernetes' error message. */
 export function readManagedFields(
   value: Json | undefined,
 ): readonly ManagedEntry[] | { readonly invalid: string } {
@@ -80,14 +80,14 @@ function textOf(value: Json | undefined): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** k8s: a list that is empty, or holds one empty entry, asks for ownership to be forgotten. */
+/** k8s: an empty list, or a list of one empty entry, resets ownership. */
 export function isReset(value: Json | undefined): boolean {
   if (!isJsonArray(value) || value.length > 1) return false;
   const [entry] = value;
   return entry === undefined || (isJsonObject(entry) && Object.keys(entry).length === 0);
 }
 
-/** The entries as the object carries them; undefined for none. Owners of nothing are left out. */
+/** Serializes the entries, omitting those that own nothing. Returns undefined if none is left. */
 export function writeManagedFields(
   entries: readonly ManagedEntry[],
 ): readonly JsonObject[] | undefined {
@@ -156,7 +156,7 @@ function asOne(group: readonly ManagedEntry[]): ManagedEntry {
   };
 }
 
-/** Whether nothing but times tells two lists of entries apart, and the order that they make. */
+/** Whether two lists of entries differ only in their timestamps and the resulting order. */
 export function isSameButForTimes(a: Json | undefined, b: Json | undefined): boolean {
   const [left, right] = [readManagedFields(a), readManagedFields(b)];
   if ('invalid' in left || 'invalid' in right || left.length !== right.length) return false;

@@ -1,29 +1,29 @@
 /**
- * How values of a schema are owned, compared and merged (K55; k8s: structured-merge-diff). One
- * form for built-in and custom types. A type may allow several forms, of which the value decides;
- * what a schema says nothing about is merged where it is an object and replaced where it is a list.
+ * How values of a schema are owned, compared and merged (K55; k8s: structured-merge-diff). Built-in
+ * and custom types share this representation. A type may allow several shapes, and the value
+ * selects one. Where there is no schema, objects are merged and lists are replaced.
  */
 import type { Json } from '../machinery/object';
 import type { SchemaLookup, StructuralSchema } from '../schema';
 
-/** What a type allows: at least one of the three. */
+/** The shapes that a type allows: at least one of the three. */
 export interface MergeType {
   readonly scalar?: ScalarKind;
   readonly list?: ListType;
   readonly map?: MapType;
 }
 
-/** Scalars as conflicts and errors know them; `any` also stands for quantities and times. */
+/** The kinds of scalars. `any` also covers quantities and times. */
 export type ScalarKind = 'string' | 'numeric' | 'boolean' | 'any';
 
-/** A list. */
+/** The merge semantics of a list. */
 export interface ListType {
   /** Owned and replaced as a whole. */
   readonly isAtomic: boolean;
-  /** Fields that tell items apart; none: the list is a set of scalars. */
+  /** The fields that identify an item. If there are none, the list is a set of scalars. */
   readonly keys: readonly string[];
   readonly items: MergeType;
-  /** What an item that leaves a key out means; undefined: there is no default. */
+  /** The default for a key that an item omits; undefined if there is none. */
   defaultOf(key: string): Json | undefined;
 }
 
@@ -73,7 +73,7 @@ const headTypes: ReadonlyMap<string, MergeType> = new Map([
   ['apiVersion', { scalar: 'string' }],
 ]);
 
-/** Makes types of schemas; each is made once, when it is first looked at. */
+/** Converts schemas to merge types, lazily and once per schema. */
 export class MergeTypes {
   readonly #lookup: SchemaLookup;
   readonly #made = new WeakMap<StructuralSchema, MergeType>();
@@ -91,7 +91,9 @@ export class MergeTypes {
     return made;
   }
 
-  /** The type of a whole object: its metadata is the same whatever its own schema says. */
+  /**
+   * The type of a top-level object. Its metadata is always ObjectMeta, whatever its schema says.
+   */
   ofObject(schema: StructuralSchema): MergeType {
     return this.#withHead({ ...(this.of(schema).map ?? anythingMap), isAtomic: false });
   }
@@ -134,7 +136,7 @@ export class MergeTypes {
     if (name.endsWith('.runtime.RawExtension')) return { ...anything, ...anyWholeMap };
     const definition = this.#lookup(name);
     if (definition === undefined) return anything;
-    // What stands beside a reference goes before what the definition says.
+    // A map type next to a `$ref` overrides that of the definition.
     const own = schema['x-kubernetes-map-type'];
     return own === undefined
       ? this.of(definition)
@@ -178,12 +180,12 @@ export class MergeTypes {
   }
 }
 
-/** An object of which the schema says nothing more. */
+/** Whether an object schema declares neither properties nor additionalProperties. */
 function isOpen(schema: StructuralSchema): boolean {
   return schema.properties === undefined && schema.additionalProperties === undefined;
 }
 
-/** The type of a field or a key of a map; what is not declared holds anything. */
+/** The type of a field or map key. An undeclared field may hold any value. */
 export function fieldTypeOf(map: MapType, name: string): MergeType {
   return map.field(name) ?? map.values ?? anything;
 }

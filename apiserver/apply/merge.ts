@@ -1,6 +1,6 @@
 /**
- * Puts a configuration into an object (K55), and takes fields out of it. Nothing here removes or
- * decides who owns what; neither argument is changed, the result shares what stays.
+ * Merges a configuration into an object (K55), and removes fields from it. Ownership is decided
+ * elsewhere. Arguments are never mutated, and the result shares their unchanged parts.
  */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { setField } from '../machinery/json-parser';
@@ -9,7 +9,7 @@ import { childOf, isMember, isNothing, type FieldSet } from './field-set';
 import { itemsByName, namedItems, onlyItem, type NamedItem } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
-/** The live object with all that the configuration says. */
+/** The live object with the configuration merged into it. */
 export function mergeConfiguration(
   type: MergeType,
   live: JsonObject,
@@ -32,7 +32,7 @@ function mergeFields(map: MapType, live: JsonObject, configuration: JsonObject):
 }
 
 function mergeValue({ map, list }: MergeType, live: Json | undefined, value: Json): Json {
-  // An empty `labels:` of a manifest is null. It names no label, so it changes none of others.
+  // An empty `labels:` in a manifest is null. It names no label, so existing labels are kept.
   if (isJsonObject(live) && map?.isAtomic === false) {
     if (isJsonObject(value)) return mergeFields(map, live, value);
     if (value === null && Object.keys(live).length > 0) return live;
@@ -45,8 +45,8 @@ function mergeValue({ map, list }: MergeType, live: Json | undefined, value: Jso
 }
 
 /**
- * Items of the configuration come in its order, all others where they stood among those. Items
- * that the live list has twice are replaced by the configuration's one.
+ * Applied items follow the configuration's order, and other items keep their position among them.
+ * Duplicates in the live list are replaced by the configuration's single item.
  */
 function mergeItems(
   list: ListType,
@@ -69,14 +69,14 @@ function mergeItems(
   };
   for (const { name, item } of old) {
     if (!appliedNames.has(name)) merged.push(item);
-    // One that is not next in the configuration's order comes when its turn is there.
+    // An item that is not next in the configuration's order is emitted later.
     else while (name === shared[sharedNext]) takeNext();
   }
   while (next < applied.length) takeNext();
   return merged;
 }
 
-/** The object without the fields of a set, each with all that is in it. */
+/** The object without the fields of a set and their descendants. */
 export function removeFields(type: MergeType, object: JsonObject, fields: FieldSet): JsonObject {
   if (isNothing(fields) || type.map?.isAtomic !== false) return object;
   const kept: Record<string, Json> = {};

@@ -1,4 +1,4 @@
-/** What ownership needs to know of a resource: its versions, and what a request may write. */
+/** What ownership tracking needs from a resource: its versions, and what a request may write. */
 import { withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
@@ -40,7 +40,7 @@ export function visibleEntries(
     .filter(({ fields }) => !isNothing(fields));
 }
 
-/** Fields of metadata that belong to the server, or say which object it is (K54). */
+/** Metadata fields that the server manages or that identify the object (K54). */
 const unownedMetadata: ReadonlySet<string> = new Set([
   ...['name', 'namespace', 'uid', 'resourceVersion', 'generation', 'creationTimestamp'],
   ...['selfLink', 'managedFields'],
@@ -65,6 +65,6 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
   for (const [name, value] of Object.entries((part['metadata'] ?? {}) as JsonObject)) {
     if (!unownedMetadata.has(name)) metadata[name] = value;
   }
-  // Nobody owns that there is metadata.
+  // No manager owns the `metadata` field itself.
   return { ...part, metadata: Object.keys(metadata).length === 0 ? undefined : metadata };
 }

@@ -1,7 +1,7 @@
 /**
- * Who owns a field after a write (K54, K55; k8s: merge.Updater and the managers around it). A plain
- * write takes what it changes. An applied configuration owns what it says, may not change what
- * others own unless it is forced to, and takes back what it no longer says.
+ * Computes field ownership after a write (K54, K55; k8s: merge.Updater and its field managers). An
+ * update takes ownership of the fields it changes. An apply owns the fields it specifies, cannot
+ * change other managers' fields unless forced, and releases those it no longer specifies.
  *
  * Objects are given in the hub version; each entry is compared in its own version.
  */
@@ -17,7 +17,7 @@ import { capUpdates, ownerId, type ManagedEntry, type Owner } from './managed-fi
 import { mergeConfiguration } from './merge';
 import { ownedPart, type OwnedKind, type VersionForm } from './owned-kind';
 
-/** A write: by whom, when, and what owners there were. */
+/** A write's manager and time, and the entries before it. */
 export interface OwnedWrite {
   readonly kind: OwnedKind;
   readonly owner: Owner;
@@ -73,7 +73,7 @@ async function servedAs(form: VersionForm, object: JsonObject): Promise<JsonObje
   return form.marshal(await form.fromHub(object));
 }
 
-/** The entries with what a write changed or removed taken from them. */
+/** Removes the fields that a write changed or deleted from the entries. */
 function withoutChanges(
   entries: readonly ManagedEntry[],
   changes: VersionedChanges,
@@ -86,7 +86,7 @@ function withoutChanges(
   });
 }
 
-/** The entries after a plain write, which made `now` out of `old`. */
+/** The entries after an update from `old` to `now`. */
 export async function trackUpdate(
   write: OwnedWrite,
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
@@ -107,27 +107,27 @@ export async function trackUpdate(
   return capUpdates([...others.filter((each) => each !== previous), entry]);
 }
 
-/** A field that the configuration wants otherwise than its owner. */
+/** An owner's fields that the configuration would change. */
 export interface OwnerConflicts {
   readonly owner: Owner;
   readonly fields: FieldSet;
 }
 
-/** What is applied to what. */
+/** The live object and the configuration to apply to it. */
 export interface ApplyInput {
   /** In the hub version. */
   readonly live: JsonObject;
-  /** In the owner's version, checked. */
+  /** In the owner's version, already validated. */
   readonly configuration: JsonObject;
-  /** Whether to take what others own. */
+  /** Whether to take ownership of conflicting fields. */
   readonly isForced: boolean;
 }
 
-/** What applying a configuration came to. */
+/** The result of an apply: the new object and entries, or the conflicts. */
 export type ApplyOutcome =
   | {
       readonly kind: 'applied';
-      /** In the hub version; what the configuration said is in it as it was sent. */
+      /** In the hub version, with the configuration's values as they were sent. */
       readonly object: JsonObject;
       readonly entries: readonly ManagedEntry[];
     }

@@ -1,4 +1,4 @@
-/** Lists of owners that somebody wrote by hand, or that were damaged in the store (K54). */
+/** Tests with hand-written or corrupted managedFields (K54). */
 import fc from 'fast-check';
 import t from 'tap';
 import { sameJson } from '../machinery/json';
@@ -31,7 +31,7 @@ const entry = fc.record({
   time: mostly(fc.constant('2026-01-01T00:00:00Z')),
 });
 
-t.test('whatever the owners are said to be, writes go on and lose nothing (K54)', async (t) => {
+t.test('writes succeed and lose no data, whatever managedFields contains (K54)', async (t) => {
   const live = { a: 1, struct: { x: 1 }, set: ['p'], items: [{ name: 'i', x: 1 }], list: [1] };
   let read = 0;
   await fc.assert(
@@ -50,7 +50,7 @@ t.test('whatever the owners are said to be, writes go on and lose nothing (K54)'
       story.object = damaged;
       await story.update('writer', { b: 2 });
       if (!sameJson(story.fields, { ...live, b: 2 })) throw new Error('A write must be as sent');
-      // Whoever is said to own the fields may take them away, and nothing else.
+      // An apply may remove the fields that the entries attribute to it, and no others.
       await story.apply('m', {}, { isForced: true });
       return story.fields['b'] === 2;
     }),

@@ -1,4 +1,4 @@
-/** One server-side apply as a function of the stored object (K55); all else is the caller's. */
+/** Server-side apply as a function of the stored object (K55). The caller does the I/O. */
 import { ApiError } from '../machinery/status';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { conflictError } from './conflicts';
@@ -19,7 +19,7 @@ import {
   type OwnerConflicts,
 } from './ownership';
 
-/** What is applied, by whom, in which version. */
+/** The configuration to apply, with its manager and version. */
 export interface ApplyRequest {
   readonly kind: OwnedKind;
   readonly form: VersionForm;
@@ -31,12 +31,12 @@ export interface ApplyRequest {
   readonly isForced: boolean;
 }
 
-/** k8s: who owns what was there before anybody applied. */
+/** k8s: the manager of the fields that existed before the first apply. */
 const beforeFirstApply = 'before-first-apply';
 
 /**
- * The object with the configuration in it and its owners beside it, in hub form, not decoded.
- * `live` has no uid if there is no object yet. Throws the 409 of a conflict.
+ * Returns the merged object with its new managedFields, in hub form and not yet decoded. `live` has
+ * no uid if the object does not exist yet. Throws a 409 on conflict.
  */
 export async function serverSideApply(
   request: ApplyRequest,
@@ -61,7 +61,7 @@ export async function serverSideApply(
   return { ...object, metadata: { ...(object['metadata'] as JsonObject), managedFields } };
 }
 
-/** The owners before the apply; an object that nobody ever owned gets one for all it has. */
+/** The entries before the apply. An untracked object gets one entry for all its fields. */
 async function ownersOf(
   request: ApplyRequest,
   live: KubernetesObject,
@@ -78,7 +78,7 @@ async function ownersOf(
   return [...entries, ...visibleEntries(request.kind, initial)];
 }
 
-/** Conflicts about what `kubectl apply` itself set on the client's side are none. */
+/** Ignores conflicts on fields that client-side `kubectl apply` set. */
 async function appliedByKubectl(
   { form, owner, configuration }: ApplyRequest,
   write: OwnedWrite,

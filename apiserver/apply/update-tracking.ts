@@ -11,7 +11,7 @@ import {
 import { visibleEntries } from './owned-kind';
 import { trackUpdate, type OwnedWrite } from './ownership';
 
-/** A plain write, without the owners there were. */
+/** An update, before its previous entries are known. */
 export type PlainWrite = Omit<OwnedWrite, 'entries'>;
 
 /** The new object with its owners; `old` is undefined if it is created. Both in hub form. */
@@ -21,7 +21,7 @@ export async function withOwners(
   object: KubernetesObject,
 ): Promise<KubernetesObject> {
   const entries = ownersBefore(write, old, object);
-  // k8s: an object whose owners are not known stays so until somebody applies to it.
+  // k8s: an untracked object stays untracked until its first apply.
   if (old !== undefined && visibleEntries(write.kind, entries).length === 0) {
     return withManagedFields(object, writeManagedFields(entries));
   }
@@ -33,8 +33,8 @@ export async function withOwners(
 }
 
 /**
- * A client may rewrite the list, as kubectl does when it moves to server-side apply, or empty it;
- * one that leaves it out, or sends nonsense, does not know it and changes nothing by that.
+ * A client may rewrite managedFields, as kubectl does when it migrates to server-side apply, or
+ * reset it. If the client omits it or sends an invalid one, the stored entries are kept.
  */
 function ownersBefore(
   { owner }: PlainWrite,
@@ -49,14 +49,14 @@ function ownersBefore(
   return 'invalid' in stored ? [] : stored;
 }
 
-/** The object with its old list of owners if only times in it differ from the stored one (K44). */
+/** Restores the stored managedFields if the write would change only their timestamps (K44). */
 export function withoutIdleTimes(
   object: KubernetesObject,
   old: KubernetesObject,
 ): KubernetesObject {
   const before = old.metadata['managedFields'];
   const now = object.metadata['managedFields'];
-  // In this order, since most writes change something and differ soon.
+  // Compare the objects first: most writes change something, so this fails early.
   const isIdle = now !== before && isSameBeside(object, old) && isSameButForTimes(now, before);
   return isIdle ? withManagedFields(object, before) : object;
 }

@@ -1,6 +1,6 @@
 /**
- * One object and those who write it, for the tests of ownership: a schema with a field for each way
- * to merge, two versions that differ in a name, and a clock that moves a second with each write.
+ * Fixture for the ownership tests: a schema with a field for each merge strategy, two versions that
+ * differ in one field name, and a clock that advances one second per write.
  */
 import { isJsonArray, isJsonObject, sameJson } from '../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
@@ -59,7 +59,7 @@ export const storyType = new MergeTypes(() => undefined).ofObject(schema);
 
 const same = (object: JsonObject): JsonObject => object;
 
-/** v2 calls `a` what v1 calls `first`. */
+/** v2 calls `first` what v1 calls `a`. */
 const forms: Readonly<Record<string, VersionForm>> = {
   v1: { type: storyType, fromHub: same, toHub: same, marshal: same },
   v2: {
@@ -78,7 +78,7 @@ const kind: OwnedKind = {
   writes: (field) => field !== 'status',
 };
 
-/** Who writes how. */
+/** Options of one write. */
 interface Writer {
   readonly manager?: string;
   readonly version?: string;
@@ -86,12 +86,12 @@ interface Writer {
   readonly subresource?: string;
 }
 
-/** One object and its writers, second by second. */
+/** One object and a sequence of writes to it, a second apart. */
 export class Story {
   object: KubernetesObject = { metadata: {} };
   #seconds = 0;
 
-  /** Applies; undefined if that worked, else the message of the conflict. */
+  /** Applies a configuration. Returns the conflict's message, or undefined on success. */
   async apply(
     manager: string,
     configuration: JsonObject,
@@ -113,7 +113,7 @@ export class Story {
     }
   }
 
-  /** Writes fields over what is there; undefined takes one away. */
+  /** Overwrites fields. A value of undefined removes the field. */
   async update(manager: string, fields: JsonObject, writer: Writer = {}): Promise<void> {
     const { version: apiVersion = 'v1', subresource = '' } = writer;
     const owner = { manager, operation: 'Update', apiVersion, subresource } as const;
@@ -124,7 +124,7 @@ export class Story {
     this.object = await withOwners({ kind, owner, now: this.#now() }, old, object);
   }
 
-  /** What a manager owns, all its entries together, as the wire has it. */
+  /** The `fieldsV1` of each of a manager's entries. */
   owned(manager: string): readonly Json[] {
     return this.entries
       .filter((entry) => entry['manager'] === manager)
@@ -152,7 +152,7 @@ function without<Value extends JsonObject>(object: Value): Value {
   ) as Value;
 }
 
-/** The object without the times of its owners, and without the order that they make. */
+/** The object with its entries sorted and their timestamps removed. */
 export function timeless(object: KubernetesObject): Json {
   const entries = (object.metadata['managedFields'] ?? []) as readonly JsonObject[];
   const managedFields = entries
@@ -161,7 +161,7 @@ export function timeless(object: KubernetesObject): Json {
   return { ...object, metadata: { ...object.metadata, managedFields } };
 }
 
-/** Lists in an order of their own: who came first decides the real one. */
+/** Sorts all lists, whose real order depends on the order of the writes. */
 export function unordered(value: Json): Json {
   if (isJsonArray(value)) {
     return value
@@ -172,7 +172,7 @@ export function unordered(value: Json): Json {
   return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, unordered(v ?? null)]));
 }
 
-/** Whether each name in a set leads to something. */
+/** Whether every field of a set exists in the value. */
 export function isThere(value: Json | undefined, set: JsonObject): boolean {
   return Object.entries(set).every(([name, below]) => {
     if (name === '.') return true;
