@@ -1,6 +1,7 @@
 /**
- * Custom resources have APIServices too: one comes with the first definition that serves a group's
- * version, and goes with the last (k8s: crdregistration). Those that others made are left alone.
+ * Registers APIServices for custom resources (k8s: crdregistration). One is created with the first
+ * CRD that serves a group version, and deleted with the last. APIServices that others created are
+ * left alone.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -19,7 +20,7 @@ import type { Controller } from './controller';
 import { collectionPath, objectPath } from './resource-table';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `api-services` controller. */
 export interface ApiServicesOptions {
   readonly client: Loopback;
   readonly clock: Clock;
@@ -28,11 +29,11 @@ export interface ApiServicesOptions {
 
 const SERVICES = { group: 'apiregistration.k8s.io', version: 'v1', resource: 'apiservices' };
 
-/** The controller. */
+/** The `api-services` controller. */
 export class ApiServices implements Controller {
   readonly #client: Loopback;
   readonly #queue: WorkQueue;
-  /** What each definition serves, by its uid: APIServices by their names. */
+  /** By CRD uid: the APIServices that the CRD needs, keyed by name. */
   readonly #served = new Map<string, ReadonlyMap<string, KubernetesObject>>();
 
   constructor({ client, clock, logger }: ApiServicesOptions) {

@@ -1,6 +1,6 @@
 /**
- * Fills ClusterRoles that have an `aggregationRule` with the rules of those it selects by label
- * (K72): `admin`, `edit` and `view` grow with each role that is labelled for them.
+ * Fills each ClusterRole that has an `aggregationRule` with the rules of the roles that it selects
+ * by label (K72). This is how `admin`, `edit` and `view` are extended.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -13,7 +13,7 @@ import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `cluster-role-aggregation` controller. */
 export interface ClusterRoleAggregationOptions {
   readonly client: Loopback;
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface ClusterRoleAggregationOptions {
 
 const CLUSTER_ROLES = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
 
-/** The controller. */
+/** The `cluster-role-aggregation` controller. */
 export class ClusterRoleAggregation implements Controller {
   readonly #client: Loopback;
   readonly #queue: WorkQueue;
@@ -59,7 +59,7 @@ export class ClusterRoleAggregation implements Controller {
     return this.#queue.run(signal);
   }
 
-  /** Any role may be selected by any other. */
+  /** Queues every aggregated role, since any of them may select the changed one. */
   #lookAgain(): void {
     for (const [name, role] of this.#roles) if (isAggregated(role)) this.#queue.add(name);
   }
@@ -80,7 +80,7 @@ function isAggregated(role: KubernetesObject): boolean {
   return isJsonObject(role['aggregationRule']);
 }
 
-/** The rules of all roles that one of the selectors selects, by name, each rule once. */
+/** The rules of all selected roles, ordered by role name and deduplicated. */
 function aggregatedRules(
   role: KubernetesObject,
   roles: readonly KubernetesObject[],

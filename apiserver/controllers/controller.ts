@@ -13,8 +13,8 @@ export interface ControllerContext {
   readonly logger: Logger;
 }
 
-/** Hears of objects and does something about them, on one API server at a time. */
+/** Observes objects and reconciles them, on one API server at a time. */
 export interface Controller extends ObjectListener {
-  /** Works until the signal aborts; called once, when all that concerns it was listed. */
+  /** Runs until the signal aborts. Called once, after its resources were first listed. */
   run(signal: AbortSignal): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** What happens by itself (K72, K73, K87), seen from outside, on a clock that the tests move. */
+/** The controllers, tested through the API with a manual clock (K72, K73, K87). */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { readApiFile } from '../../base/node';
@@ -39,7 +39,7 @@ function builtins(): ReturnType<typeof builtinResources> {
   );
 }
 
-/** How a dependent names its owner. */
+/** An owner reference to a ConfigMap. */
 function ownedBy(owner: { name: string; uid: string }, more: TestBody = {}): TestBody {
   return { apiVersion: 'v1', kind: 'ConfigMap', name: owner.name, uid: owner.uid, ...more };
 }
@@ -57,7 +57,7 @@ async function create(
 
 const BLOCKING = { blockOwnerDeletion: true };
 
-t.test('dependents go after their owner, whatever their depth (K87)', async (t) => {
+t.test('dependents are deleted after their owner, at any depth (K87)', async (t) => {
   const api = await startControllers(t);
   const a = await create(api, 'a');
   const b = await create(api, 'b', { ownerReferences: [ownedBy(a)] });
@@ -73,7 +73,7 @@ t.test('dependents go after their owner, whatever their depth (K87)', async (t) 
   t.match((await api.get(`${CM}/both`)).json.metadata, { ownerReferences: [{ name: 'other' }] });
 });
 
-t.test('orphans stay and forget their owner (K47, K87)', async (t) => {
+t.test('orphaned dependents stay and lose their owner reference (K47, K87)', async (t) => {
   const api = await startControllers(t);
   const a = await create(api, 'a');
   await create(api, 'b', { ownerReferences: [ownedBy(a)] });
@@ -85,7 +85,7 @@ t.test('orphans stay and forget their owner (K47, K87)', async (t) => {
   t.notOk('ownerReferences' in left.json.metadata);
 });
 
-t.test('an owner that goes in the foreground waits for those that block it (K87)', async (t) => {
+t.test('foreground deletion waits for blocking dependents (K87)', async (t) => {
   const api = await startControllers(t);
   const a = await create(api, 'a');
   await create(api, 'free', { ownerReferences: [ownedBy(a)], finalizers: ['a.b/c'] });
@@ -101,7 +101,7 @@ t.test('an owner that goes in the foreground waits for those that block it (K87)
   t.equal((await api.get(`${CM}/held`)).status, 404);
 });
 
-t.test('what goes while nobody watches is not waited for (K87, K89)', async (t) => {
+t.test('objects deleted while no watch is running are not waited for (K87, K89)', async (t) => {
   let isUnwatched = false;
   const lists: (() => void)[] = [];
   const authorize: Authorizer['authorize'] = async ({ verb, target }) => {
@@ -110,7 +110,7 @@ t.test('what goes while nobody watches is not waited for (K87, K89)', async (t) 
     return { isAllowed: true, reason: '' };
   };
   const api = await startControllers(t, { authorizer: () => ({ authorize }) });
-  // Named like Kubernetes' own events, which nobody looks after.
+  // Named like the built-in Events, which the controllers ignore.
   const names = { plural: 'events', kind: 'Event' };
   const schema = { openAPIV3Schema: { type: 'object' } };
   const versions = [{ name: 'v1', served: true, storage: true, schema }];
@@ -134,9 +134,9 @@ t.test('what goes while nobody watches is not waited for (K87, K89)', async (t) 
     await post(more);
     await has(quota, '"used":{"count/events.example.com":"1"}');
   };
-  /** A definition that was written is followed anew, from a list on. */
+  /** Updating the CRD restarts its informer, which begins with a list. */
   const unwatched = async (change: () => Promise<unknown>): Promise<void> => {
-    // First whatever else the controllers still want to look at.
+    // First let the controllers finish their pending work.
     const restMs = api.clock.monotonicMs() + 2_000;
     await api.until(() => Promise.resolve(api.clock.monotonicMs() >= restMs));
     isUnwatched = true;
@@ -168,7 +168,7 @@ t.test('what goes while nobody watches is not waited for (K87, K89)', async (t) 
   await api.untilGone(place);
 });
 
-t.test('circles do not block (K87)', async (t) => {
+t.test('ownership cycles do not block deletion (K87)', async (t) => {
   const api = await startControllers(t);
   const a = await create(api, 'a');
   const b = await create(api, 'b', { ownerReferences: [ownedBy(a, BLOCKING)] });
@@ -179,7 +179,7 @@ t.test('circles do not block (K87)', async (t) => {
   await api.untilGone(`${CM}/b`);
 });
 
-t.test('an owner that is not where its dependent looks is absent (K87)', async (t) => {
+t.test("an owner outside its dependent's scope counts as absent (K87)", async (t) => {
   const api = await startControllers(t);
   await api.post(NAMESPACES, { metadata: { name: 'n' } });
   const url = `${NAMESPACES}/n/configmaps`;
@@ -196,10 +196,10 @@ t.test('an owner that is not where its dependent looks is absent (K87)', async (
   const role = { name: 'of-here', ownerReferences: [ownedBy(here)] };
   await api.post(ROLES, { metadata: role });
   await api.delete(`${CM}/here`);
-  // Its deletion was seen before this one exists.
+  // The owner's deletion was observed before this dependent is created.
   await create(api, 'late', { ownerReferences: [ownedBy(here)] });
   await api.untilGone(`${CM}/late`);
-  // Many at once, and the owner goes before the collector has heard of all of them.
+  // The owner is deleted before the collector has observed all of its many dependents.
   const owner = (await api.post('/api/v1/nodes', { metadata: { name: 'n' } })).json.metadata;
   const ownerReferences = [{ ...ownedBy(owner), kind: 'Node' }];
   const many = Array.from({ length: 30 }, (_, i) => `many-${i}`);
@@ -210,7 +210,7 @@ t.test('an owner that is not where its dependent looks is absent (K87)', async (
   t.equal((await api.get(`${ROLES}/of-here`)).status, 200, 'outside of its namespace neither');
 });
 
-t.test('resources that are served later are looked after too (K87)', async (t) => {
+t.test('resources that are added later are garbage collected too (K87)', async (t) => {
   const api = await startTestApi(t);
   const all = builtins();
   const resources = new ResourceTable(all.filter(({ resource }) => resource !== 'configmaps'));
@@ -236,7 +236,7 @@ t.test('resources that are served later are looked after too (K87)', async (t) =
   await running;
 });
 
-t.test('each namespace has its account and its certificates (K73, T23)', async (t) => {
+t.test('each namespace has its default ServiceAccount and CA bundle (K73, T23)', async (t) => {
   const authorities = { serving: 'PEM 1', clients: 'PEM 2' };
   const api = await startControllers(t, { authorities });
   const has = async (url: string, expected: TestBody): Promise<void> => {
@@ -260,7 +260,7 @@ t.test('each namespace has its account and its certificates (K73, T23)', async (
   t.same(names, ['system-cluster-critical', 'system-node-critical']);
 });
 
-t.test('the service of the API leads to a server that is there (K73)', async (t) => {
+t.test('the kubernetes Service points to a running server (K73)', async (t) => {
   const api = await startControllers(t, { address: { host: '10.0.0.7', port: 6443 } });
   const kubernetes = `${NAMESPACES}/default/services/kubernetes`;
   t.match((await api.get(kubernetes)).json, { spec: { ports: [{ port: 443 }] } });
@@ -272,19 +272,16 @@ t.test('the service of the API leads to a server that is there (K73)', async (t)
   t.match((await api.get(endpoints)).json, { subsets: [{ addresses: [{ ip: '10.0.0.7' }] }] });
 });
 
-t.test(
-  'API servers that are the first and start at once agree on what there is (K73)',
-  async (t) => {
-    const kv = new ModelKv({ clock: new ManualClock() });
-    const servers = await Promise.all(['a', 'b', 'c'].map((name) => startTestApi(t, { kv, name })));
-    for (const api of servers) {
-      const { json } = await api.get('/api/v1/namespaces/default/services/kubernetes');
-      t.equal(json.spec['clusterIP'], '10.96.0.1');
-    }
-  },
-);
+t.test('servers that bootstrap a cluster concurrently agree on its objects (K73)', async (t) => {
+  const kv = new ModelKv({ clock: new ManualClock() });
+  const servers = await Promise.all(['a', 'b', 'c'].map((name) => startTestApi(t, { kv, name })));
+  for (const api of servers) {
+    const { json } = await api.get('/api/v1/namespaces/default/services/kubernetes');
+    t.equal(json.spec['clusterIP'], '10.96.0.1');
+  }
+});
 
-t.test('roles are filled with the rules of those they select (K72)', async (t) => {
+t.test('aggregated roles get the rules of the roles they select (K72)', async (t) => {
   const api = await startControllers(t);
   const rule = (resource: string): TestBody => ({
     ...{ apiGroups: [''], resources: [resource], verbs: ['get'] },
@@ -305,7 +302,7 @@ t.test('roles are filled with the rules of those they select (K72)', async (t) =
   await rulesAre('pods');
 });
 
-t.test('a pod that no kubelet will end is ended (K48)', async (t) => {
+t.test('a terminating pod without a kubelet is removed (K48)', async (t) => {
   const api = await startControllers(t);
   const create = async (name: string, nodeName: string): Promise<void> => {
     const spec = { nodeName, containers: [{ name: 'c', image: 'i' }] };
@@ -339,7 +336,7 @@ t.test('one API server runs the controllers; another takes over (K87)', async (t
   const second = await startControllers(t, { name: 'second', kv: first.kv });
   second.clock.advance(1_000);
   t.ok(await isHeld(second, 'first'));
-  // Its clock stands still, so it does not renew the Lease: it is as good as dead.
+  // The first server's clock is not advanced, so it stops renewing the Lease as if it had died.
   await isLed(second, 'second');
   await second.post(NAMESPACES, { metadata: { name: 'n' } });
   await second.delete(`${NAMESPACES}/n`);
@@ -358,7 +355,7 @@ t.test('one API server runs the controllers; another takes over (K87)', async (t
   t.ok(again.clock.monotonicMs() - againMs < 1_000, 'who starts again need not wait for itself');
 });
 
-t.test('a definition keeps its finalizer while its objects are out of reach (K89)', async (t) => {
+t.test('a CRD keeps its finalizer while its objects are unreachable (K89)', async (t) => {
   const metadata = {
     name: 'a.b.example',
     deletionTimestamp: 'now',

@@ -1,6 +1,6 @@
 /**
- * Gives custom resources their names and establishes them (K89). It alone decides, on one API
- * server at a time, so two definitions never get the same name, whatever was created where.
+ * Accepts the names of CRDs and establishes them (K89). Only this controller decides, on one API
+ * server at a time, so two CRDs never get the same name, whichever servers created them.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -21,7 +21,7 @@ import { conversionCaErrors, isDefinitionResource, type ResourceDefinition } fro
 import type { Controller } from './controller';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `definition-names` controller. */
 export interface DefinitionNamesOptions {
   readonly client: Loopback;
   readonly clock: Clock;
@@ -30,7 +30,7 @@ export interface DefinitionNamesOptions {
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
-/** The controller. */
+/** The `definition-names` controller. */
 export class DefinitionNames implements Controller {
   readonly #client: Loopback;
   readonly #clock: Clock;
@@ -39,7 +39,7 @@ export class DefinitionNames implements Controller {
   readonly #definitions = new Map<string, KubernetesObject>();
   /** By name: the conditions that were computed while the schemas were at hand. */
   readonly #conformance = new Map<string, readonly DefinitionCondition[]>();
-  /** What this controller has accepted, by uid: events about it come later than the next one. */
+  /** Accepted names by uid: the next CRD may be processed before the watch reports them. */
   readonly #accepted = new Map<string, ResourceNames>();
 
   constructor({ client, clock, logger }: DefinitionNamesOptions) {
@@ -72,7 +72,7 @@ export class DefinitionNames implements Controller {
       this.#conformance.delete(name);
     }
     this.#accepted.delete(uid);
-    // Others may have waited for its names.
+    // Other CRDs may be waiting for its names.
     for (const other of this.#definitions.keys()) this.#queue.add(other);
   }
 
@@ -110,7 +110,7 @@ export class DefinitionNames implements Controller {
     if (isNameFree) for (const other of this.#waiting(group)) this.#queue.add(other);
   }
 
-  /** Definitions of a group that did not get all their names. */
+  /** The CRDs of a group whose names are not all accepted. */
   #waiting(group: string): readonly string[] {
     const isWaiting = (each: KubernetesObject): boolean =>
       textAt(each, 'spec', 'group') === group &&

@@ -1,7 +1,6 @@
 /**
- * Empties a custom resource whose definition is being deleted, and then lets go of the definition
- * (K87, K89): its objects would otherwise stay in the store, and come back with the next
- * definition of that name.
+ * Deletes the objects of a CRD that is being deleted, then removes the CRD's finalizer (K87, K89).
+ * Otherwise the objects would stay in the store and reappear with the next CRD of that name.
  *
  *   definition marked ─► delete all objects ─► any left? ── no ──► finalizer removed ─► gone
  *                              ▲                  │ yes, with finalizers of their own
@@ -19,7 +18,7 @@ import type { Controller } from './controller';
 import { collectionPath, laneOf, UNCONVERTED, type ResourceTable } from './resource-table';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `definition-removal` controller. */
 export interface DefinitionRemovalOptions {
   readonly client: Pick<Loopback, 'send'>;
   readonly resources: ResourceTable;
@@ -29,15 +28,15 @@ export interface DefinitionRemovalOptions {
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const WORKERS = 5;
-/** Objects often go in heaps: after the first of a heap the rest is waited for. */
+/** Objects are often deleted in bursts, so one delayed check covers a whole burst. */
 const LOOK_AGAIN_MS = 50;
 
-/** The controller. */
+/** The `definition-removal` controller. */
 export class DefinitionRemoval implements Controller {
   readonly #client: Pick<Loopback, 'send'>;
   readonly #resources: ResourceTable;
   readonly #queue: WorkQueue;
-  /** Definitions that wait: for objects which wait for others, or to be served for their end. */
+  /** CRDs that wait for their objects' finalizers, or for their resource to be served. */
   readonly #held = new Set<string>();
 
   constructor({ client, resources, clock, logger }: DefinitionRemovalOptions) {
@@ -47,7 +46,7 @@ export class DefinitionRemoval implements Controller {
     this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
   }
 
-  /** The definitions, and all that have one. */
+  /** CRDs and all custom resources. */
   concerns(resource: ResourceDefinition): boolean {
     return isDefinitionResource(resource) || resource.custom !== undefined;
   }
@@ -81,7 +80,7 @@ export class DefinitionRemoval implements Controller {
     const resource = this.#resources
       .all()
       .find((each) => each.custom !== undefined && `${each.resource}.${each.group}` === name);
-    // There may be objects that this server does not know how to reach, or not yet.
+    // Objects may exist that this server cannot reach, at least not yet.
     if (resource === undefined && hasCondition(definition, 'Established')) {
       this.#held.add(name);
       return;
@@ -108,7 +107,7 @@ export class DefinitionRemoval implements Controller {
     }
   }
 
-  /** Deletes all objects, namespace by namespace; whether none is left. */
+  /** Deletes all objects, namespace by namespace. Returns true if none is left. */
   async #deleteObjects(resource: ResourceDefinition, signal: AbortSignal): Promise<boolean> {
     const objects = await this.#list(resource, signal);
     const namespaces = new Set(objects.map(({ metadata }) => metadata.namespace ?? ''));

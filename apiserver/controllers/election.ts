@@ -1,13 +1,13 @@
 /**
- * Which of several API servers runs the controllers (K87): the one whose name stands in a Lease of
- * kube-system. It renews the Lease; the others read it from their cache and take over when it was
- * given back, or not renewed for its whole duration by their own clock.
+ * Elects the API server that runs the controllers (K87): the holder of a Lease in kube-system. The
+ * leader renews the Lease. The others read it from their cache, and take over once it is released
+ * or has not been renewed for its whole duration, measured by their own clock.
  *
  *   candidate ── Lease free or expired ─► leader ── the Lease names another server ─► candidate
  *       ▲                                   │
  *       └──────── Lease released ◄──────────┘ shutdown
  *
- * A lone server has no successor to hurry for, so a Lease starts with a long duration and is rarely
+ * A lone server needs no fast failover, so a Lease starts with a long duration and is rarely
  * renewed. A candidate announces itself by shortening it, which the leader sees in its cache.
  *
  * A late or failed renewal does not end the leadership: restarting the controllers relists
@@ -23,14 +23,14 @@ import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { formatMicroTime } from '../machinery/time';
 
-/** What an election is made of. */
+/** Dependencies of the election, and this server's identity in it. */
 export interface ElectionOptions {
   readonly client: Pick<Loopback, 'send'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The server's name. One that starts again takes over at once from what it was before. */
+  /** The server's name. After a restart, it takes over its own earlier Lease immediately. */
   readonly name: string;
-  /** Tells one life of the server from the next. */
+  /** Distinguishes runs of the same server. */
   readonly uid: string;
 }
 
@@ -51,7 +51,7 @@ export class Election {
   /** The Lease as this server wrote it last. */
   #own: KubernetesObject | undefined;
   #renewedMs = 0;
-  /** When the Lease of another was first seen as it is. */
+  /** When the current version of another server's Lease was first observed. */
   #seen: { readonly resourceVersion: string; readonly atMs: number } | undefined;
 
   constructor(options: ElectionOptions) {
@@ -59,7 +59,7 @@ export class Election {
     this.#identity = `${options.name}_${options.uid}`;
   }
 
-  /** Runs `lead` for as long as this server is the leader, each time it is; until the abort. */
+  /** Runs `lead` during each term in which this server is the leader, until the signal aborts. */
   async run(signal: AbortSignal, lead: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const isStopping = (): boolean => signal.aborted;
     while (!isStopping()) {
@@ -73,7 +73,7 @@ export class Election {
     const { clock, logger } = this.#options;
     const term = childSignal(signal);
     const leading = lead(term.signal);
-    // Who awaits `leading` below gets its failure; until then it must not count as unhandled.
+    // A failure is rethrown by `await leading` below, and must not count as unhandled until then.
     leading.catch(term.end);
     const isOver = (): boolean => term.signal.aborted;
     while (!isOver() && this.#own !== undefined) {
@@ -173,7 +173,7 @@ export class Election {
     }
   }
 
-  /** Given back, run out by this server's clock, or held by what this server was before. */
+  /** Whether the Lease is released, expired by the local clock, or from this server's last run. */
   #isFree(lease: KubernetesObject): boolean {
     const { holderIdentity: holder = '' } = specOf(lease);
     const { resourceVersion = '' } = lease.metadata;
@@ -197,7 +197,7 @@ export class Election {
     return (await this.#options.client.send(options)) as KubernetesObject;
   }
 
-  /** The next leader need not wait. If it fails, the Lease runs out by itself. */
+  /** Releases the Lease so that the next leader need not wait. On failure, it just expires. */
   async #giveBack(): Promise<void> {
     if (this.#own === undefined) return;
     const { clock } = this.#options;

@@ -1,8 +1,8 @@
 /**
- * What is in the cluster, for the controllers of one API server: one list and one watch for each
- * resource that any of them wants to hear of, through the API like any client (k8s: shared
- * informers). Objects are handed on and not kept: a controller remembers what it needs of them.
- * Custom resources are not converted, so listeners may rely on their metadata only.
+ * Shared informers for the controllers of one API server: one list and watch, through the API, for
+ * each resource that any controller needs. Objects are passed on and not cached, so each controller
+ * keeps what it needs. Custom resources are not converted, so listeners may rely only on their
+ * metadata.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -14,15 +14,15 @@ import { isApiError } from '../machinery/status';
 import type { ResourceDefinition } from '../registry';
 import { collectionPath, UNCONVERTED, type ResourceTable } from './resource-table';
 
-/** Hears of changes. Nothing here may wait: work goes into a queue. */
+/** Receives changes. The callbacks must not block, so they should only queue work. */
 export interface ObjectListener {
-  /** Whether it wants to hear of the objects of a resource. */
+  /** Whether the listener wants the events of this resource. */
   concerns(resource: ResourceDefinition): boolean;
   /** An object as it is now: new, changed, or found by a list. */
   changed(resource: ResourceDefinition, object: KubernetesObject): void;
   /** The last state of an object that is gone. */
   deleted(resource: ResourceDefinition, object: KubernetesObject): void;
-  /** After a list: only these exist, whatever was deleted while nobody watched. */
+  /** Called after a list. Objects missing from `uids` were deleted while no watch was running. */
   listed?(resource: ResourceDefinition, uids: ReadonlySet<string>): void;
 }
 
@@ -35,7 +35,7 @@ export type WhenPopulated = (
   options: { readonly onEmpty: () => void; readonly signal: AbortSignal },
 ) => Promise<void>;
 
-/** What informers are made of. */
+/** Dependencies and listeners of the informers. */
 export interface InformersOptions {
   readonly client: Loopback;
   readonly resources: ResourceTable;
@@ -45,20 +45,20 @@ export interface InformersOptions {
   readonly logger: Logger;
 }
 
-/** Objects read at a time: a large page would hold up everybody else's requests. */
+/** Objects per list page. A large page would delay all other requests. */
 const PAGE_SIZE = 500;
 /** A watch that ends costs a list if the resource was busy meanwhile. */
 const WATCH_SECONDS = 24 * 60 * 60;
 const RETRY_MS = 100;
 
-/** One resource that is followed. */
+/** A running informer. */
 interface Followed {
   readonly stop: () => void;
   readonly whenListed: Promise<void>;
   readonly ended: Promise<void>;
 }
 
-/** Follows all resources that concern somebody. */
+/** Runs an informer for each resource that a listener needs. */
 export class Informers {
   readonly #options: InformersOptions;
   readonly #followed = new Map<ResourceDefinition, Followed>();
@@ -67,13 +67,13 @@ export class Informers {
     this.#options = options;
   }
 
-  /** Resolves when everything that concerns this listener was listed once. */
+  /** Resolves once all of this listener's resources have been listed. */
   async whenListed(listener: ObjectListener): Promise<void> {
     const concerned = [...this.#followed].filter(([resource]) => listener.concerns(resource));
     await Promise.all(concerned.map(([, { whenListed }]) => whenListed));
   }
 
-  /** Begins; resources that are added to the table later are followed as well. */
+  /** Starts the informers, and later those of resources that are added to the table. */
   start(signal: AbortSignal): void {
     const { resources } = this.#options;
     const forget = resources.onChange(() => this.#follow(signal));
@@ -81,7 +81,7 @@ export class Informers {
     this.#follow(signal);
   }
 
-  /** Resolves when nothing is followed any more, after the signal of `start` has aborted. */
+  /** Resolves when all informers have stopped, after the signal of `start` has aborted. */
   async ended(): Promise<void> {
     await Promise.all([...this.#followed.values()].map(({ ended }) => ended));
   }
@@ -106,7 +106,7 @@ export class Informers {
   }
 }
 
-/** Follows one resource. */
+/** Lists and watches one resource. */
 class Informer {
   readonly whenListed: Promise<void>;
   readonly #resource: ResourceDefinition;
@@ -184,7 +184,7 @@ function continueOf(page: ObjectMeta): { readonly continue?: string } {
   return typeof token === 'string' && token !== '' ? { continue: token } : {};
 }
 
-/** A call, since the compiler takes a property for unchanged across an await. */
+/** A function, so that TypeScript does not narrow a value that changes across awaits. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }

@@ -1,7 +1,7 @@
 /**
- * Objects that a cluster relies on and that nobody but the API server makes: they are created
- * where they are missing, and get their content back when somebody changes it (K73, K87). An
- * object of each namespace comes at once with a new one (T23).
+ * Maintains the objects that a cluster relies on and that only the API server creates. Missing ones
+ * are created, and modified ones are restored (K73, K87). Per-namespace objects are created as soon
+ * as a namespace appears (T23).
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -19,7 +19,7 @@ import type { Controller } from './controller';
 import { collectionPath, objectPath } from './resource-table';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `kept-objects` controller, and the objects that it maintains. */
 export interface KeptObjectsOptions {
   readonly client: Loopback;
   readonly objects: readonly KeptObject[];
@@ -86,7 +86,7 @@ export class KeptObjects implements Controller {
   }
 }
 
-/** Creates the object if it is missing; gives it its content back if that was changed. */
+/** Creates the object if it is missing, and restores its content if that was changed. */
 export async function keepObject(
   client: Loopback,
   kept: KeptObject,
@@ -96,7 +96,7 @@ export async function keepObject(
   const { object } = kept;
   const path = objectPath(kept, { ...object.metadata, namespace });
   try {
-    // The cache will do: what it does not know yet is found by the write.
+    // A cached read is enough: if it is stale, the write finds out.
     const query = { resourceVersion: '0' };
     const current = await client.send({ method: 'GET', path, query, signal });
     if (includes(current, object)) return;
@@ -116,7 +116,7 @@ async function create(
   try {
     await client.send({ method: 'POST', path, body: object, signal });
   } catch (error) {
-    // Another server was faster, or the namespace has just begun to go.
+    // Another server created it first, or the namespace has just started terminating.
     const isSettled = isApiError(error, 'AlreadyExists') || isApiError(error, 'Forbidden');
     if (!isSettled) throw error;
   }
@@ -126,7 +126,7 @@ function idOf({ group, resource }: GroupResource, { metadata }: KubernetesObject
   return `${group}/${resource}/${metadata.name ?? ''}`;
 }
 
-/** Whether a value has all that is wanted of it; what others or defaults added does not matter. */
+/** Whether a value contains all the wanted fields. Extra fields, such as defaults, are ignored. */
 function includes(value: Json | undefined, wanted: Json | undefined): boolean {
   if (isJsonObject(wanted)) {
     if (!isJsonObject(value)) return false;

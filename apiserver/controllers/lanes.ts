@@ -1,4 +1,4 @@
-/** Separate concurrency limits for work that may hang, so that it delays only its own sort. */
+/** Separate concurrency limits for work that may hang, so that it delays only similar work. */
 
 interface Lane {
   running: number;

@@ -1,11 +1,11 @@
 /**
- * Ends pods that nobody else will end. A pod on a node keeps its grace until the node's kubelet
- * deletes it; here there may be no kubelet (k8s: the pod garbage collector does this for nodes that
- * are gone). So a pod that is marked for deletion is removed
+ * Removes terminating pods that no kubelet will remove. A scheduled pod normally stays until its
+ * node's kubelet deletes it, but here there may be no kubelet (k8s: the pod garbage collector does
+ * this for deleted nodes). So a pod that is marked for deletion is removed
  *
- *   - at once, if its node does not exist as an object, or is deleted later;
- *   - when its grace is over, if the node has no Lease in `kube-node-lease`: a kubelet, real or
- *     simulated, keeps one, and then it is its business.
+ *   - at once, if its Node does not exist or is deleted later;
+ *   - when its grace period ends, if the node has no Lease in `kube-node-lease`. A real or
+ *     simulated kubelet holds such a Lease, and removes the pod itself.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -17,7 +17,7 @@ import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `pod-removal` controller. */
 export interface PodRemovalOptions {
   readonly client: Loopback;
   readonly clock: Clock;
@@ -27,7 +27,7 @@ export interface PodRemovalOptions {
 const WORKERS = 20;
 const NODE_LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
 
-/** A pod that is marked and still there. */
+/** A pod that is marked for deletion and still exists. */
 interface MarkedPod {
   readonly path: string;
   readonly uid: string;
@@ -35,7 +35,7 @@ interface MarkedPod {
   readonly graceEndsMs: number;
 }
 
-/** The controller. */
+/** The `pod-removal` controller. */
 export class PodRemoval implements Controller {
   readonly #client: Loopback;
   readonly #clock: Clock;
@@ -56,10 +56,10 @@ export class PodRemoval implements Controller {
   changed({ resource }: ResourceDefinition, { metadata, spec }: KubernetesObject): void {
     const { uid = '', name = '', namespace = '', deletionGracePeriodSeconds = 0 } = metadata;
     if (resource !== 'pods' || metadata.deletionTimestamp === undefined) return;
-    // Without grace only finalizers hold it, and those are somebody's.
+    // With no grace period, only finalizers hold the pod, and other controllers own those.
     if (deletionGracePeriodSeconds === 0) return;
     const node = isJsonObject(spec) ? (spec['nodeName'] as string) : '';
-    // From when it was heard of: this clock need not agree with the one that wrote the time.
+    // Counted from now: this clock may differ from the one that set the deletion timestamp.
     const graceEndsMs = this.#clock.monotonicMs() + deletionGracePeriodSeconds * 1000;
     const known = this.#marked.get(uid)?.graceEndsMs ?? graceEndsMs;
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`;

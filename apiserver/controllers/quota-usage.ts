@@ -1,10 +1,10 @@
 /**
- * Keeps the status of each ResourceQuota: what it limits, and what of that is used (k8s: the quota
- * controller). Admission charges new objects itself; here is counted again what objects that went,
- * changed or were never stored have given back.
+ * Maintains each ResourceQuota's status: its limits and their usage (k8s: the quota controller).
+ * Admission charges new objects itself. This controller recounts, which releases the usage of
+ * objects that were deleted, changed or never stored.
  *
- * What was charged a moment ago may not be stored yet. So nothing is counted while a quota is being
- * charged, unless that goes on for long.
+ * An object that was just charged may not be stored yet, so a recount waits until the quota stops
+ * changing, up to a limit.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -19,7 +19,7 @@ import type { Controller } from './controller';
 import { collectionPath, objectPath, UNCONVERTED, type ResourceTable } from './resource-table';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `quota-usage` controller. */
 export interface QuotaUsageOptions {
   readonly client: Loopback;
   readonly resources: ResourceTable;
@@ -28,18 +28,18 @@ export interface QuotaUsageOptions {
 }
 
 const WORKERS = 5;
-/** A write takes less from its charge to the store. */
+/** Longer than a write normally takes from being charged to being stored. */
 const QUIET_MS = 50;
 const WAIT_MS_MAX = 1_000;
 const QUOTAS = { group: '', version: 'v1', resource: 'resourcequotas' };
 
-/** The controller. */
+/** The `quota-usage` controller. */
 export class QuotaUsage implements Controller {
   readonly #options: QuotaUsageOptions;
   readonly #queue: WorkQueue;
   /** Names of quotas by namespace. */
   readonly #quotas = new Map<string, Set<string>>();
-  /** Quotas that wait to be counted: as they were when last looked at, and since when. */
+  /** Quotas awaiting a recount: the version last seen, and when the wait began. */
   readonly #waiting = new Map<string, { readonly version: string; readonly sinceMs: number }>();
 
   constructor(options: QuotaUsageOptions) {
@@ -71,7 +71,7 @@ export class QuotaUsage implements Controller {
     this.#look(namespace);
   }
 
-  /** What was given back may have gone unheard. */
+  /** Deletions may have been missed while no watch was running. */
   listed(): void {
     for (const namespace of this.#quotas.keys()) this.#look(namespace);
   }
@@ -109,7 +109,7 @@ export class QuotaUsage implements Controller {
     await client.send({ method: 'PUT', path: `${path}/status`, body, signal });
   }
 
-  /** What is used now of all that the quota limits. */
+  /** The current usage of everything that the quota limits. */
   async #used(quota: KubernetesObject, signal: AbortSignal): Promise<Amounts> {
     const { client, resources, clock } = this.#options;
     const { namespace } = quota.metadata;

@@ -1,7 +1,6 @@
 /**
- * The resources that hold objects, as controllers see them: each storage once, however many
- * versions it is served in. Custom resources come and go while controllers run, so the table can
- * be replaced, and says so to those who follow it.
+ * The stored resources as controllers see them: each once, however many versions serve it. CRDs
+ * change while controllers run, so the table's content can be replaced, which notifies listeners.
  */
 import { apiVersionOf, type GroupVersionResource, type ObjectMeta } from '../machinery/object';
 import type { ResourceDefinition } from '../registry';
@@ -17,7 +16,7 @@ export class ResourceTable {
     this.replace(definitions);
   }
 
-  /** Makes these the resources that are served from now on. */
+  /** Replaces the served resources and notifies the listeners. */
   replace(definitions: readonly ResourceDefinition[]): void {
     this.#served = definitions;
     const objects = definitions.filter(
@@ -40,7 +39,7 @@ export class ResourceTable {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Each in one version: the one that is served as it is stored, if there is one. */
+  /** Each stored resource in one version: its storage version, if that is served. */
   all(): readonly ResourceDefinition[] {
     return this.#stored;
   }
@@ -55,7 +54,7 @@ export class ResourceTable {
     return this.#byKind.get(kindKey(groupOf(apiVersion), kind));
   }
 
-  /** Calls back after each change; the result stops that. */
+  /** Registers a listener for changes. Returns a function that unregisters it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -79,7 +78,7 @@ export function laneOf(resources: readonly ResourceDefinition[]): string | undef
   return segments.size === 0 ? undefined : [...segments].sort().join();
 }
 
-/** The URL path of a collection; of all namespaces, or of cluster scope, without one. */
+/** The URL path of a collection. Without a namespace, it is cluster-wide. */
 export function collectionPath(resource: GroupVersionResource, namespace = ''): string {
   const root = resource.group === '' ? '/api' : '/apis';
   const place = namespace === '' ? '' : `/namespaces/${namespace}`;

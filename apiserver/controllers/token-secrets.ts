@@ -1,7 +1,7 @@
 /**
- * Fills Secrets of the type `kubernetes.io/service-account-token` with a token of the account that
- * they name, and removes those whose account is gone (k8s: the tokens controller). The token counts
- * as long as both the Secret and the account exist.
+ * Fills Secrets of type `kubernetes.io/service-account-token` with a token for the ServiceAccount
+ * that they name, and deletes those whose account is gone (k8s: the tokens controller). The token
+ * is valid as long as both the Secret and the account exist.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -14,12 +14,12 @@ import type { KeptObject, ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { WorkQueue } from './work-queue';
 
-/** What the controller is made of. */
+/** Dependencies of the `token-secrets` controller. */
 export interface TokenSecretsOptions {
   readonly client: Loopback;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Among them the certificates by which the API server is known. */
+  /** Includes `kube-root-ca.crt`, whose CA bundle is copied into each Secret. */
   readonly keptObjects: readonly KeptObject[];
 }
 
@@ -27,10 +27,10 @@ const WORKERS = 5;
 const TYPE = 'kubernetes.io/service-account-token';
 const ACCOUNT = 'kubernetes.io/service-account.name';
 const ACCOUNT_UID = 'kubernetes.io/service-account.uid';
-/** As long as a token can last: 136 years. */
+/** The maximum lifetime of a token: 136 years. */
 const LIFETIME_SECONDS = 2 ** 32;
 
-/** The controller. */
+/** The `token-secrets` controller. */
 export class TokenSecrets implements Controller {
   readonly #client: Loopback;
   readonly #authority: string;
@@ -67,7 +67,7 @@ export class TokenSecrets implements Controller {
       for (const [secret, account] of this.#accounts) if (account === key) this.#queue.add(secret);
   }
 
-  /** Accounts may have gone unheard. */
+  /** Account deletions may have been missed while no watch was running. */
   listed(): void {
     for (const secret of this.#accounts.keys()) this.#queue.add(secret);
   }
@@ -116,7 +116,7 @@ export class TokenSecrets implements Controller {
     await this.#client.send({ method: 'PATCH', path, body, signal });
   }
 
-  /** A new token that is worth nothing once the Secret is deleted. */
+  /** Requests a token that becomes invalid once the Secret is deleted. */
   async #token(
     account: string,
     { metadata }: KubernetesObject,

@@ -1,20 +1,20 @@
 /**
- * What a controller has to do, by key (k8s: workqueue). A key that is added several times is
- * worked on once, and never twice at the same time; one that is added while it is worked on is
- * taken up again. Work that fails is tried again in growing intervals. An idle queue has no timer.
+ * A controller's queue of keys to reconcile (k8s: workqueue). Duplicate keys are coalesced, and a
+ * key is never processed concurrently; one that is added while being processed runs again. Failed
+ * work is retried with exponential backoff. An idle queue has no timer.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { isApiError } from '../machinery/status';
 import { Lanes } from './lanes';
 
-/** What a queue is made of. */
+/** Dependencies, concurrency and work function of a queue. */
 export interface WorkQueueOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** How many keys are worked on at once, and as many again in each lane. */
   readonly workers: number;
-  /** Does what the key stands for, whatever that is by now; a failure means: try again. */
+  /** Reconciles a key against the current state. A rejection causes a retry. */
   readonly work: (key: string, signal: AbortSignal) => Promise<void>;
 }
 
@@ -44,7 +44,7 @@ export class WorkQueue {
     this.#takeUp();
   }
 
-  /** Adds a key after a while; of several times for one key the first holds. */
+  /** Adds a key after a delay. If the key is already scheduled, the earlier time wins. */
   addAfter(key: string, ms: number): void {
     const dueMs = this.#options.clock.monotonicMs() + ms;
     const known = this.#later.get(key);
@@ -71,7 +71,7 @@ export class WorkQueue {
     this.#signal?.throwIfAborted();
   }
 
-  /** Works until the signal aborts; then waits for what it has begun. */
+  /** Runs until the signal aborts, then waits for the work in progress. */
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
     this.#takeUp();
@@ -106,7 +106,7 @@ export class WorkQueue {
       const failures = (this.#failures.get(key) ?? 0) + 1;
       this.#failures.set(key, failures);
       this.addAfter(key, Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX));
-      // Somebody else was faster, which is no fault: the next try sees what they did.
+      // Losing a race with another writer is normal: the retry sees the new state.
       if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
       const cause = error instanceof Error ? error.message : String(error);
       this.#options.logger.warn('reconcile failed; retrying', { key, failures, cause });

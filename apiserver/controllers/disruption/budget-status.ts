@@ -57,7 +57,8 @@ export function budgetStatus(budget: KubernetesObject, observed: Observation): J
 export function failedStatus(budget: KubernetesObject, message: string, nowMs: number): JsonObject {
   const status = objectAt(budget, 'status');
   const hasFailed = objectsAt(status, 'conditions').some(({ reason }) => reason === 'SyncFailed');
-  // A kube-controller-manager may word the failure differently; the two must not take turns.
+  // A kube-controller-manager may word the failure differently; the two must not keep overwriting
+  // it.
   if (hasFailed && status['disruptionsAllowed'] === 0) return status;
   const observedGeneration = numberAt(status, 'observedGeneration');
   const condition = { status: 'False', observedGeneration, reason: 'SyncFailed', message };

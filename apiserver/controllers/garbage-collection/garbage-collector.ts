@@ -1,14 +1,14 @@
 /**
- * Deletes what nobody owns any more (K87): the dependents of an owner go after it (Background),
- * before it (Foreground), or stay and forget it (Orphan). What the policy needs beyond a plain
- * deletion is noted by the registry as a finalizer, so nothing is lost if this server dies.
+ * Deletes objects whose owners are gone (K87). Dependents are deleted after their owner
+ * (Background) or before it (Foreground), or lose their reference to it (Orphan). The registry
+ * records the policy as a finalizer, so no work is lost if this server dies.
  *
- *   owner marked, `orphan`              ─► dependents forget it ─────► finalizer removed
- *   owner marked, `foregroundDeletion`  ─► blocking dependents go ───► finalizer removed
- *   owner gone, or never there          ─► each dependent is judged ─► deleted if no owner is left
+ *   owner marked, `orphan`              ─► references removed ────────► finalizer removed
+ *   owner marked, `foregroundDeletion`  ─► blocking dependents go ────► finalizer removed
+ *   owner gone, or never there          ─► each dependent is checked ─► deleted if no owner is left
  *
- * Nothing is deleted on hearsay: owners are read from the store, and each write names the
- * resourceVersion that was judged, so an object that changed meanwhile is judged again.
+ * An owner counts as absent only after a read from the store or its deletion event. Each write has
+ * the checked resourceVersion as a precondition, so an object that changed is checked again.
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import type { Clock } from '../../../base/ports/clock';
@@ -28,7 +28,7 @@ import { WorkQueue } from '../work-queue';
 import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
-/** What the collector is made of. */
+/** Dependencies of the garbage collector. */
 export interface GarbageCollectorOptions {
   readonly client: Loopback;
   readonly resources: ResourceTable;
@@ -38,10 +38,10 @@ export interface GarbageCollectorOptions {
 
 const WORKERS = 20;
 
-/** How an owner stands to a dependent that names it. */
+/** An owner's state. `waiting` means that it is being deleted in the foreground. */
 type OwnerState = 'present' | 'absent' | 'waiting';
 
-/** The controller. */
+/** The `garbage-collection` controller. */
 export class GarbageCollector implements Controller {
   readonly #client: Loopback;
   readonly #clock: Clock;
@@ -57,7 +57,7 @@ export class GarbageCollector implements Controller {
     this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
   }
 
-  /** Events expire, are many, and own nothing. */
+  /** Events are skipped: they expire, are numerous, and own nothing. */
   concerns(resource: ResourceDefinition): boolean {
     return !isEventResource(resource);
   }
@@ -77,7 +77,7 @@ export class GarbageCollector implements Controller {
   }
 
   listed({ keySegment }: ResourceDefinition, uids: ReadonlySet<string>): void {
-    // By where they are stored: a custom resource has a new definition after each change of it.
+    // Compare key segments: a custom resource gets a new definition whenever its CRD changes.
     for (const { uid, resource, metadata, owners } of [...this.#graph.nodes()]) {
       if (resource.keySegment === keySegment && !uids.has(uid)) this.#forget(metadata);
       const isOwnerMissing = owners.some(
@@ -90,7 +90,7 @@ export class GarbageCollector implements Controller {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    // An owner of a kind that was not served could not be judged: perhaps it can be now.
+    // An owner whose kind was not served could not be checked, but may be now.
     const forget = this.#resources.onChange(() => {
       for (const { uid } of this.#graph.nodes()) this.#queue.add(uid);
     });
@@ -104,7 +104,7 @@ export class GarbageCollector implements Controller {
     for (const dependent of this.#graph.dependentsOf(uid)) this.#queue.add(dependent.uid);
   }
 
-  /** Owners that wait for a dependent look again when it has changed. */
+  /** Requeues the owners whose foreground deletion waits for this dependent. */
   #wakeOwners(dependent: GraphNode | undefined): void {
     for (const { uid } of dependent?.owners ?? []) {
       const owner = this.#graph.node(uid);
@@ -131,7 +131,7 @@ export class GarbageCollector implements Controller {
     else if (node.metadata.deletionTimestamp === undefined) await this.#collect(node, signal);
   }
 
-  /** The owner goes, its dependents stay and forget it. */
+  /** Removes the owner's reference from its dependents, then the owner's finalizer. */
   async #orphan(owner: GraphNode, signal: AbortSignal): Promise<void> {
     await inParallel([...this.#graph.dependentsOf(owner.uid)], WORKERS, async (dependent) => {
       const ownerReferences = dependent.owners.filter(({ uid }) => uid !== owner.uid);
@@ -140,7 +140,7 @@ export class GarbageCollector implements Controller {
     await this.#removeFinalizer(owner, 'orphan', signal);
   }
 
-  /** Dependents that block their owner's deletion go first. */
+  /** Foreground deletion: queues the blocking dependents, or removes the finalizer if none. */
   async #precede(owner: GraphNode, signal: AbortSignal): Promise<void> {
     const blocking = [...this.#graph.dependentsOf(owner.uid)].filter(
       ({ uid, owners }) =>
@@ -153,7 +153,7 @@ export class GarbageCollector implements Controller {
     }
   }
 
-  /** Deletes an object if none of its owners is left; else it forgets those that are not. */
+  /** Deletes an object if none of its owners is left, or else drops the dangling references. */
   async #collect(node: GraphNode, signal: AbortSignal): Promise<void> {
     const states = new Map<OwnerReference, OwnerState>();
     for (const owner of node.owners) {
@@ -171,7 +171,7 @@ export class GarbageCollector implements Controller {
       await this.#delete(node, policyOf(node.metadata), signal);
       return;
     }
-    // k8s: a circle. Each would wait for the next one, so this one blocks its owners no more.
+    // k8s: in a cycle each object would wait for the next, so this one stops blocking its owners.
     const isCircle = dependents.some(({ metadata }) => waitsFor(metadata, 'foregroundDeletion'));
     const unblocked = node.owners.map((owner) => ({ ...owner, blockOwnerDeletion: false }));
     const current = isCircle
@@ -233,7 +233,7 @@ export class GarbageCollector implements Controller {
     await this.#patch(node, { finalizers }, signal);
   }
 
-  /** Changes metadata if the object is still as it was judged. */
+  /** Patches metadata, provided that the object is unchanged since it was checked. */
   async #patch(
     { resource, metadata }: GraphNode,
     changes: { readonly [field: string]: Json },
@@ -246,7 +246,7 @@ export class GarbageCollector implements Controller {
     return (object as KubernetesObject).metadata;
   }
 
-  /** Deletes the object if it is still as it was judged. */
+  /** Deletes the object, provided that it is unchanged since it was checked. */
   async #delete(
     { resource, uid, metadata }: GraphNode,
     propagationPolicy: string,
@@ -263,7 +263,7 @@ export class GarbageCollector implements Controller {
   }
 }
 
-/** Of its metadata the graph keeps what the collector needs: annotations can be large. */
+/** Keeps only the metadata that the collector needs, because annotations can be large. */
 function nodeOf(resource: ResourceDefinition, metadata: ObjectMeta): GraphNode {
   const { name, namespace, uid = '', resourceVersion, deletionTimestamp, finalizers } = metadata;
   return {
@@ -281,7 +281,7 @@ function nodeOf(resource: ResourceDefinition, metadata: ObjectMeta): GraphNode {
   };
 }
 
-/** A finalizer that was set in advance says what shall become of the dependents. */
+/** A finalizer that was set in advance selects the propagation policy. */
 function policyOf({ finalizers = [] }: ObjectMeta): string {
   if (finalizers.includes('orphan')) return 'Orphan';
   return finalizers.includes('foregroundDeletion') ? 'Foreground' : 'Background';

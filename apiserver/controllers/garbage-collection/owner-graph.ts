@@ -1,6 +1,6 @@
 /**
- * Who owns whom, by uid, as far as it matters: objects that name owners, and objects that wait for
- * their dependents before they go. All others are left out, so most objects cost nothing here.
+ * The ownership graph, by uid. It holds only objects that have owner references or that wait for
+ * their dependents before deletion, so most objects cost nothing here.
  */
 import type { Json, ObjectMeta } from '../../machinery/object';
 import { isJsonObject } from '../../machinery/json';
@@ -13,7 +13,7 @@ export interface OwnerReference {
   readonly kind: string;
   readonly name: string;
   readonly uid: string;
-  /** The owner may not go before this dependent if it is deleted in the foreground. */
+  /** Foreground deletion of the owner waits for this dependent. */
   readonly blockOwnerDeletion?: boolean;
 }
 
@@ -25,19 +25,19 @@ export interface GraphNode {
   readonly owners: readonly OwnerReference[];
 }
 
-/** What is known about an owner that somebody names. */
+/** The state of a referenced owner. */
 interface Owner {
   readonly dependents: Set<GraphNode>;
-  /** The ways in which it is named that were looked into. */
+  /** The forms of reference to it that have been checked (see `formOf`). */
   readonly checked: Set<string>;
-  /** Where it was when its deletion was seen; empty for cluster scope. A uid never comes back. */
+  /** Its namespace when its deletion was observed; empty for cluster scope. Uids are not reused. */
   goneFrom: string | undefined;
 }
 
 /** The finalizers that the garbage collector removes (K48). */
 export const GARBAGE_COLLECTION_FINALIZERS = ['foregroundDeletion', 'orphan'] as const;
 
-/** Whether the object is marked and waits for the garbage collector to do what this one names. */
+/** Whether the object is being deleted and still has this finalizer. */
 export function waitsFor(
   { deletionTimestamp, finalizers = [] }: ObjectMeta,
   finalizer: (typeof GARBAGE_COLLECTION_FINALIZERS)[number],
@@ -45,7 +45,7 @@ export function waitsFor(
   return deletionTimestamp !== undefined && finalizers.includes(finalizer);
 }
 
-/** The graph. Pure bookkeeping: what follows from it is the collector's business. */
+/** Tracks owners and dependents. It makes no decisions; the collector does. */
 export class OwnerGraph {
   readonly #nodes = new Map<string, GraphNode>();
   readonly #owners = new Map<string, Owner>();
@@ -59,15 +59,15 @@ export class OwnerGraph {
     return this.#nodes.values();
   }
 
-  /** Those that name this uid as an owner. */
+  /** The objects that reference this uid as an owner. */
   dependentsOf(uid: string): Iterable<GraphNode> {
     return this.#owners.get(uid)?.dependents ?? [];
   }
 
-  /** Takes an object as it is now; returns what was known of it before. */
+  /** Records an object's current state, and returns its previous node. */
   update(node: GraphNode): GraphNode | undefined {
     const previous = this.#nodes.get(node.uid);
-    // First the new links: what is known of an owner is kept while anybody names it.
+    // Add the new links first: an owner's state is kept only while a dependent references it.
     for (const { uid } of node.owners) this.#ownerOf(uid).dependents.add(node);
     this.remove(node.uid);
     const isWaiting = GARBAGE_COLLECTION_FINALIZERS.some((each) => waitsFor(node.metadata, each));
@@ -88,8 +88,9 @@ export class OwnerGraph {
   }
 
   /**
-   * Whether who names an owner so must be looked into: the first to do it, and everybody once the
-   * owner is gone, since resources are followed apart and a dependent may be heard of after that.
+   * Whether a dependent with this reference must be checked. True for the first such dependent, and
+   * for all once the owner is gone, because each resource has its own watch and a dependent may be
+   * observed after its owner's deletion.
    */
   mustCheck(reference: OwnerReference, namespace: string): boolean {
     const { checked, goneFrom } = this.#ownerOf(reference.uid);
@@ -100,19 +101,21 @@ export class OwnerGraph {
     return true;
   }
 
-  /** The reference leads nowhere: who names it from now on is looked into. False if known. */
+  /**
+   * Makes the next use of a dangling reference be checked. Returns false if that was already so.
+   */
   uncheck(reference: OwnerReference, namespace: string): boolean {
     return this.#ownerOf(reference.uid).checked.delete(formOf(reference, namespace));
   }
 
-  /** Notes that an owner is gone, for all who name it and for those who will. */
+  /** Records an owner's deletion, for its current and future dependents. */
   setGone(uid: string, namespace: string): void {
     const owner = this.#owners.get(uid);
     if (owner === undefined) return;
     owner.goneFrom = namespace;
   }
 
-  /** Whether an owner is gone that a dependent in this namespace can have. */
+  /** Whether the owner was deleted and was cluster-scoped or in this namespace. */
   isGone(uid: string, namespace: string): boolean {
     const goneFrom = this.#owners.get(uid)?.goneFrom;
     return goneFrom === '' || goneFrom === namespace;

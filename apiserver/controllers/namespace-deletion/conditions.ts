@@ -1,9 +1,11 @@
-/** What a namespace that is being deleted says in its status about what holds it (K87). Pure. */
+/** Computes the status conditions that explain what blocks a namespace's deletion (K87). Pure. */
 import { isJsonObject, sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { RemainingContent } from './remaining-content';
 
-/** Status, reason and message of a condition, in the words of Kubernetes: people look for them. */
+/**
+ * A condition's status, reason and message, worded as in Kubernetes since users search for them.
+ */
 type Finding = readonly [status: 'True' | 'False', reason: string, message: string];
 
 const REMOVED: Finding = ['False', 'ContentRemoved', 'All content successfully removed'];
@@ -63,7 +65,7 @@ interface Condition extends JsonObject {
   readonly message: string;
 }
 
-/** The namespace with its conditions as they are now; undefined if it says so already. */
+/** The namespace with updated conditions; undefined if they are already current. */
 export function withConditions(
   namespace: KubernetesObject,
   remaining: RemainingContent,

@@ -1,13 +1,13 @@
 /**
- * Deletes what is in a namespace that is being deleted, and then lets go of it (K87).
+ * Deletes the content of a terminating namespace, then removes its finalizer (K87).
  *
  *   marked, phase Terminating ─► is anything left? ── no ──► /finalize without `kubernetes` ─► gone
  *                                 ▲      │ yes
  *       an object of it is gone ──┘      └─► delete the content of all resources, a few at a time;
- *                                            what stays (finalizers, grace) is told in the status
+ *                                            what stays (finalizers, grace) is reported in status
  *
- * It ends with a look that finds nothing: what was created just before the namespace closed, by
- * a server that did not know yet, is found by the next one.
+ * The finalizer is removed only after a check finds nothing. That catches objects created by a
+ * server that had not yet seen the namespace terminate.
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import type { Clock } from '../../../base/ports/clock';
@@ -31,7 +31,7 @@ import { aggregatedVersions, deleteAggregated, type AggregatedVersion } from './
 import { withConditions } from './conditions';
 import { RemainingContent } from './remaining-content';
 
-/** What the controller is made of. */
+/** Dependencies of the `namespace-deletion` controller. */
 export interface NamespaceDeletionOptions {
   readonly client: Loopback;
   readonly resources: ResourceTable;
@@ -43,18 +43,18 @@ export interface NamespaceDeletionOptions {
 const WORKERS = 10;
 /** Resources of one namespace that are emptied at once. */
 const RESOURCES_AT_ONCE = 10;
-/** A look at all of them is cheap: what is read at once shares one confirmed round of the store. */
+/** Checking all resources is cheap, because concurrent reads share one ReadIndex round. */
 const LOOKS_AT_ONCE = 100;
-/** Content often goes in heaps: after the first of a heap the rest is waited for. */
+/** Objects are often deleted in bursts, so one delayed check covers a whole burst. */
 const LOOK_AGAIN_MS = 50;
 /** No informer follows aggregated objects, so they are polled. */
 const AGGREGATED_POLL_MS = 2_000;
 
-/** The controller. */
+/** The `namespace-deletion` controller. */
 export class NamespaceDeletion implements Controller {
   readonly #options: NamespaceDeletionOptions;
   readonly #queue: WorkQueue;
-  /** Namespaces whose content waits for others. */
+  /** Namespaces whose remaining content waits for finalizers or grace periods. */
   readonly #held = new Set<string>();
 
   constructor(options: NamespaceDeletionOptions) {
@@ -64,7 +64,7 @@ export class NamespaceDeletion implements Controller {
     this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
   }
 
-  /** The namespaces, and all that can be in one. */
+  /** Namespaces and all namespaced resources. */
   concerns(resource: ResourceDefinition): boolean {
     return isNamespaces(resource) || resource.isNamespaced;
   }
@@ -79,7 +79,7 @@ export class NamespaceDeletion implements Controller {
     if (this.#held.has(namespace)) this.#queue.addAfter(namespace, LOOK_AGAIN_MS);
   }
 
-  /** What they wait for may have gone unheard. */
+  /** Deletions may have been missed while no watch was running. */
   listed(): void {
     for (const name of this.#held) this.#queue.addAfter(name, LOOK_AGAIN_MS);
   }
