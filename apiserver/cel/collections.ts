@@ -5,6 +5,7 @@ import {
   isKind,
   isList,
   isMap,
+  kindOf,
   type CelList,
   type CelMap,
   type CelValue,
@@ -111,14 +112,19 @@ type Identity = string | bigint | number | boolean | object | null;
 function identityOf(key: CelValue): Identity {
   if (typeof key === 'string') return `string ${key}`;
   if (typeof key !== 'object' || key === null || isList(key)) return key;
-  if (key instanceof Uint8Array) throw unhashable();
+  if (key instanceof Uint8Array || !isHashable(key)) throw unhashable(key);
   if (key.kind === 'uint') return `uint ${key.value}`;
   if (key.kind === 'type') return `type ${key.name}`;
   if (key.kind === 'timestamp' || key.kind === 'duration') return `${key.kind} ${key.nanos}`;
   return key.kind === 'ip' || key.kind === 'cidr' ? `${key.kind} ${key.text}` : key;
 }
 
-/** The error for bytes as the key of a map. */
-export function unhashable(): EvaluationError {
-  return new EvaluationError('internal error: runtime error: hash of unhashable type types.Bytes');
+/** Whether Go can use a value as the key of a map. */
+export function isHashable(value: CelValue): boolean {
+  return !['bytes', 'format', 'semver'].includes(kindOf(value));
+}
+
+/** The error for a key that is not {@link isHashable}. */
+export function unhashable(key: CelValue): EvaluationError {
+  return new EvaluationError(`internal error: hash of unhashable type ${kindOf(key)}`);
 }

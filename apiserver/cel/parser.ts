@@ -124,7 +124,10 @@ class Parser {
   #unary(): Node {
     const { start, text: first } = this.#token;
     const operators: ('!_' | '-_')[] = [];
-    while (this.#is('!') || (this.#is('-') && !isNumber(this.#peek()))) {
+    // The last of several minus signs is an operator too, and not the sign of a literal.
+    const isSign = (): boolean =>
+      isNumber(this.#peek()) && (this.#token.start === start || first !== '-' || this.#isLegacy);
+    while (this.#is('!') || (this.#is('-') && !isSign())) {
       if (!this.#is(first) && !this.#isLegacy) throw this.#unexpected('an operand');
       const op = this.#advance().text === '!' ? '!_' : '-_';
       if (operators.at(-1) === op) operators.pop();

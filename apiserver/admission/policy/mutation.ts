@@ -44,7 +44,7 @@ function patched({ object = {} }: RequestView, value: CelValue): Json {
       'type mismatch: JSONPatchType.expression should evaluate to array of JSONPatch',
     );
   }
-  const converter = new JsonConverter();
+  const converter = new JsonConverter('JSONPatch');
   const operations = value.map((item) => converter.convert(item));
   const result = patchObject(object, operations);
   if (result.kind === 'patched') return result.value;
@@ -66,7 +66,7 @@ function merged(
   const failure = (problem: string): Error => new MutationError(`error applying patch: ${problem}`);
   const type = request.attributes.versions?.mergeType(kind);
   if (type === undefined) throw failure(`the schema of ${kind.kind} is unknown`);
-  const configuration = new JsonConverter().convertMap(value);
+  const configuration = new JsonConverter('ApplyConfiguration').convertMap(value);
   const problem = configurationProblem(type, configuration);
   if (problem !== undefined)
     throw failure(`failed to convert patch object to typed object: ${problem}`);

@@ -13,11 +13,20 @@ const BYTES_MAX = 3 * 1024 * 1024;
 
 /** Converts the values of one mutation, within one size limit. */
 export class JsonConverter {
+  readonly #patchType: 'JSONPatch' | 'ApplyConfiguration';
   #bytesLeft = BYTES_MAX;
+
+  constructor(patchType: 'JSONPatch' | 'ApplyConfiguration') {
+    this.#patchType = patchType;
+  }
 
   /** Below a constructor, each other one must be named after its field path: `typePath`. */
   convert(value: CelValue, typePath?: string): Json {
     this.#charge(typeof value === 'string' ? value.length + 2 : 2);
+    // k8s merges the Go values of a configuration, and knows neither of these.
+    if (this.#patchType === 'ApplyConfiguration' && ['uint', 'bytes'].includes(kindOf(value))) {
+      throw notJson(kindOf(value));
+    }
     if (isKind(value, 'uint')) return this.convert(value.value, typePath);
     // cel-go converts the value of a JSONPatch as protobuf's JSON mapping does.
     const isPatchValue = typePath === undefined;

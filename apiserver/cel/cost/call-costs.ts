@@ -98,9 +98,9 @@ function matched(hasSize: boolean): Cost {
 }
 
 /** Looks at each item of a list, or goes through a text. */
-const visited: Cost = ({ first, parameters: [type] }) => {
+const visited: Cost = ({ first }) => {
   const { max } = sizeOf(first);
-  if (type?.name !== 'list') return { cost: scan(max) };
+  if (first.type.name !== 'list') return { cost: scan(max) };
   const item = first.place === undefined ? undefined : declaredSize(itemPlace(first.place));
   const each = isText(first.type.of[0]) ? 1 + scan((item ?? unknownSize).max) : 1;
   return { cost: times(max, each) };
@@ -109,7 +109,8 @@ const visited: Cost = ({ first, parameters: [type] }) => {
 const joined: Cost = ({ first, second, parameters }) => {
   const list = sizeOf(first);
   const item = first.place === undefined ? undefined : declaredSize(itemPlace(first.place));
-  const items = productOf(list, item ?? unknownSize);
+  // k8s counts no items for a `dyn`.
+  const items = first.type.name === 'list' ? productOf(list, item ?? unknownSize) : exactly(0);
   const gaps = { min: Math.max(0, list.min - 1), max: Math.max(0, list.max - 1) };
   const size = parameters.length === 1 ? items : sumOf(items, productOf(sizeOf(second), gaps));
   return { cost: scan(size.max), size };

@@ -110,7 +110,7 @@ function clauseText(clause: Clause, value: CelValue, spend: Spend): string {
 }
 
 /** The work of exact decimal arithmetic on a double, which has up to 1,074 binary places. */
-const DECIMAL_WORK = 30;
+const DECIMAL_WORK = 100;
 /** Go's x/text keeps the number of decimals in a byte. */
 const PRECISION_MAX = 255;
 

@@ -15,8 +15,9 @@ export function doubleText(value: number): string {
 
 /** A finite double with so many decimals. Unlike `toFixed` it rounds a tie to even, as Go does. */
 export function fixedText(value: number, precision: number): string {
-  let [scaled, shift] = [Math.abs(value), 0n];
-  for (; !Number.isInteger(scaled); shift++) scaled *= 2;
+  let [scaled, places] = [Math.abs(value), 0];
+  for (; !Number.isInteger(scaled); places += 32) scaled *= 2 ** 32;
+  const shift = BigInt(places);
   const exact = BigInt(scaled) * 10n ** BigInt(precision);
   const floor = exact >> shift;
   const excess = 2n * (exact - (floor << shift)) - (1n << shift);

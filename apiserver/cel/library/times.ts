@@ -101,6 +101,7 @@ function minutesOf(offset: string): number {
 
 /** How far the clocks of a zone are ahead of UTC at a time: `-08:00`, or `America/New_York`. */
 function offsetSeconds(nanos: bigint, zone: string, spend: Spend): number {
+  spend(CALENDAR_WORK);
   if (zone.includes(':')) return minutesOf(zone) * 60;
   if (['', 'UTC', 'Local'].includes(zone)) return 0;
   spend(ZONE_LOOKUP_WORK);
@@ -110,7 +111,8 @@ function offsetSeconds(nanos: bigint, zone: string, spend: Spend): number {
   return (sign === '-' ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }
 
-const ZONE_LOOKUP_WORK = 20;
+const CALENDAR_WORK = 30;
+const ZONE_LOOKUP_WORK = 100;
 const ZONE_LOAD_WORK = 2000;
 const ZONES_CACHED_MAX = 100;
 const zoneFormats = new Map<string, Intl.DateTimeFormat>();

@@ -19,7 +19,7 @@ import {
   type CelValue,
 } from '../values';
 import { CREATION_COSTS, sortingCost } from './call-costs';
-import { goTypeOf } from './selections';
+import { goTypeOf, rewrapped } from './selections';
 import { attempt, truthOf, type Frame, type Plan, type PlanPart, type Step } from './step';
 
 interface Loop {
@@ -170,7 +170,7 @@ function mapOptional(loop: Loop, wraps: boolean, frame: Frame): CelValue {
   if (optional.value === undefined) return none;
   frame.locals[loop.slot] = optional.value;
   const result = loop.body.run(frame);
-  return wraps ? optionalOf(result) : result;
+  return rewrapped(wraps ? optionalOf(result) : result);
 }
 
 function overloadError(name: string, ...args: readonly CelValue[]): EvaluationError {

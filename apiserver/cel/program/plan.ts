@@ -4,7 +4,7 @@
  * fails makes the expression invalid.
  */
 import type { CheckedExpression } from '../checker/check';
-import { MapBuilder, unhashable } from '../collections';
+import { isHashable, MapBuilder, unhashable } from '../collections';
 import { contains, equals, type Equality } from '../equality';
 import { callOf } from '../functions';
 import { patternProblem } from '../library/patterns';
@@ -25,7 +25,7 @@ import { CREATION_COSTS, runCost } from './call-costs';
 import { dispatcher } from './calls';
 import { planMacro } from './macros';
 import { Meter } from './meter';
-import { memberOf, planChain } from './selections';
+import { memberOf, planChain, rewrapped } from './selections';
 import { attempt, attribute, truthOf, type Frame, type Plan, type Step } from './step';
 
 const CONVERSIONS = /^(bool|bytes|double|duration|dyn|int|string|timestamp|type|uint)$/;
@@ -107,11 +107,11 @@ class Planner {
       this.#fail(`reference to undefined type: ${name}`);
     }
     const slot = this.#locals.lastIndexOf(name);
-    if (slot !== -1) return attribute(({ locals }) => locals[slot] ?? null);
+    if (slot !== -1) return attribute(({ locals }) => rewrapped(locals[slot] ?? null));
     return attribute(({ scope }) => {
       const value = scope.get(name);
       if (value === undefined) throw new EvaluationError(`no such attribute(s): ${name}`);
-      return value;
+      return rewrapped(value);
     });
   }
 
@@ -205,8 +205,8 @@ class Planner {
     const texts = new Set(list.filter((each) => typeof each === 'string'));
     const run: Step = (frame) => {
       const value = item.run(frame);
-      if (value instanceof Uint8Array) throw unhashable();
       if (typeof value === 'string') return texts.has(value);
+      if (!isHashable(value)) throw unhashable(value);
       return contains(list, value, frame.meter.spend) === true;
     };
     return { run };
@@ -243,7 +243,8 @@ function elementOf({ op }: Node, value: CelValue): CelValue | undefined {
 }
 
 function choice(condition: Plan, whenTrue: Plan, whenFalse: Plan): Plan {
-  const [yes, no] = [whenTrue.resolve ?? whenTrue.run, whenFalse.resolve ?? whenFalse.run];
+  const branch = (plan: Plan): Step => plan.resolve ?? ((frame) => rewrapped(plan.run(frame)));
+  const [yes, no] = [branch(whenTrue), branch(whenFalse)];
   const run: Step = (frame) => (truthOf(condition.run, frame) ? yes : no)(frame);
   return { run, resolve: run };
 }

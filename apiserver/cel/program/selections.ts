@@ -48,7 +48,13 @@ export function planChain(node: Node, context: ChainContext, isTest = false): Pl
   const start = base.resolve ?? base.run;
   const resolve: Step = (frame) => follow(start(frame), links, isTest, frame);
   // The unit of a presence test is not charged, and a conditional has none.
-  return isTest || rest.op === '?:' ? { run: resolve, resolve } : attribute(resolve);
+  if (!isTest) return rest.op === '?:' ? { run: resolve, resolve } : attribute(resolve);
+  // cel-go makes a bool of an optional chain only here, and not in a branch or an index.
+  const run: Step = (frame) => {
+    const found = resolve(frame);
+    return isKind(found, 'optional') ? found.value !== undefined : found;
+  };
+  return { run, resolve };
 }
 
 function isLink(node: Node): node is Node & { readonly op: '.' | '.?' | '[]' | '[?]' } {
@@ -78,7 +84,7 @@ function follow(start: CelValue, links: readonly Link[], isTest: boolean, frame:
   let value = start;
   let isOptional = false;
   if (isKind(start, 'optional')) {
-    if (start.value === undefined) return isTest ? false : none;
+    if (start.value === undefined) return none;
     value = unwrapped(start.value);
     isOptional = true;
   }
@@ -86,9 +92,9 @@ function follow(start: CelValue, links: readonly Link[], isTest: boolean, frame:
     isOptional ||= link.isOptional;
     const key = link.key(frame);
     const member = memberOf(value, key);
-    if (member === undefined && isOptional) return isTest ? false : none;
+    if (member === undefined && isOptional) return none;
     frame.meter.charge(1);
-    if (isTest && link === links.at(-1)) return member !== undefined;
+    if (isTest && !isOptional && link === links.at(-1)) return member !== undefined;
     if (member === undefined) {
       const what = isList(value) ? 'index out of bounds' : 'no such key';
       throw new EvaluationError(`${what}: ${errorTextOf(key)}`);
@@ -98,10 +104,16 @@ function follow(start: CelValue, links: readonly Link[], isTest: boolean, frame:
   return isOptional ? optionalOf(value) : value;
 }
 
+/** The value of a name or a branch. cel-go unwraps an optional there too, and wraps it again. */
+export function rewrapped(value: CelValue): CelValue {
+  if (!isKind(value, 'optional') || value.value === undefined) return value;
+  return optionalOf(unwrapped(value.value));
+}
+
 /** cel-go unwraps an optional down to its Go value, which has no schema and may not convert back. */
 function unwrapped(value: CelValue): CelValue {
   if (isKind(value, 'optional')) return unwrapped(value.value ?? null);
-  if (['quantity', 'url', 'ip', 'cidr', 'semver', 'format'].includes(kindOf(value))) {
+  if (['quantity', 'url', 'ip', 'cidr', 'semver'].includes(kindOf(value))) {
     throw new EvaluationError(`unsupported conversion to ref.Val: ${kindOf(value)}`);
   }
   return schemaOf(value)?.plain() ?? value;

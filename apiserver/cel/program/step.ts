@@ -50,7 +50,7 @@ export function truthOf(step: Step, frame: Frame): boolean {
 }
 
 /** The work of throwing and catching an error. */
-const ERROR_WORK = 20;
+const ERROR_WORK = 60;
 
 /** As {@link truthOf}, but returns the error, which another operand may make irrelevant. */
 export function attempt(step: Step, frame: Frame): boolean | EvaluationError {

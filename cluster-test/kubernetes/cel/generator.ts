@@ -151,6 +151,7 @@ function fieldReads(site: Site): readonly Form[] {
       read('OLD'),
       optional('SELF'),
       optional('OLD'),
+      read(site === 'rule' ? 'OLD.value()' : 'OLD'),
     ];
   });
 }

@@ -89,7 +89,7 @@ export function ruleSender(client: Client, { schema, created, updated }: Subject
 }
 
 function ruleOf(rule: string, index: number): JsonObject {
-  const isOptional = rule.includes('oldSelf.?') && !/oldSelf(?!\.\?)/.test(rule);
+  const isOptional = rule.includes('oldSelf') && !/oldSelf(?!\.\?|\.value\()/.test(rule);
   return { rule, message: `#${index}`, optionalOldSelf: isOptional || undefined };
 }
 

@@ -283,6 +283,7 @@ t.test('rules see the values of a schema as Kubernetes shows them', (t) => {
     ["self.full.metadata.labels.a == 'b'", { full: { metadata: { labels: { a: 'b' } } } }],
     ["!('a__dash__b' in self.labels)", { labels: { 'a-b': 'c' } }],
     ['!has(dyn(self.free).a)', { free: { a: 1 } }],
+    ["dyn(self.text.split('')).join() == 'x'", { text: 'x' }],
     ["strings.quote(self.text).contains('x')", { text: 'x' }],
     ['type(self.ratio) == double && type(optional.of(self).ratio.value()) == int', { ratio: 2 }],
   ];
@@ -293,6 +294,10 @@ t.test('rules see the values of a schema as Kubernetes shows them', (t) => {
   const fixed = withRules([{ rule: 'self.free == oldSelf.free' }], SHAPES);
   const errors = validateRules(fixed, { spec: { free: { a: 1 } } }, { spec: { free: { a: 2 } } });
   t.equal(errors.length, 1, 'preserved fields are compared');
+  const rule = { rule: 'type(oldSelf.value().at) == string', optionalOldSelf: true };
+  const spec = { at: '2026-01-31T12:00:00Z' };
+  const plain = validateRules(withRules([rule], SHAPES), { spec }, { spec: { ...spec, ratio: 1 } });
+  t.same(plain, [], 'an optional oldSelf has no schema');
   t.end();
 });
 
