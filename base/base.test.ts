@@ -1,4 +1,4 @@
-/** The small shared parts: integers, ids, bytes, checksums, chance, queues, order. */
+/** The small shared parts: integers, ids, bytes, checksums, randomness, queues, serial jobs. */
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import t from 'tap';
@@ -14,7 +14,7 @@ import { VarintReader, varintLength, writeVarint } from './encoding/varint';
 
 const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 127, 128, 2 ** 32, 2 ** 53 - 1));
 
-t.test('R90: counters survive u64 and varint exactly; 2^53 is refused', (t) => {
+t.test('R90: counters survive u64 and varint exactly; 2^53 is rejected', (t) => {
   fc.assert(
     fc.property(counter, fc.boolean(), (value, littleEndian) => {
       const view = new DataView(new ArrayBuffer(8));
@@ -45,7 +45,7 @@ t.test('R90: ids of 64 bits never pass through a double', (t) => {
   t.end();
 });
 
-t.test('the pure checksum is the one of zlib, also in pieces', (t) => {
+t.test('the pure checksum matches zlib, also when computed in pieces', (t) => {
   fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
       t.equal(pureCrc32(a), zlibCrc32(a));
@@ -94,7 +94,7 @@ t.test('a seed replays; a fork is independent of draws from its parent', (t) => 
   t.end();
 });
 
-t.test('a bounded queue refuses what does not fit, and ends both ways', async (t) => {
+t.test('a bounded queue rejects overflow, and either side can end it', async (t) => {
   let returned = 0;
   const queue = new BoundedQueue<number>({
     capacity: 10,

@@ -1,4 +1,4 @@
-/** A deadline that many share is as exact as one for each. */
+/** A shared timer is as exact as one timer per operation. */
 import t from 'tap';
 import type { Clock } from '../ports/clock';
 import { CommonDeadline } from './common-deadline';
@@ -33,7 +33,7 @@ class OneTimer implements Clock {
   }
 }
 
-t.test('each expires at its own time, and none that is over', (t) => {
+t.test('each operation expires on time, unless it has ended', (t) => {
   const clock = new OneTimer();
   const deadline = new CommonDeadline(clock, 100);
   const late: string[] = [];
@@ -58,12 +58,12 @@ t.test('each expires at its own time, and none that is over', (t) => {
   t.end();
 });
 
-t.test('when nothing is left, it soon waits for nothing', (t) => {
+t.test('the timer lapses soon after the last operation ends', (t) => {
   const clock = new OneTimer();
   const deadline = new CommonDeadline(clock, 60_000);
   const fail = (): void => void t.fail('what was over is late');
   const last = deadline.begin(fail);
-  // More than are kept after their end.
+  // Enough to trigger pruning of finished entries.
   for (let i = 0; i < 1_000; i++) deadline.end(deadline.begin(fail));
   clock.moveTo(1_500);
   t.ok(clock.timer, 'one is open');

@@ -57,7 +57,7 @@ t.test('random changes, ranges, counts and snapshots agree with a plain map', (t
   t.end();
 });
 
-t.test('forks change apart from each other', (t) => {
+t.test('forks change independently', (t) => {
   const map = new OrderedMap<number, string>(byNumber);
   for (let i = 0; i < 2000; i++) map.set(i, 'both');
   const fork = map.fork();

@@ -1,4 +1,4 @@
-/** The server's end of HTTP/2, with node's own as the client, and with clients that do not behave. */
+/** The HTTP/2 server, against Node's client and against misbehaving clients. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
@@ -66,7 +66,7 @@ t.test('a masked authority keeps the HPACK tables in step across evictions', asy
     String.fromCharCode(...Array.from({ length }, () => 0x21 + random.below(0x5e)));
   for (let i = 0; i < 200; i++) {
     const sent: Record<string, string> = { ':path': `/${i % 7}`, authorization: 'token' };
-    // The longest take more than a frame, and more than a server remembers.
+    // The longest exceed one frame and the server's HPACK table.
     for (let j = 0; j < 5; j++) sent[`x-${random.below(20)}`] = text(i === 99 ? 6_000 : j * 9);
     const stream = session.request({ ':authority': 'http://127.0.0.1:2379', ...sent });
     const [headers] = (await once(stream, 'response')) as [Record<string, string>];
@@ -76,10 +76,10 @@ t.test('a masked authority keeps the HPACK tables in step across evictions', asy
   }
 });
 
-t.test('every letter arrives, packed', async (t) => {
+t.test('every header byte survives Huffman coding', async (t) => {
   const session = openSession(t, await startEcho(t));
   const sent: Record<string, string> = { ':path': '/' };
-  // Beside so many short codes the longest one still saves bytes, and so it is used.
+  // Padded with short codes, so that Huffman coding saves bytes and is used.
   for (let letter = 0x21; letter <= 0xff; letter++) {
     if (letter !== 0x7f) sent[`x-${letter}`] = `${'e'.repeat(20)}${String.fromCharCode(letter)}e`;
   }
@@ -87,7 +87,7 @@ t.test('every letter arrives, packed', async (t) => {
   t.match(JSON.parse(Buffer.concat(await stream.toArray()).toString()), sent);
 });
 
-t.test('bodies larger than every window come back whole, side by side', async (t) => {
+t.test('concurrent bodies larger than every window are echoed intact', async (t) => {
   const session = openSession(t, await startEcho(t));
   await once(session, 'connect');
   session.setLocalWindowSize(2 ** 30);
@@ -262,12 +262,12 @@ t.test('an HPACK bomb is not served', async (t) => {
   t.equal(await outcomeOf(await startEcho(t), [request(GET + bomb)]), 'served ', 'no echo');
 });
 
-t.test('answers for which there is no room cost nothing until there is', async (t) => {
+t.test('responses blocked by flow control do not hold up other clients', async (t) => {
   const port = await startEcho(t);
   const socket = connect(port, '127.0.0.1');
   t.teardown(() => socket.destroy());
   socket.write(PREFACE);
-  // No stream may be sent anything, the connection may: a byte more each time.
+  // All stream windows are zero, while the connection window grows a byte at a time.
   socket.write(frame(4, 0, 0, '000400000000'));
   socket.write(repeat(10_000, (id) => [request(GET, id)]));
   socket.write(Buffer.concat(Array<Buffer>(20_000).fill(frame(8, 0, 0, '00000001'))));
@@ -280,35 +280,32 @@ t.test('answers for which there is no room cost nothing until there is', async (
   while (!received.includes('{":method"')) await once(socket, 'data');
 });
 
-t.test(
-  'headers of open calls are held up to a limit; then there is room for other calls',
-  async (t) => {
-    const session = openSession(t, await startEcho(t));
-    const call = async (): Promise<{
-      readonly answer: string;
-      readonly end: () => Promise<void>;
-    }> => {
-      const headers = { ':method': 'POST', ':path': '/', 'x-long': 'x'.repeat(60_000) };
-      const stream = session.request(headers);
-      const end = async (): Promise<void> => {
-        stream.end();
-        await stream.toArray();
-      };
-      const told = once(stream, 'response').then(
-        () => 'served',
-        (error: unknown) => String(error),
-      );
-      return { answer: await told, end };
+t.test('headers of open calls are limited, and the limit frees up when they end', async (t) => {
+  const session = openSession(t, await startEcho(t));
+  const call = async (): Promise<{
+    readonly answer: string;
+    readonly end: () => Promise<void>;
+  }> => {
+    const headers = { ':method': 'POST', ':path': '/', 'x-long': 'x'.repeat(60_000) };
+    const stream = session.request(headers);
+    const end = async (): Promise<void> => {
+      stream.end();
+      await stream.toArray();
     };
-    // 18 MB.
-    const calls = await Promise.all(Array.from({ length: 300 }, call));
-    const served = calls.filter(({ answer }) => answer === 'served');
-    t.equal(served.length, Math.floor((16 * 1024 * 1024) / 60_300), 'of 60 KB each');
-    t.match(calls.at(-1)?.answer, /REFUSED_STREAM/);
-    await Promise.all(served.map(({ end }) => end()));
-    t.equal((await call()).answer, 'served');
-  },
-);
+    const told = once(stream, 'response').then(
+      () => 'served',
+      (error: unknown) => String(error),
+    );
+    return { answer: await told, end };
+  };
+  // 18 MB.
+  const calls = await Promise.all(Array.from({ length: 300 }, call));
+  const served = calls.filter(({ answer }) => answer === 'served');
+  t.equal(served.length, Math.floor((16 * 1024 * 1024) / 60_300), 'of 60 KB each');
+  t.match(calls.at(-1)?.answer, /REFUSED_STREAM/);
+  await Promise.all(served.map(({ end }) => end()));
+  t.equal((await call()).answer, 'served');
+});
 
 t.test('a PING flood closes the connection', async (t) => {
   const socket = connect(await startEcho(t), '127.0.0.1');
@@ -316,7 +313,7 @@ t.test('a PING flood closes the connection', async (t) => {
   socket.on('error', () => undefined);
   socket.write(PREFACE);
   const pings = Buffer.concat(Array<Buffer>(4_096).fill(PING));
-  // Nothing is read here, and what the system holds for a socket is soon full.
+  // This client reads nothing, so the socket's buffers soon fill.
   while (!socket.destroyed) await new Promise((resolve) => socket.write(pings, resolve));
   t.pass('the server has gone');
 });

@@ -1,4 +1,4 @@
-/** What is kept of a start serves the next one, and never changes what runs. */
+/** The code cache serves the next start, and never changes what runs. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ function cacheIn(directory: string): string {
   return join(directory, name);
 }
 
-t.test('a file runs with what was compiled of it, unless that is damaged or older', (t) => {
+t.test('a file runs from its code cache, unless that is damaged or stale', (t) => {
   const directory = t.testdir({ 'main.js': 'exports.x = 1; console.log("a", __filename);' });
   const path = join(directory, 'main.js');
   t.equal(start(path), `a ${path}\n`);
@@ -41,7 +41,7 @@ t.test('a file runs with what was compiled of it, unless that is damaged or olde
   t.end();
 });
 
-t.test('a file runs where nothing can be kept', (t) => {
+t.test('a file runs where the cache cannot be written', (t) => {
   const directory = t.testdir({ 'main.js': 'console.log("a");' });
   const path = join(directory, 'main.js');
   const name = `main.js.test-${process.version}-${process.arch}.cache`;
@@ -51,7 +51,7 @@ t.test('a file runs where nothing can be kept', (t) => {
   t.end();
 });
 
-t.test('a failed start keeps nothing', (t) => {
+t.test('a failed start writes no cache', (t) => {
   const directory = t.testdir({ 'main.js': 'process.exit(1);' });
   t.throws(() => start(join(directory, 'main.js')));
   t.same(readdirSync(directory), ['main.js']);

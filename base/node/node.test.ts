@@ -1,4 +1,4 @@
-/** The small real edges: clock, chance, checksum, log lines, HTTP, addresses, certificates. */
+/** The small Node adapters: clock, randomness, checksum, logging, HTTP, addresses, certificates. */
 import { spawn, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -44,14 +44,14 @@ t.test('a timer never runs early, and not after its cancel', async (t) => {
   t.ok(Math.abs(clock.wallMs() - Date.now()) < 60_000);
 });
 
-t.test('system chance differs from run to run, and replays from its seed', (t) => {
+t.test('system randomness differs between runs, and replays from its seed', (t) => {
   const first = systemRandom();
   t.not(first.seed, systemRandom().seed);
   t.same(systemRandom(first.seed).random.bytes(16), first.random.bytes(16));
   t.end();
 });
 
-t.test("zlib's checksum gives the values of the pure form", (t) => {
+t.test("zlib's checksum matches the pure one", (t) => {
   const bytes = Uint8Array.from({ length: 999 }, (_, i) => (i * 7) & 0xff);
   installNativeCrc32();
   t.equal(crc32(bytes), pureCrc32(bytes));
@@ -82,7 +82,7 @@ t.test('addresses are read and written', (t) => {
   t.end();
 });
 
-t.test('the health listener answers by path', async (t) => {
+t.test('the health listener routes by path', async (t) => {
   const listener = await startHttpListener('127.0.0.1:0', (path) => {
     if (path === '/broken') return Promise.reject(new Error('broken'));
     const ok = { status: 200, contentType: 'text/plain', body: 'ok' };
@@ -108,7 +108,7 @@ t.test('the health listener answers by path', async (t) => {
 
 const notLinux = process.platform === 'linux' ? false : '/proc shows the timers of a socket';
 
-t.test('a silent client is asked for a sign of life', { skip: notLinux }, async (t) => {
+t.test('accepted connections have TCP keepalive on', { skip: notLinux }, async (t) => {
   const server = createUpgradeServer(undefined);
   const { host, port } = parseAddress(await listenOn(server, '127.0.0.1:0'))!;
   const client = connect(port, host);
@@ -117,7 +117,7 @@ t.test('a silent client is asked for a sign of life', { skip: notLinux }, async 
     server.close();
   });
   await Promise.all([once(client, 'connect'), once(server, 'connection')]);
-  // Of the server's end of the connection (state 1): the timer that runs (2: of `keepalive`).
+  // Find the server's end (state 1, established); its timer must be 2, keepalive.
   const end = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   const rows = readFileSync('/proc/net/tcp', 'utf8')
     .split('\n')
@@ -165,9 +165,9 @@ t.test('log lines have time, level, message and fields, in both forms', async (t
   t.equal((await lines('human', 'error')).length, 1);
 });
 
-t.test('a pipe that nobody reads stops nothing; lost lines are counted (R69)', async (t) => {
-  // The child logs far more than a pipe holds while its loop must go on; then it says so on
-  // another pipe. With Node's own process.stderr it would never get there.
+t.test('an unread pipe does not block; dropped lines are counted (R69)', async (t) => {
+  // The child logs far more than a pipe holds, then reports on another pipe that its event loop
+  // still runs. With Node's own process.stderr it would never get there.
   const code = `
     const { LineWriter } = require('./line-writer');
     const { droppedLine, StderrLogger } = require('./stderr-logger');
@@ -197,7 +197,7 @@ t.test('a pipe that nobody reads stops nothing; lost lines are counted (R69)', a
   t.equal(lines.filter((line) => line.message.startsWith('x')).length + dropped, 20_000);
 });
 
-t.test('a reader that goes away harms nobody', async (t) => {
+t.test('the process survives a reader that goes away', async (t) => {
   const code = `
     const { LineWriter } = require('./line-writer');
     const writer = new LineWriter({ fd: 2, describeDropped: String });
@@ -270,7 +270,7 @@ t.test('openssl verifies the chain strictly', needsOpenssl, async (t) => {
   t.equal(`${stdout}${stderr}`.trim(), 'leaf.crt: OK');
 });
 
-t.test('why a certificate has to be made again', async (t) => {
+t.test('certificateFault says why a certificate must be reissued', async (t) => {
   const nowMs = Date.now();
   const authority = await createAuthority({ commonName: 'one', validDays: 10, nowMs });
   const other = await createAuthority({ commonName: 'one', validDays: 10, nowMs });
@@ -293,7 +293,7 @@ t.test('why a certificate has to be made again', async (t) => {
   for (const [given, wanted, fault] of faults) t.match(certificateFault(given, wanted), fault);
 });
 
-t.test('a renewed authority still vouches for what it signed before', async (t) => {
+t.test('a renewed CA still verifies the certificates it signed before', async (t) => {
   const nowMs = Date.now();
   const authority = await createAuthority({ commonName: 'a name', validDays: 1, nowMs });
   const pair = await issueCertificate(authority, request({ validDays: 20 }));

@@ -1,4 +1,4 @@
-/** Real files as a `Disk`: reading back, replacing, the thread that syncs, locks between processes. */
+/** Real files as a `Disk`: reads, replacement, the sync thread, and locks between processes. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -52,7 +52,7 @@ t.test('what is written is read back, by either way of writing', async (t) => {
   await t.rejects(disk.open('none', { create: false }), { code: 'ENOENT' });
 });
 
-t.test('whoever wants to know hears how long writes of the log take', async (t) => {
+t.test('onLogSync reports the duration of log writes', async (t) => {
   const durations: number[] = [];
   const onLogSync = (seconds: number): number => durations.push(seconds);
   const disk = new RealDisk(temporaryDirectory(t), { onLogSync });
@@ -66,10 +66,10 @@ t.test('whoever wants to know hears how long writes of the log take', async (t) 
   await file.close();
 });
 
-t.test('writes of the log do not wait for the pool that all else shares (R91)', async (t) => {
+t.test('log writes do not wait for the shared thread pool (R91)', async (t) => {
   const { disk, root } = newDisk(t);
   const file = await disk.open('wal', { create: true });
-  // Opening a pipe for reading holds a thread of the pool until somebody opens it for writing.
+  // Opening a pipe for reading blocks a pool thread until it is opened for writing.
   const pipe = join(root, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const threads = Number(process.env['UV_THREADPOOL_SIZE'] ?? 4);
@@ -95,7 +95,7 @@ t.test('a write longer than the block shared with the thread arrives whole', asy
   await file.close();
 });
 
-t.test('writes given at once are done in order, for several files', async (t) => {
+t.test('concurrent writes complete in order, across files', async (t) => {
   const { disk } = newDisk(t);
   const files = await Promise.all(['a', 'b'].map((name) => disk.open(name, { create: true })));
   const order: number[] = [];
@@ -119,7 +119,7 @@ t.test('offsets beyond 4 GiB are kept', async (t) => {
   await file.close();
 });
 
-t.test('a failed write is told with its code, and the thread goes on (R61)', async (t) => {
+t.test('a failed write rejects with its code, and the thread keeps running (R61)', async (t) => {
   const worker = new DiskWorker();
   await t.rejects(worker.writeAndSync(9999, 0, utf8('x')), { code: 'EBADF' });
   await t.rejects(worker.writeAndSync(9999, 0, utf8('x')), { code: 'EBADF' });
@@ -153,7 +153,7 @@ t.test('a path that leaves the directory is a bug', async (t) => {
   await t.rejects(disk.readFile('/etc/passwd'), /stays inside/);
 });
 
-t.test('a closed file is not used: its number may be another file by now', async (t) => {
+t.test('a closed file cannot be used, since its descriptor may be reused', async (t) => {
   const { disk } = newDisk(t);
   const file = await disk.open('f', { create: true });
   await file.close();
@@ -164,7 +164,7 @@ t.test('a closed file is not used: its number may be another file by now', async
 const guards: readonly LockGuard[] = process.platform === 'linux' ? ['abstract', 'file'] : ['file'];
 
 for (const guard of guards) {
-  t.test(`a directory has one holder, who is named (${guard})`, async (t) => {
+  t.test(`a directory lock has one holder, which is reported (${guard})`, async (t) => {
     const directory = temporaryDirectory(t);
     const first = await lockDirectory(directory, guard);
     t.ok('release' in first);
@@ -213,7 +213,7 @@ t.test('a lock holds without a shared socket', { skip: guards.length < 2 }, asyn
   if ('release' in second) await second.release();
 });
 
-t.test('a lock file that a dead process left behind locks nobody out', async (t) => {
+t.test('a lock file left by a dead process does not block locking', async (t) => {
   const { disk, root } = newDisk(t);
   writeFileSync(join(root, 'lock'), 'process 1, started once\n');
   const lock = await disk.lock('');

@@ -49,7 +49,7 @@ const NOBODY_ELSE: WebHandler = {
 function underTest(security: WsNetworkOptions['security']): Promise<NetworkUnderTest> {
   const limits: Partial<WsNetworkLimits> = { frameBytesMax: FRAME_BYTES_MAX };
   return Promise.resolve({
-    // Others on the same port are told apart before a link is one.
+    // With a web handler, so that the port also has to separate protocols.
     server: new WsNetwork({ security, limits, web: NOBODY_ELSE }),
     client: new WsNetwork({ security, limits }),
     address: '127.0.0.1:0',
@@ -66,7 +66,7 @@ interface Dialled {
   readonly reason: CloseReason | undefined;
 }
 
-/** Dials once; tells whether it opened and whom each end saw. */
+/** Dials once; reports whether the link opened and which names each end saw. */
 async function dialOnce(server: WsNetwork, client: WsNetwork): Promise<Dialled> {
   const links: Link[] = [];
   const listener = await server.listen('127.0.0.1:0', (link) => {
@@ -100,7 +100,7 @@ t.test('WebSockets with certificates on both sides (T1)', async (t: Test) => {
   networkConformance(t, () => underTest(mutualTls(own)));
 });
 
-t.test('each end knows the names the other proved (T1)', async (t) => {
+t.test('each end knows the verified names of the other (T1)', async (t) => {
   const authority = await newAuthority();
   const server = new WsNetwork({
     security: mutualTls(await identity(authority, ['replica-1', PEER_NAME])),
@@ -110,7 +110,7 @@ t.test('each end knows the names the other proved (T1)', async (t) => {
   t.same(names, [['replica-1', PEER_NAME], ['client.test']]);
 });
 
-t.test('who is not of the cluster gets no link (T1)', async (t) => {
+t.test('a peer from outside the cluster gets no link (T1)', async (t) => {
   const authority = await newAuthority();
   const member = await identity(authority, ['replica-1', PEER_NAME]);
   const nameless = await identity(authority, ['client.test']);
@@ -172,7 +172,7 @@ t.test('bytes are counted by protocol and peer, over all their links', async (t)
   await listener.close();
 });
 
-t.test('an end that has gone silent is noticed (T8)', async (t) => {
+t.test('an unresponsive peer is detected (T8)', async (t) => {
   const limits = { pingIntervalMs: 20, deadAfterMs: 100 };
   const server = new WsNetwork({ security: { kind: 'plaintext' } });
   const client = new WsNetwork({ security: { kind: 'plaintext' }, limits });
@@ -187,46 +187,43 @@ t.test('an end that has gone silent is noticed (T8)', async (t) => {
     onClose: (why) => (reason = why),
   });
   await until('it is accepted', () => far !== undefined);
-  // A paused end reads nothing, so it answers no ping: as good as dead.
+  // A paused end reads nothing, so it responds to no ping and looks dead.
   far?.pause();
   await until('the client gives up', () => reason !== undefined);
   t.match(reason?.message, /no data received/);
   await listener.close();
 });
 
-t.test(
-  'a process that had to wait does not take that for silence of the others (T8)',
-  async (t) => {
-    const security = { kind: 'plaintext' } as const;
-    const server = new WsNetwork({ security });
-    // So rarely that no look but those below happens.
-    const limits = { pingIntervalMs: 1_000_000, deadAfterMs: 4_000_000 };
-    const client = new WsNetwork({ security, limits });
-    let far: Link | undefined;
-    const ends: CloseReason[] = [];
-    const listener = await server.listen('127.0.0.1:0', (link) => {
-      far = link;
-      return { onFrame: () => undefined, onClose: () => undefined };
-    });
-    const onClose = (why: CloseReason): void => void ends.push(why);
-    const near = client.dial(listener.address, 'raft', { onFrame: () => undefined, onClose });
-    await until('both ends are open', () => far !== undefined && near.send(new Uint8Array(1)));
-    far?.pause();
-    let nowMs = performance.now();
-    const look = (afterMs: number): void => {
-      if (near instanceof WsLink) near.checkLife((nowMs += afterMs));
-    };
-    for (const afterMs of [1_900_000, 1_000_000_000, 1_900_000]) look(afterMs);
-    await Promise.resolve();
-    t.same(ends, [], 'three looks, however far apart');
-    look(1_000_000);
-    await until('it is given up at the fourth', () => ends.length > 0);
-    t.match(ends[0]?.message, 'no data received for 4000000 ms');
-    await listener.close();
-  },
-);
+t.test('a local stall does not count as silence of the peer (T8)', async (t) => {
+  const security = { kind: 'plaintext' } as const;
+  const server = new WsNetwork({ security });
+  // Long enough that only the explicit liveness checks below run.
+  const limits = { pingIntervalMs: 1_000_000, deadAfterMs: 4_000_000 };
+  const client = new WsNetwork({ security, limits });
+  let far: Link | undefined;
+  const ends: CloseReason[] = [];
+  const listener = await server.listen('127.0.0.1:0', (link) => {
+    far = link;
+    return { onFrame: () => undefined, onClose: () => undefined };
+  });
+  const onClose = (why: CloseReason): void => void ends.push(why);
+  const near = client.dial(listener.address, 'raft', { onFrame: () => undefined, onClose });
+  await until('both ends are open', () => far !== undefined && near.send(new Uint8Array(1)));
+  far?.pause();
+  let nowMs = performance.now();
+  const look = (afterMs: number): void => {
+    if (near instanceof WsLink) near.checkLife((nowMs += afterMs));
+  };
+  for (const afterMs of [1_900_000, 1_000_000_000, 1_900_000]) look(afterMs);
+  await Promise.resolve();
+  t.same(ends, [], 'three looks, however far apart');
+  look(1_000_000);
+  await until('it is given up at the fourth', () => ends.length > 0);
+  t.match(ends[0]?.message, 'no data received for 4000000 ms');
+  await listener.close();
+});
 
-t.test('an address that cannot be dialled is a dial that failed', async (t) => {
+t.test('an invalid address is reported as a failed dial', async (t) => {
   const network = new WsNetwork({ security: { kind: 'plaintext' } });
   const reason = await new Promise<CloseReason>((resolve) => {
     const handler = { onFrame: () => undefined, onClose: resolve };
@@ -259,7 +256,7 @@ t.test('a frame over the limit ends the link, not the process (R93)', async (t) 
   await listener.close();
 });
 
-t.test('too much unsent ends the link instead of filling the memory', async (t) => {
+t.test('a send buffer overflow closes the link instead of filling memory', async (t) => {
   const limits = { frameBytesMax: 1024 * 1024, bufferedBytesMax: 4 * 1024 * 1024 };
   const server = new WsNetwork({ security: { kind: 'plaintext' } });
   const client = new WsNetwork({ security: { kind: 'plaintext' }, limits });
@@ -280,7 +277,7 @@ t.test('too much unsent ends the link instead of filling the memory', async (t) 
   await listener.close();
 });
 
-t.test('whoever waits for little to be unsent hears of it, however much it was', async (t) => {
+t.test('onDrain keeps firing until a large buffer is nearly empty', async (t) => {
   const network = new WsNetwork({ security: { kind: 'plaintext' } });
   const accepted: Link[] = [];
   const listener = await network.listen('127.0.0.1:0', (link) => {
@@ -308,7 +305,7 @@ t.test('whoever waits for little to be unsent hears of it, however much it was',
   await listener.close();
 });
 
-t.test('a client that says nothing does not keep a listener from closing', async (t) => {
+t.test('an idle client does not keep a listener from closing', async (t) => {
   const own = await identity(await newAuthority(), ['replica-1', PEER_NAME]);
   for (const security of [{ kind: 'plaintext' } as const, mutualTls(own)]) {
     const network = new WsNetwork({ security, web: NOBODY_ELSE });
@@ -321,7 +318,7 @@ t.test('a client that says nothing does not keep a listener from closing', async
   }
 });
 
-t.test('garbage on the port harms nobody', async (t) => {
+t.test('the listener survives garbage on its port', async (t) => {
   const own = await identity(await newAuthority(), ['replica-1', PEER_NAME]);
   for (const security of [{ kind: 'plaintext' } as const, mutualTls(own)]) {
     const network = new WsNetwork({ security });
@@ -341,7 +338,7 @@ t.test('garbage on the port harms nobody', async (t) => {
   t.pass('still here');
 });
 
-/** Passes on what clients say in small pieces, slowly, and what the server says at once. */
+/** A proxy that forwards client data slowly, in small pieces, and server data at once. */
 async function slowLine(to: string): Promise<{ address: string; close: () => void }> {
   const ends: Socket[] = [];
   const server = createServer((near) => {
@@ -371,7 +368,7 @@ async function slowLine(to: string): Promise<{ address: string; close: () => voi
   };
 }
 
-t.test('a frame that takes longer than silence may last does not end its link (T8)', async (t) => {
+t.test('a frame slower than the liveness timeout does not close its link (T8)', async (t) => {
   const security = { kind: 'plaintext' } as const;
   const limits = { pingIntervalMs: 100, deadAfterMs: 300 };
   const server = new WsNetwork({ security, limits });

@@ -1,4 +1,4 @@
-/** Changes of the membership as pure functions, and their bytes (R51, R53). */
+/** Membership changes as pure functions, and their encoding (R51, R53). */
 import t from 'tap';
 import { loadProto } from '../../base/testing/load-proto';
 import { change, memberId, memberIds } from '../testing';
@@ -15,7 +15,7 @@ function after(confState: ConfState, each: ConfChange): ConfState | string {
   return next.kind === 'changed' ? next.confState : next.reason;
 }
 
-t.test('a change of one voter is simple, and any number of learners comes with it', (t) => {
+t.test('a change of one voter is simple, with any number of learners', (t) => {
   t.strictSame(after(ABC, change(['addVoter', D])), simpleConfState([A, B, C, D]));
   t.strictSame(after(ABC, change(['remove', B])), simpleConfState([A, C]));
   t.strictSame(after(WITH_LEARNER, change(['addVoter', D])), simpleConfState([A, B, C, D]));
@@ -66,7 +66,7 @@ t.test('the transition says whether one voter goes through a joint configuration
   t.end();
 });
 
-t.test('what does not fit is refused', (t) => {
+t.test('invalid changes are rejected', (t) => {
   const nine = simpleConfState(memberIds(9));
   const learners = Array.from({ length: 9 }, (_, place) => memberId(20 + place));
   const rows: readonly (readonly [string, ConfState, ConfChange])[] = [
@@ -86,7 +86,7 @@ t.test('what does not fit is refused', (t) => {
   t.end();
 });
 
-t.test('the bytes are those of conf-change.proto, and come back', (t) => {
+t.test('the encoding follows conf-change.proto and round-trips', (t) => {
   const root = loadProto('raft/core/conf-change.proto');
   const type = root.lookupType('keelson.raft.ConfChange');
   const changes: ConfChange[] = [
@@ -121,7 +121,7 @@ t.test('an incomplete change is rejected, not encoded as another change', (t) =>
   t.end();
 });
 
-t.test('bytes that this version does not know are a RangeError, not a guess', (t) => {
+t.test('unknown or malformed bytes throw a RangeError', (t) => {
   const good = encodeConfChange(change(['addVoter', A]));
   const bad: readonly (readonly number[])[] = [
     [...good, 0x20, 1],

@@ -1,6 +1,6 @@
 /**
- * Joint consensus (Raft §4.3): each kind of decision needs both halves (R53), and the liveness
- * holes of effect at apply (R52) as scripts.
+ * Joint consensus (Raft §4.3): each kind of decision needs both halves (R53). Also scripts for the
+ * liveness hazards of changes that take effect when applied (R52).
  */
 import t, { type Test } from 'tap';
 import { change, CoreNetwork, memberIds, ofKind } from '../testing';
@@ -123,7 +123,7 @@ t.test('two of three are replaced in one step, and the joint configuration is le
   t.end();
 });
 
-t.test('an explicit joint configuration stays until it is told to end', (t) => {
+t.test('an explicit joint configuration stays until a leave is proposed', (t) => {
   const network = clusterOf(simpleConfState([S1, S2, S3]));
   network.campaign(S1);
   const explicit = { ...change(['remove', S3]), transition: 'explicit' } as const;
@@ -175,7 +175,7 @@ t.test('R52 automatic leave survives a change of leader (etcd issue 12136)', (t)
 t.test('R52 automatic leave survives a leader that steps down and wins again', (t) => {
   const network = clusterOf(simpleConfState([S1, S2, S3]));
   network.campaign(S1);
-  // The joint configuration is in effect, the entry that leaves it reaches nobody.
+  // The joint configuration is in effect, but the leave entry reaches no follower.
   const isLeave = ofKind('appendEntries', { from: S1 });
   network.drop((m) => isLeave(m) && m.kind === 'appendEntries' && m.prevIndex >= 2);
   network.change(S1, { ...change(['remove', S3]), transition: 'implicit' });
@@ -189,7 +189,7 @@ t.test('R52 automatic leave survives a leader that steps down and wins again', (
   t.end();
 });
 
-t.test('R52 automatic leave waits for a transfer, and comes when that is given up', (t) => {
+t.test('R52 automatic leave waits for a transfer, and follows its abort', (t) => {
   const network = clusterOf(simpleConfState([S1, S2, S3]));
   network.campaign(S1);
   network.tickAll(4);
@@ -225,9 +225,9 @@ t.test('R30 the leave is admitted although the cap on uncommitted bytes is reach
 
 /**
  * Etcd issue 12359: from {1, 2, 3} with learner 4 to {1, 2, 4} with learner 3, S2 down. S3 has the
- * change and knows it to be committed; S4 has a longer log, and does not know that it votes.
- * Then S1 dies and S2 returns with a short log: S3 cannot get the vote of S4, which it needs, S2
- * gets no vote at all, and S4 believes to be a learner. S4 must learn from S3 what it is.
+ * change and knows it to be committed; S4 has a longer log, and does not know that it votes. Then
+ * S1 dies and S2 returns with a short log: S3 cannot get the vote of S4, which it needs, S2 gets no
+ * vote at all, and S4 believes that it is a learner. S4 must learn from S3 that it is a voter.
  */
 t.test('R52 a joint configuration known to one side only (etcd issue 12359)', (t) => {
   const network = clusterOf({ ...simpleConfState([S1, S2, S3]), learners: [S4] });
@@ -260,7 +260,7 @@ t.test('R52 a joint configuration known to one side only (etcd issue 12359)', (t
   t.end();
 });
 
-/** What S1 sends to S4 alone, not saying that the change before it is committed. */
+/** An append from S1 to S4 alone, which does not commit the preceding change. */
 function appendOf(network: CoreNetwork, text: string) {
   const { term, lastIndex } = network.status(S1);
   return {

@@ -18,7 +18,7 @@ function conf(network: CoreNetwork, id: MemberId): ConfState {
   return network.status(id).confState;
 }
 
-t.test('a learner gets the log, counts for nothing, and becomes a voter (Raft §4.2.1)', (t) => {
+t.test('a learner gets the log, is in no quorum, and can be promoted (Raft §4.2.1)', (t) => {
   const network = withLearner();
   for (const id of [S1, S2, S3, S4]) {
     t.strictSame(conf(network, id), { ...simpleConfState([S1, S2, S3]), learners: [S4] });
@@ -41,7 +41,7 @@ t.test('a learner gets the log, counts for nothing, and becomes a voter (Raft §
   t.end();
 });
 
-t.test('who may not stand lets go of a silent leader too: its vote may be needed (R6)', (t) => {
+t.test('a learner also forgets a silent leader, since its vote may be needed (R6)', (t) => {
   const network = withLearner();
   t.equal(network.status(S4).leaderId, S1);
   network.isolate(S4);
@@ -96,7 +96,7 @@ t.test('R58 a learner is promoted when it has nine tenths of the log', (t) => {
   t.end();
 });
 
-t.test('learners are limited by a setting, and what is there may stay', (t) => {
+t.test('maxLearners limits additions, but allows a replacement', (t) => {
   const network = withLearner();
   const refused = { kind: 'refused', reason: 'tooManyLearners' };
   t.match(network.change(S1, change(['addLearner', S5])), refused);
@@ -112,7 +112,7 @@ t.test('a learner reads through the leader (Raft §6.4)', (t) => {
   t.end();
 });
 
-t.test('a new member has time to answer before it counts as silent (CheckQuorum)', (t) => {
+t.test('a new member has time to respond before it counts as inactive (CheckQuorum)', (t) => {
   const network = elected(1, LOOSE);
   network.tickAll(TIMEOUT - 8);
   network.change(S1, change(['addVoter', S2]));

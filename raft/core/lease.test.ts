@@ -1,6 +1,6 @@
 /**
- * Reads by lease (Raft §6.4.1): R84 as far as the core carries it, and the part of R12 about leases.
- * The last test is the point of it all: clocks that drift and stall, and never two who may answer.
+ * Lease reads in the core (Raft §6.4.1; R84), including their interplay with transfers (R12). The
+ * last test checks the main property: with drifting and stalling clocks, a lease is never stale.
  */
 import t from 'tap';
 import type { Random } from '../../base/ports/random';
@@ -64,7 +64,7 @@ t.test('without the setting there is no lease (R84)', (t) => {
   t.end();
 });
 
-t.test('a quorum that answers a heartbeat gives a lease from its sending on (R84)', (t) => {
+t.test('a heartbeat that a quorum acknowledges gives a lease from its send time (R84)', (t) => {
   const network = leading();
   t.strictSame(leaseOf(network), { index: 1, sinceTick: 2 });
   t.equal(leaseOf(network, TWO), undefined, 'to the leader only');
@@ -91,7 +91,7 @@ t.test('a lease ends before the followers may vote (R84)', (t) => {
   t.end();
 });
 
-t.test('one of three that answers is enough, none is not (R84)', (t) => {
+t.test('one responding follower out of three members sustains the lease (R84)', (t) => {
   const network = leading();
   network.isolate(THREE);
   network.tickAll(LEASE + 5);
@@ -102,7 +102,7 @@ t.test('one of three that answers is enough, none is not (R84)', (t) => {
   t.end();
 });
 
-t.test('no lease before an entry of the own term is committed (R80, R84)', (t) => {
+t.test('no lease before an entry of the current term is committed (R80, R84)', (t) => {
   const settings = { ...TIMING, readMode: 'lease' as const };
   const network = new CoreNetwork({ ids: memberIds(3), settings });
   network.drop(ofKind('appendEntriesResponse'));
@@ -115,10 +115,10 @@ t.test('no lease before an entry of the own term is committed (R80, R84)', (t) =
   t.end();
 });
 
-t.test('who heard a leader gives no vote, in whatever term it is (R84)', (t) => {
+t.test('a member with recent leader contact grants no vote, in any term (R84)', (t) => {
   const network = leading();
   t.notOk(isVoteGiven(network, voteFor(THREE, TWO, 2)), 'it hears its leader (R6)');
-  // A late answer of somewhere brings it to another term, in which it knows no leader.
+  // A stray late response moves it to another term, in which it knows no leader.
   network.stepInto({
     kind: 'requestVoteResponse',
     from: THREE,
@@ -143,7 +143,7 @@ t.test('who heard a leader gives no vote, in whatever term it is (R84)', (t) => 
   t.end();
 });
 
-t.test('a restart does not end a promise that was given before (R84)', (t) => {
+t.test('a restart does not end the promise not to vote (R84)', (t) => {
   const network = leading();
   network.isolate(TWO);
   network.crash(TWO);
@@ -187,7 +187,7 @@ t.test('a sole voter has its lease by itself (R86)', (t) => {
   t.end();
 });
 
-/** A cluster in time: members whose ticks drift and stall, messages that take their time. */
+/** A cluster with simulated time: ticks drift and stall, and messages are delayed. */
 class TimedCluster {
   readonly #network: CoreNetwork;
   readonly #random: Random;
@@ -290,7 +290,7 @@ class TimedCluster {
   }
 }
 
-t.test('no two may answer by lease, whatever clocks and messages do (R84)', (t) => {
+t.test('no lease outlives its leadership, under clock drift and message delay (R84)', (t) => {
   let [leases, elections] = [0, 0];
   for (let seed = 0; seed < 60; seed++) {
     const cluster = new TimedCluster(`lease ${seed}`);

@@ -49,7 +49,7 @@ t.test('a memory log holds, replaces and releases', (t) => {
   t.end();
 });
 
-t.test('entries are cut by bytes, but at least one is given', (t) => {
+t.test('entries are limited by bytes, but at least one is returned', (t) => {
   const { log } = openLog([]);
   log.append([1, 2, 3].map((at) => entry(at, 1, 'x'.repeat(10))));
   const counts = [0, 9, 10, 19, 20, 29, 30, 99].map(
@@ -192,7 +192,7 @@ t.test('an acknowledgement covers all earlier writes', (t) => {
   t.end();
 });
 
-t.test('replacing durable entries makes them count no longer', (t) => {
+t.test('replacing durable entries lowers stableIndex', (t) => {
   const { log, disk } = openLog([1, 1, 1]);
   log.append([entry(2, 2)]);
   t.strictSame([log.stableIndex, log.lastIndex, log.termAt(index(3))], [1, 2, undefined]);

@@ -37,7 +37,7 @@ t.test('R10 learners and removed members never campaign', (t) => {
   t.end();
 });
 
-t.test('R10 an election in which a committed change is learnt ends for its candidate', (t) => {
+t.test('R10 a candidate that learns of a committed change ends its campaign', (t) => {
   const network = elected(3);
   network.drop((message) => message.kind === 'heartbeat' && message.to === S3);
   network.drop((m) => m.kind === 'appendEntries' && m.to === S3 && m.entries.length === 0);
@@ -53,7 +53,7 @@ t.test('R10 an election in which a committed change is learnt ends for its candi
   t.end();
 });
 
-t.test('R50 a new leader refuses changes until all it inherited is applied', (t) => {
+t.test('R50 a new leader rejects changes until all it inherited is applied', (t) => {
   const network = elected(3);
   network.propose(S1, 'a');
   network.stickApply(S2);
@@ -78,7 +78,7 @@ t.test('R50 a new leader refuses changes until all it inherited is applied', (t)
   t.end();
 });
 
-t.test('R50 a new leader refuses changes until an entry of its own term is committed', (t) => {
+t.test('R50 a new leader rejects changes until an entry of its own term is committed', (t) => {
   const network = new CoreNetwork({ ids: memberIds(3), settings: LOOSE });
   network.drop(ofKind('appendEntries', { from: S1 }));
   network.campaign(S1);
@@ -136,7 +136,7 @@ t.test('R51 a forwarded change that raced becomes an empty entry', (t) => {
   t.end();
 });
 
-t.test('R54 a leader that is removed steps down when it has told the others', (t) => {
+t.test('R54 a removed leader steps down after notifying the others', (t) => {
   const network = elected(3);
   const writes = Array.from({ length: 20 }, (_, place) => `w${place}`);
   writes.forEach((text, place) => {
@@ -165,7 +165,7 @@ t.test('R54 a demoted leader steps down too, and follows as a learner', (t) => {
   t.end();
 });
 
-t.test('R54 until the change is applied the leader that goes still leads', (t) => {
+t.test('R54 a leader being removed leads until the change is applied', (t) => {
   const network = elected(3);
   network.stickApply(S1);
   network.change(S1, change(['remove', S1]));
@@ -178,7 +178,7 @@ t.test('R54 until the change is applied the leader that goes still leads', (t) =
   t.end();
 });
 
-t.test('R54 a leader that goes first sends what it has', (t) => {
+t.test('R54 a removed leader sends its remaining entries before stepping down', (t) => {
   const network = elected(3);
   network.stickApply(S1);
   network.change(S1, change(['remove', S1]));
@@ -192,7 +192,7 @@ t.test('R54 a leader that goes first sends what it has', (t) => {
   t.end();
 });
 
-t.test('what waited for a quorum is decided by the new one, without more ado', (t) => {
+t.test('the new quorum decides pending entries and reads at once', (t) => {
   const network = elected(2);
   network.stickApply(S1);
   t.match(network.change(S1, change(['remove', S2])), { kind: 'appended' });
@@ -207,7 +207,7 @@ t.test('what waited for a quorum is decided by the new one, without more ado', (
   t.end();
 });
 
-t.test('R55 a removed member that never learnt of it disturbs nobody', (t) => {
+t.test('R55 a removed member that never learnt of it does not disrupt the cluster', (t) => {
   for (const isPreVoteOn of [true, false]) {
     const network = elected(3, { isPreVoteOn });
     network.isolate(S3);
@@ -223,7 +223,7 @@ t.test('R55 a removed member that never learnt of it disturbs nobody', (t) => {
   t.end();
 });
 
-t.test('R56 a member that was removed does not come back under its id', (t) => {
+t.test('R56 the id of a removed member cannot be reused', (t) => {
   const isRemovedMember = (id: MemberId): boolean => id === S4;
   const network = new CoreNetwork({ ids: memberIds(3), isRemovedMember });
   network.campaign(S1);
@@ -234,7 +234,7 @@ t.test('R56 a member that was removed does not come back under its id', (t) => {
   t.end();
 });
 
-t.test('R57 a change after which no quorum is reachable is refused', (t) => {
+t.test('R57 a change after which no quorum is reachable is rejected', (t) => {
   const refused = { kind: 'refused', reason: 'quorumUnreachable' };
   // Without CheckQuorum: the leader would step down by itself.
   const two = elected(2, { isCheckQuorumOn: false });
@@ -254,7 +254,7 @@ t.test('R57 a change after which no quorum is reachable is refused', (t) => {
   t.end();
 });
 
-t.test('a transfer goes to voters only, and ends when its target is none any more (R12)', (t) => {
+t.test('a transfer goes to voters only, and aborts if its target is removed (R12)', (t) => {
   const network = withLearner();
   const refused = { kind: 'refused', reason: 'notVoter' };
   t.match(network.member(S1).node.transferLeadership(S4), refused, 'a learner');
@@ -271,7 +271,7 @@ t.test('a transfer goes to voters only, and ends when its target is none any mor
   t.end();
 });
 
-t.test('the progress of a removed member is dropped, its answers count no more', (t) => {
+t.test('the progress of a removed member is dropped, and its responses are ignored', (t) => {
   const network = elected(3);
   const held = network.hold(ofKind('appendEntriesResponse', { from: S3 }));
   network.change(S1, change(['remove', S3]));

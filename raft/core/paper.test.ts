@@ -1,4 +1,4 @@
-/** Elections and terms: one test per rule R1 to R13 of the specification, on clusters in memory. */
+/** Elections and terms: tests for rules R1 to R13 of docs/raft-rules.md, on in-memory clusters. */
 import t from 'tap';
 import { change, CoreNetwork, entry, memberId, memberIds, memberWithLog } from '../testing';
 import { RAFT_DEFAULTS, RAFT_UP } from './config';
@@ -57,7 +57,7 @@ t.test('R1 a vote is durable before it leaves, and survives a power cut (Raft §
   t.end();
 });
 
-t.test('R1 a crash before the write forgets the vote that nobody heard of', (t) => {
+t.test('R1 a crash before the write forgets a vote that was never sent', (t) => {
   const network = new CoreNetwork({ ids: memberIds(3), settings: NO_CHECKS });
   network.stickDisk(TWO);
   network.cut(ONE, THREE);
@@ -72,13 +72,13 @@ t.test('R1 a crash before the write forgets the vote that nobody heard of', (t) 
   t.end();
 });
 
-t.test('R2 the own vote counts only when it is durable', (t) => {
+t.test("R2 a candidate's own vote counts only when it is durable", (t) => {
   const network = new CoreNetwork({ ids: memberIds(3), settings: NO_CHECKS });
   network.stickDisk(ONE);
   network.campaign(ONE);
   t.equal(network.status(ONE).role, 'candidate');
   t.strictSame(sentOf(network, 'requestVote'), [], 'and nobody is asked before that');
-  // On a disk that is slower than an election timeout it waits: anew it would wait for ever.
+  // On a disk slower than an election timeout it waits: restarting would never finish.
   network.tick(ONE, 10 * RAFT_DEFAULTS.electionTimeoutTicks);
   t.match(network.status(ONE), { role: 'candidate', term: 1 });
   network.freeDisk(ONE);
@@ -105,7 +105,7 @@ t.test('R2 a single node acknowledges only after its sync, at any instant', (t) 
   t.end();
 });
 
-t.test('R3 a vote goes only to a log that has at least ours, terms first (Raft §3.6.1)', (t) => {
+t.test('R3 a vote goes only to a log at least as up to date, terms first (Raft §3.6.1)', (t) => {
   const rows = [
     { last: [3, 2], isGranted: true },
     { last: [9, 1], isGranted: false },
@@ -122,7 +122,7 @@ t.test('R3 a vote goes only to a log that has at least ours, terms first (Raft �
   t.end();
 });
 
-t.test('R4 a pre-vote changes nothing, and is answered whatever its term (Raft §9.6)', (t) => {
+t.test('R4 a pre-vote changes nothing, and gets a response in any term (Raft §9.6)', (t) => {
   const rows = [
     { term: 9, last: [3, 2], isGranted: true, answerTerm: 9 },
     { term: 9, last: [1, 2], isGranted: false, answerTerm: 4 },
@@ -172,7 +172,7 @@ t.test('R5 a pre-candidate forgets its leader and the votes of earlier rounds', 
   t.end();
 });
 
-t.test('R6 an isolated member comes back without disturbing anybody (Raft §4.2.3)', (t) => {
+t.test('R6 an isolated member rejoins without disrupting the cluster (Raft §4.2.3)', (t) => {
   for (const isPreVoteOn of [true, false]) {
     const network = elected(3, { ...RAFT_UP, isPreVoteOn });
     network.isolate(THREE);
@@ -194,7 +194,7 @@ t.test('R6 an isolated member comes back without disturbing anybody (Raft §4.2.
   t.end();
 });
 
-t.test('R6 who hears a leader ignores votes, unless the leader wants the election', (t) => {
+t.test('R6 a member with a live leader ignores vote requests, except in a transfer', (t) => {
   const network = elected(3);
   const request = requestVote(THREE, TWO, 9, [99, 8]);
   network.stepInto(request);
@@ -267,7 +267,7 @@ t.test('R9 a learner votes: it may have been promoted without knowing', (t) => {
   t.end();
 });
 
-t.test('R10 learners, strangers and members with unapplied changes do not campaign', (t) => {
+t.test('R10 learners, non-members and members with unapplied changes do not campaign', (t) => {
   const confState = { ...simpleConfState([ONE]), learners: [TWO] };
   const network = new CoreNetwork({ ids: memberIds(3), confState });
   network.crash(ONE);
@@ -292,7 +292,7 @@ t.test('R10 learners, strangers and members with unapplied changes do not campai
   t.end();
 });
 
-t.test('R11 every election draws its timeout anew, from [timeout, 2 x timeout)', (t) => {
+t.test('R11 every election draws a new timeout from [timeout, 2 x timeout)', (t) => {
   const network = new CoreNetwork({ ids: memberIds(3), settings: { isPreVoteOn: false } });
   const member = network.member(ONE);
   network.isolate(ONE);
@@ -350,7 +350,7 @@ t.test('R13 a second leader in a term stops the process', (t) => {
   t.end();
 });
 
-t.test('a leader without a quorum steps down; messages for others are refused', (t) => {
+t.test('a leader without a quorum steps down; a misaddressed message throws', (t) => {
   const network = elected(3);
   network.isolate(ONE);
   network.tick(ONE, 2 * 50);

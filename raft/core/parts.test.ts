@@ -194,7 +194,7 @@ t.test('progress: replicate runs ahead as far as the window lets it', (t) => {
   t.end();
 });
 
-t.test('progress: an answer counts no further than what was sent in this term (R26)', (t) => {
+t.test('progress: a response counts no further than what was sent in this term (R26)', (t) => {
   const progress = newProgress(index(4));
   sent(progress, 2);
   accept(progress, index(50), LIMITS);
@@ -224,7 +224,7 @@ t.test('progress: a rejection moves a probe back, never below match (R25)', (t) 
   t.end();
 });
 
-t.test('progress: what may be lost is searched again (R34)', (t) => {
+t.test('progress: a delivery failure returns to probing (R34)', (t) => {
   const progress = replicating(5);
   sent(progress, 4);
   noteUnreachable(progress);
@@ -269,7 +269,7 @@ t.test('the tracker counts the first vote of a member, and voters only', (t) => 
   t.end();
 });
 
-t.test('a configuration that cannot work is refused by name', (t) => {
+t.test('an invalid configuration is rejected, naming the setting', (t) => {
   const good: RaftConfig = { ...RAFT_DEFAULTS, id: memberId(1), incarnation: 1 };
   for (const profile of [RAFT_DEFAULTS, RAFT_UP, RAFT_FAST]) checkConfig({ ...good, ...profile });
   checkConfig({ ...good, readMode: 'lease' });
@@ -293,7 +293,7 @@ t.test('a configuration that cannot work is refused by name', (t) => {
   t.end();
 });
 
-t.test('the table of errors gives what each code means', (t) => {
+t.test('errors take their properties from the error table', (t) => {
   for (const code of Object.keys(RAFT_ERRORS) as RaftErrorCode[]) {
     const error = raftError(code, 'Cannot test as asked: received nothing');
     t.ok(isRaftError(error) && hasCode(error, code), code);
@@ -303,7 +303,7 @@ t.test('the table of errors gives what each code means', (t) => {
   t.end();
 });
 
-t.test('only requests to whoever leads carry no term', (t) => {
+t.test('only requests to the leader carry no term', (t) => {
   t.strictSame(
     MESSAGE_KINDS.filter((kind) => !carriesTerm(kind)),
     ['readIndex', 'propose'],
@@ -311,7 +311,7 @@ t.test('only requests to whoever leads carry no term', (t) => {
   t.end();
 });
 
-/** Members 1, 2 ... by letter: y and n are votes, others have not answered. */
+/** Votes of members 1, 2 ... by letter: y grants, n rejects, and a dot has not responded. */
 function votesOf(letters: string): ReadonlyMap<MemberId, boolean> {
   const votes = new Map<MemberId, boolean>();
   letters.split('').forEach((letter, place) => {

@@ -1,7 +1,7 @@
 /**
- * Nonsense from peers must not stop a member (R93). Every kind of message, well-typed and otherwise
- * by chance, is given to members in states that a random run reached. What may stop them is listed,
- * and each is a broken promise of somebody that nobody can tell from an own loss.
+ * Invalid messages from peers must not stop a member (R93). Random, well-typed messages of every
+ * kind are stepped into members in random states. The assertions that may still fire are listed;
+ * each means that either the peer or the member itself has lost durable state.
  */
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
@@ -25,10 +25,10 @@ const [ONE, TWO] = IDS;
 const STRANGER = memberId(9);
 const TIMING = { heartbeatTicks: 2, electionTimeoutTicks: 10, snapshotRetryTicks: 20 };
 
-/** What a single message may still say that stops a member, see plausible.ts. */
+/** The assertions that a single message may still trigger; see plausible.ts. */
 const STOPS = [/\(R13\)/, /\(R24\)/, /\(R23\)/];
 
-/** A number that somebody might get wrong. */
+/** A small or boundary value. */
 function number(random: Random): number {
   return random.pick([0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 20, 2 ** 31, 2 ** 48, 2 ** 53 - 1]);
 }
@@ -102,7 +102,7 @@ function nonsense(random: Random, to: CoreMember): Message {
   return message as Message;
 }
 
-/** A cluster somewhere in its life, with what is under way taken out. */
+/** A cluster after a few random events. */
 function somewhere(random: Random, seed: string): CoreNetwork {
   const settings = { ...TIMING, readMode: random.pick(['safe', 'lease'] as const) };
   const network = new CoreNetwork({ ids: IDS, settings, seed });
@@ -119,7 +119,7 @@ function somewhere(random: Random, seed: string): CoreNetwork {
   return network;
 }
 
-t.test('a message of nonsense stops nobody, but for broken promises (R93)', (t) => {
+t.test('a random message stops a member only if it implies lost state (R93)', (t) => {
   const stopped = new Map<string, number>();
   let steps = 0;
   let dropped = 0;
@@ -152,7 +152,7 @@ t.test('a message of nonsense stops nobody, but for broken promises (R93)', (t) 
   t.end();
 });
 
-t.test('a number of reads that was never sent confirms nothing (R81, R93)', (t) => {
+t.test('a read batch number that was never sent confirms nothing (R81, R93)', (t) => {
   const network = new CoreNetwork({ ids: IDS, settings: TIMING });
   network.campaign(ONE);
   network.tickAll(3);
@@ -177,7 +177,7 @@ t.test('a number of reads that was never sent confirms nothing (R81, R93)', (t) 
   t.end();
 });
 
-t.test('what no correct member sends is dropped whole: not even its term counts (R93)', (t) => {
+t.test('an implausible message is dropped without adopting its term (R93)', (t) => {
   const network = new CoreNetwork({ ids: IDS, settings: TIMING });
   network.campaign(ONE);
   network.tickAll(3);

@@ -129,7 +129,7 @@ t.test('R81 a lost round is repeated by the next heartbeat', (t) => {
   t.end();
 });
 
-t.test('R82 an answer to an earlier life of the asker is dropped', (t) => {
+t.test('R82 a response to a request from before a restart is dropped', (t) => {
   const network = elected(3);
   const held = network.hold(ofKind('readIndexResponse')) as ReadIndexResponse[];
   network.read(TWO);
@@ -148,7 +148,7 @@ t.test('R82 an answer to an earlier life of the asker is dropped', (t) => {
   t.end();
 });
 
-t.test('R82 a retry has a new counter, and its answer also ends the read before it', (t) => {
+t.test('R82 a retry has a new counter, and its response also confirms the earlier read', (t) => {
   const network = elected(3);
   network.drop(ofKind('readIndexResponse'));
   network.read(TWO);
@@ -185,7 +185,7 @@ t.test('R83 a change of the leader wins over a result of the same turn, in both 
   t.end();
 });
 
-t.test('R83 reads end when the leader is lost from sight; without one they are refused', (t) => {
+t.test('R83 reads fail when contact with the leader is lost, and are dropped without one', (t) => {
   const network = elected(3);
   network.isolate(TWO);
   network.read(TWO);

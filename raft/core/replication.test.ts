@@ -44,7 +44,7 @@ function append(
   };
 }
 
-t.test('R20 only entries of the own term are committed by counting (Raft §3.6.2)', (t) => {
+t.test('R20 only entries of the current term are committed by counting (Raft §3.6.2)', (t) => {
   const log = memberWithLog([1, 2], { term: 3 });
   const initial = new Map([ONE, TWO, THREE].map((id) => [id, log]));
   const network = new CoreNetwork({ ids: memberIds(3), initial });
@@ -122,7 +122,7 @@ t.test('R24 an append that contradicts what is committed stops the process', (t)
   t.end();
 });
 
-t.test('R26 answers of an earlier term count for nothing', (t) => {
+t.test('R26 responses from an earlier term are ignored', (t) => {
   const network = elected(3);
   const held = network.hold(ofKind('appendEntriesResponse', { from: TWO, to: ONE }));
   network.cut(ONE, THREE);
@@ -195,7 +195,7 @@ t.test('R29 a full window lets commitIndex pass, and a lossy link recovers', (t)
   t.end();
 });
 
-t.test('R29 word of a commit is answered only if an answer may be missing', (t) => {
+t.test('R29 a commit notification gets a response only if one may have been lost', (t) => {
   const network = elected(3);
   network.tickAll(5);
   const answers = () =>
@@ -277,7 +277,7 @@ t.test('R31 proposals of one turn travel in one append, in their order (Raft §1
   t.end();
 });
 
-t.test('appends are pipelined, and leave while the own disk still writes (Raft §10.2)', (t) => {
+t.test("appends are pipelined, and sent during the leader's own write (Raft §10.2)", (t) => {
   const network = elected(3, { maxInflightMessages: 4 });
   network.stickDisk(ONE);
   network.hold(ofKind('appendEntriesResponse'));
@@ -326,7 +326,7 @@ t.test('R34 after a burst of losses replication resumes within one heartbeat', (
   t.end();
 });
 
-t.test('a follower that needs released entries is shown, and fed nothing wrong', (t) => {
+t.test('a follower that needs released entries is reported, and gets no appends', (t) => {
   const network = elected(3);
   network.isolate(THREE);
   for (let i = 0; i < 5; i++) network.propose(ONE, `value ${i}`);
@@ -344,7 +344,7 @@ t.test('a follower that needs released entries is shown, and fed nothing wrong',
   t.end();
 });
 
-t.test('a follower forwards proposals; without forwarding it refuses them', (t) => {
+t.test('a follower forwards proposals; without forwarding it drops them', (t) => {
   const network = elected(3);
   t.match(network.propose(TWO, 'forwarded'), { kind: 'forwarded', leaderId: ONE, term: 1 });
   t.strictSame(network.data(THREE), ['forwarded']);

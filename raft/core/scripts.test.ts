@@ -1,4 +1,4 @@
-/** The stories of specification section 7, step by step. */
+/** Known Raft scenarios, scripted step by step. Figure numbers are those of the Raft paper. */
 import t from 'tap';
 import { CoreNetwork, memberId, memberIds, memberWithLog, ofKind } from '../testing';
 import type { AppendEntries, AppendEntriesResponse } from './message';
@@ -183,7 +183,7 @@ t.test('a candidate that lost its unsynced log does not count votes for it (R1)'
   t.end();
 });
 
-t.test('seven members, two dead, one way cut: the rest goes on (R8)', (t) => {
+t.test('seven members with two down and one-way cuts still make progress (R8)', (t) => {
   const ids = memberIds(7);
   const network = new CoreNetwork({ ids });
   network.crash(ids[5]!);

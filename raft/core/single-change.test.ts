@@ -1,9 +1,9 @@
 /**
- * The bug of single-server changes (Ongaro, 2015), start {1, 2, 3, 4}: S1 leads term 1 and appends
- * D, which reaches few; S2 leads term 2 and commits E; S1 wins term 3 and commits D: what was
- * committed with E is lost. It needs that a change counts as soon as it is appended. Here it counts
- * when it is applied (R52): the stories as they are written come to nothing, and the form that
- * would bite is shown with logs that R50 and R51 do not let come about.
+ * The single-server change bug (Ongaro, 2015), starting from {1, 2, 3, 4}: S1 leads term 1 and
+ * appends D, which reaches a minority; S2 leads term 2 and commits E; S1 wins term 3 and commits D,
+ * losing what was committed with E. The bug needs changes to take effect when appended. Here they
+ * take effect when applied (R52), so the original scenarios are harmless. The variant that would do
+ * harm is shown with logs that R50 and R51 make impossible.
  */
 import t, { type Test } from 'tap';
 import { change, CoreNetwork, entry, memberIds, memberWithLog, ofKind } from '../testing';
@@ -12,17 +12,17 @@ import { simpleConfState, type ConfChange, type Entry, type MemberId } from './i
 
 type Six = [MemberId, MemberId, MemberId, MemberId, MemberId, MemberId];
 const [S1, S2, S3, S4, S5, S6] = memberIds(6) as Six;
-// The stories are about votes and counting alone; and their new members are empty voters.
+// The scenarios test only votes and counting, and their new members are empty voters.
 const SETTINGS = { isPreVoteOn: false, isCheckQuorumOn: false, isStrictReconfigOn: false };
 
 interface Story {
   readonly name: string;
   readonly d: ConfChange;
-  /** Who has D: a new member among them, although nobody would send to it yet. */
+  /** The members that get D, including a new one that no leader would send to yet. */
   readonly dReaches: readonly MemberId[];
   readonly e: ConfChange;
   readonly eReaches: readonly MemberId[];
-  /** Who would make S1 the leader of term 3, by the configuration of D. */
+  /** The members that would elect S1 in term 3 under the configuration of D. */
   readonly quorum: readonly MemberId[];
 }
 
@@ -75,8 +75,8 @@ function copyAppend(network: CoreNetwork, from: MemberId, to: MemberId): void {
 }
 
 /**
- * With the entry that a leader begins with, S4 is no helper of S1 any more; without it, as in the
- * story, S2 may not propose E.
+ * If S4 gets the new leader's first entry, it no longer votes for S1. If that entry is held, as in
+ * the original scenario, S2 may not propose E.
  */
 function tell(t: Test, story: Story, { isFirstEntryHeld }: { isFirstEntryHeld: boolean }): void {
   const { d, dReaches, e, eReaches, quorum } = story;
@@ -111,7 +111,7 @@ function tell(t: Test, story: Story, { isFirstEntryHeld }: { isFirstEntryHeld: b
   goOn(t, network);
 }
 
-/** Healed, all of the configuration come to the same. */
+/** Heals the network and checks that all voters converge. */
 function goOn(t: Test, network: CoreNetwork): void {
   network.heal();
   network.tickUntil(() => network.leaderId !== undefined);
@@ -132,11 +132,11 @@ for (const story of STORIES) {
   });
 }
 
-t.test('R50 the form that bites: S2 inherits D unapplied and is asked for E', (t) => {
+t.test('R50 the harmful variant: S2 inherits D unapplied and is asked for E', (t) => {
   const network = new CoreNetwork({ ids: memberIds(5), settings: SETTINGS });
   network.campaign(S1);
   partition(network, [S1, S2, S3]);
-  // S2 and S3 get D, but hear no more of it.
+  // S2 and S3 get D, but not its commit.
   for (const to of [S2, S3]) hideCommits(network, to, 2);
   t.match(network.change(S1, change(['remove', S5])), { kind: 'appended' });
   t.strictSame(network.status(S1).confState.voters, [S1, S2, S3, S4], 'S1 applied D');
@@ -160,7 +160,7 @@ function changeAt(index: number, term: number, each: ConfChange): Entry {
 const D = change(['remove', S5]);
 const E = change(['remove', S4]);
 
-/** Logs that the guards do not let come about: E after D, where nobody knows that D is committed. */
+/** Logs that the guards make impossible: E follows D before D is known to be committed. */
 const UNGUARDED: readonly { readonly rule: string; readonly log: readonly Entry[] }[] = [
   { rule: 'R51', log: [entry(1, 1), changeAt(2, 1, D), changeAt(3, 1, E)] },
   { rule: 'R50', log: [entry(1, 1), changeAt(2, 1, D), entry(3, 2), changeAt(4, 2, E)] },
@@ -186,7 +186,7 @@ for (const { rule, log } of UNGUARDED) {
   });
 }
 
-t.test('R51 with it the append that brings E tells that D is committed', (t) => {
+t.test('R51 with it the append that carries E also commits D', (t) => {
   const network = new CoreNetwork({ ids: memberIds(5), settings: SETTINGS });
   network.campaign(S1);
   partition(network, [S1, S2, S3], [S4, S5]);
@@ -206,7 +206,7 @@ t.test('R51 with it the append that brings E tells that D is committed', (t) => 
   t.end();
 });
 
-/** `to` hears of nothing that is committed at or above `index`. */
+/** Hides from `to` every commit at or above `index`. */
 function hideCommits(network: CoreNetwork, to: MemberId, index: number): void {
   network.drop(ofKind('heartbeat', { to }));
   network.drop((m) => m.kind === 'appendEntries' && m.to === to && m.commitIndex >= index);

@@ -1,6 +1,6 @@
 /**
- * The leader's side of snapshots (Raft §5): who needs one, and what becomes of lost words (R45, with
- * R29 and R34). What travels as a message here travels on a link of its own in production.
+ * The leader's side of snapshots (Raft §5): detecting the need, and recovering from lost messages
+ * (R45, with R29 and R34). Snapshots are messages here, but use a dedicated link in production.
  */
 import t, { type Test } from 'tap';
 import {
@@ -38,7 +38,7 @@ t.test('a follower that needs what was released gets a snapshot, then entries (R
   t.end();
 });
 
-t.test('a failed snapshot: the member is searched when it answers, not before (R45)', (t) => {
+t.test('after a failed snapshot the member is probed only once it responds (R45)', (t) => {
   const network = withLaggard();
   network.drop(ofKind('installSnapshot'));
   network.heal();
@@ -63,7 +63,7 @@ t.test('a failed snapshot: the member is searched when it answers, not before (R
   t.end();
 });
 
-t.test('a receiver that says that it could not take a snapshot gets another (R45)', (t) => {
+t.test('a receiver that could not install a snapshot gets another (R45)', (t) => {
   const { network } = withSnapshotUnderWay();
   network.stepInto({
     kind: 'installSnapshotResponse',
@@ -81,7 +81,7 @@ t.test('a receiver that says that it could not take a snapshot gets another (R45
   t.end();
 });
 
-t.test('a lost answer: the next heartbeat finds out that the snapshot is there (R45)', (t) => {
+t.test('after a lost response the next heartbeat detects the installed snapshot (R45)', (t) => {
   const network = withLaggard();
   network.heal();
   network.drop(ofKind('installSnapshotResponse'));
@@ -94,7 +94,7 @@ t.test('a lost answer: the next heartbeat finds out that the snapshot is there (
   t.end();
 });
 
-t.test('a lost answer is found out even if the log was released further (R45)', (t) => {
+t.test('a lost response is detected even if the log was released further (R45)', (t) => {
   const { network, arrive } = withSnapshotUnderWay();
   network.drop(ofKind(['installSnapshotResponse', 'appendEntriesResponse'], { from: THREE }));
   arrive();
@@ -109,7 +109,7 @@ t.test('a lost answer is found out even if the log was released further (R45)', 
   t.end();
 });
 
-t.test('every report lost: named again after a while, as it is still behind (R45)', (t) => {
+t.test('with every report lost, a lagging member gets another snapshot later (R45)', (t) => {
   const network = withLaggard();
   network.heal();
   network.drop(ofKind('installSnapshot'));
@@ -123,7 +123,7 @@ t.test('every report lost: named again after a while, as it is still behind (R45
   t.end();
 });
 
-t.test('a member that is silent is not named again (R45)', (t) => {
+t.test('an unresponsive member gets no second snapshot (R45)', (t) => {
   const network = withLaggard();
   network.heal();
   network.drop(ofKind('installSnapshot'));
@@ -134,7 +134,7 @@ t.test('a member that is silent is not named again (R45)', (t) => {
   t.end();
 });
 
-t.test('an answer is believed as far as everybody has it, and in its term only (R26)', (t) => {
+t.test('a response counts only up to the commit index, and only in its term (R26)', (t) => {
   const { network } = withSnapshotUnderWay();
   const answer: InstallSnapshotResponse = {
     kind: 'installSnapshotResponse',
@@ -153,10 +153,10 @@ t.test('an answer is believed as far as everybody has it, and in its term only (
   t.end();
 });
 
-t.test('appends that answer after all make the snapshot needless (R41, R45)', (t) => {
+t.test('an accepted append makes the snapshot unnecessary (R41, R45)', (t) => {
   const { network } = withSnapshotUnderWay();
   t.match(progressOf(network, THREE), { state: 'snapshotting' });
-  // It got them from nobody knows whom: as if an answer had been late.
+  // The member has the entries after all, as if its response had been delayed.
   network.member(ONE).node.step({
     kind: 'appendEntriesResponse',
     from: THREE,
@@ -168,7 +168,7 @@ t.test('appends that answer after all make the snapshot needless (R41, R45)', (t
   t.end();
 });
 
-t.test('an answer that was late makes the snapshot needless, though it says less (R41)', (t) => {
+t.test('a late response below pendingIndex can make the snapshot unnecessary (R41)', (t) => {
   const network = new CoreNetwork({ ids: memberIds(3) });
   network.campaign(ONE);
   network.drop(ofKind('installSnapshot'));
@@ -184,7 +184,7 @@ t.test('an answer that was late makes the snapshot needless, though it says less
   t.end();
 });
 
-t.test('what is unreachable stays snapshotting, and hears the commitIndex (R29, R34)', (t) => {
+t.test('an unreachable member stays snapshotting, and gets the commitIndex (R29, R34)', (t) => {
   const { network } = withSnapshotUnderWay();
   network.member(ONE).node.reportUnreachable(THREE);
   network.tickAll(4);
@@ -204,7 +204,7 @@ function expectOnlyEmptyAppends(t: Test, network: CoreNetwork): void {
   t.ok(later.some(ofKind('heartbeat', { to: THREE })));
 }
 
-t.test('a new leader finds out by itself who needs a snapshot (R45)', (t) => {
+t.test('a new leader detects which members need a snapshot (R45)', (t) => {
   const network = withLaggard();
   network.heal();
   network.drop(ofKind('installSnapshot'));
@@ -218,7 +218,7 @@ t.test('a new leader finds out by itself who needs a snapshot (R45)', (t) => {
   t.end();
 });
 
-t.test('a leader with nothing applied has nothing to send: it fails and goes on (R45)', (t) => {
+t.test('a leader with nothing applied fails the snapshot and retries later (R45)', (t) => {
   const initial = new Map([
     [ONE, memberWithLog([1, 1])],
     [TWO, memberWithLog([1, 1])],

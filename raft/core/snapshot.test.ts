@@ -1,6 +1,6 @@
 /**
- * Snapshots in the core (Raft §5): rules R40 to R45 as far as the core carries them, and R42's
- * joiner. What travels as a message here travels on a link of its own in production.
+ * Snapshots in the core (Raft §5): its part of rules R40 to R45, and joining members (R42).
+ * Snapshots are messages here, but use a dedicated link in production.
  */
 import t from 'tap';
 import {
@@ -57,7 +57,7 @@ function answers(messages: readonly Message[]): InstallSnapshotResponse[] {
   );
 }
 
-t.test('an old snapshot is answered with the commitIndex, and changes nothing (R41)', (t) => {
+t.test('an old snapshot gets the commitIndex in response, and changes nothing (R41)', (t) => {
   for (const index of [1, 3]) {
     const { node } = alone([1, 1, 2, 2], 3);
     node.step(installSnapshot({ index, term: index === 3 ? 2 : 1, leaderTerm: 2 }));
@@ -80,7 +80,7 @@ t.test('a snapshot of what the log holds only commits it, the suffix stays (R41)
   t.end();
 });
 
-t.test('a snapshot of something else drops the whole log (R41, Raft figure 5.3)', (t) => {
+t.test('a snapshot that does not match the log drops all of it (R41, Raft figure 5.3)', (t) => {
   for (const index of [3, 5, 9]) {
     const { node, log } = alone([1, 1, 2, 2, 2], 1);
     node.ready();
@@ -127,7 +127,7 @@ t.test('writes of the log that was dropped make nothing durable (R27, R41)', (t)
   t.end();
 });
 
-t.test('nothing is answered before the snapshot is installed (R43)', (t) => {
+t.test('no response is sent before the snapshot is installed (R43)', (t) => {
   const { network, arrive } = withSnapshotUnderWay();
   network.stickDisk(THREE);
   arrive();
@@ -161,7 +161,7 @@ t.test('a crash between state and log is finished at the next start (R43, R44)',
   t.end();
 });
 
-t.test('a log that begins in a later term than was stored is entered there (R1, R44)', (t) => {
+t.test('a member adopts the term of a snapshot that is ahead of its hard state (R1, R44)', (t) => {
   const log = new MemoryLog(simpleConfState(memberIds(3)));
   log.setHardState({ term: 3 as Term, vote: THREE, commitIndex: 0 as Index });
   const { meta } = installSnapshot({ index: 7, term: 5 });
@@ -265,7 +265,7 @@ t.test('a member that a snapshot does not name stays passive (R10, R42)', (t) =>
   t.end();
 });
 
-t.test('nobody campaigns on a snapshot that is not installed (R10, R43)', (t) => {
+t.test('a member does not campaign while a snapshot is pending (R10, R43)', (t) => {
   const { node, log } = alone([1], 1);
   node.step(installSnapshot({ index: 4, term: 2 }));
   const { snapshot } = node.ready();
@@ -289,7 +289,7 @@ function withJoiner(): CoreNetwork {
   return network;
 }
 
-t.test('a joiner starts from a snapshot, even if the log reaches back to its begin (R42)', (t) => {
+t.test('a joiner starts from a snapshot, even if the log is complete (R42)', (t) => {
   const network = withJoiner();
   t.equal(network.member(ONE).log.firstIndex(), 1);
   network.change(ONE, change(['addLearner', FOUR]));
@@ -305,7 +305,7 @@ t.test('a joiner starts from a snapshot, even if the log reaches back to its beg
   t.end();
 });
 
-t.test('a joiner answers votes and never campaigns (R9, R10, R42)', (t) => {
+t.test('a joiner grants votes and never campaigns (R9, R10, R42)', (t) => {
   const network = withJoiner();
   network.tick(FOUR, 500);
   t.match(network.status(FOUR), { role: 'follower', term: 0 });
@@ -330,7 +330,7 @@ t.test('a joiner answers votes and never campaigns (R9, R10, R42)', (t) => {
   t.end();
 });
 
-t.test('a snapshot of a deposed leader is answered with the own term (R7)', (t) => {
+t.test('a snapshot from a deposed leader gets the current term in response (R7)', (t) => {
   const { node } = alone([1, 4], 1);
   node.step(installSnapshot({ index: 9, term: 3 }));
   const ready = node.ready();
@@ -341,14 +341,14 @@ t.test('a snapshot of a deposed leader is answered with the own term (R7)', (t) 
   t.end();
 });
 
-t.test('a snapshot of another leader of the own term stops the process (R13)', (t) => {
+t.test('a snapshot from a second leader in the same term stops the process (R13)', (t) => {
   const network = withLaggard();
   const message = installSnapshot({ index: 9, term: 1 });
   t.throws(() => network.member(ONE).node.step({ ...message, from: TWO, to: ONE }), /R13/);
   t.end();
 });
 
-t.test('a snapshot is a sign of life: nobody campaigns, a candidate follows (R6, R41)', (t) => {
+t.test('a snapshot counts as leader contact: a candidate becomes a follower (R6, R41)', (t) => {
   const { node } = alone([1], 1);
   node.campaign();
   t.equal(node.status().role, 'preCandidate');

@@ -1,4 +1,4 @@
-/** The first election after a start, which nobody need wait for. */
+/** The first election after startup, which does not wait for an election timeout. */
 import t from 'tap';
 import { CoreNetwork, memberIds } from '../testing';
 import { RAFT_UP } from './config';
@@ -6,7 +6,7 @@ import type { MemberId } from './types';
 
 const [ONE, TWO, THREE] = memberIds(3) as [MemberId, MemberId, MemberId];
 
-t.test('a cluster that starts does not wait for a timeout, be it new or not', (t) => {
+t.test('a new or restarted cluster elects without waiting for a timeout', (t) => {
   const network = new CoreNetwork({ ids: memberIds(3), settings: RAFT_UP });
   const elect = (): number => network.tickUntil(() => network.leaderId !== undefined);
   network.crash(THREE);
@@ -31,7 +31,7 @@ t.test('a cluster that starts does not wait for a timeout, be it new or not', (t
   t.end();
 });
 
-t.test('a member that starts alone soon asks no more often than others', (t) => {
+t.test('a member that starts alone soon falls back to the normal campaign rate', (t) => {
   const { electionTimeoutTicks, heartbeatTicks } = RAFT_UP;
   const network = new CoreNetwork({ ids: memberIds(3), settings: RAFT_UP });
   for (const id of [TWO, THREE]) network.crash(id);
@@ -47,7 +47,7 @@ t.test('a member that starts alone soon asks no more often than others', (t) => 
   t.end();
 });
 
-t.test('with leases a member that starts keeps the promise of its earlier life (R84)', (t) => {
+t.test('with leases a restarted member keeps its promise not to vote (R84)', (t) => {
   const settings = { ...RAFT_UP, readMode: 'lease' as const };
   const network = new CoreNetwork({ ids: memberIds(3), settings });
   network.tickUntil(() => network.leaderId !== undefined);

@@ -1,4 +1,4 @@
-/** Leadership transfer (Raft §3.10): R12, the exception of R6, and who may be asked (R10). */
+/** Leadership transfer (Raft §3.10, R12): its exemption from R6, and eligible targets (R10). */
 import t, { type Test } from 'tap';
 import { change, CoreNetwork, memberId, memberIds, ofKind } from '../testing';
 import { simpleConfState, type Index, type MemberId, type Term } from './types';
@@ -24,7 +24,7 @@ function expectLeader(t: Test, network: CoreNetwork, id: MemberId, term: number)
   for (const other of memberIds(3)) t.equal(network.status(other).leaderId, id);
 }
 
-t.test('the target is brought up to date, and only then told (R12)', (t) => {
+t.test('the target is brought up to date before it gets timeoutNow (R12)', (t) => {
   const network = threeMembers();
   network.drop(ofKind('appendEntries', { to: S3 }));
   network.propose(S1, 'a');
@@ -49,7 +49,7 @@ t.test('the target is brought up to date, and only then told (R12)', (t) => {
   t.end();
 });
 
-t.test('votes of a transfer are given although a leader is heard, others are not (R6)', (t) => {
+t.test('with a live leader, only vote requests of a transfer are granted (R6)', (t) => {
   for (const isTransfer of [false, true]) {
     const network = threeMembers();
     const { lastIndex, term } = network.status(S3);
@@ -81,7 +81,7 @@ t.test('a transfer to a partitioned target ends, and proposals resume (R12)', (t
   transfer(network, S1, S3);
   network.tickAll(TIMEOUT - 1);
   t.equal(network.propose(S1, 'too early').kind, 'dropped');
-  // One that is forwarded has nobody to tell, so it waits.
+  // A forwarded proposal cannot be rejected to its sender, so it is held.
   t.equal(network.propose(S2, 'forwarded').kind, 'forwarded');
   t.equal(network.member(S1).node.transferTargetId, S3);
   network.tickAll(1);
@@ -111,7 +111,7 @@ t.test('a lost timeoutNow is sent again, a late one of an earlier term does noth
   t.end();
 });
 
-t.test('who may be a target: a voter, another one, one at a time (R12)', (t) => {
+t.test('the target must be another voter, and only one at a time (R12)', (t) => {
   const network = threeMembers();
   const refused = (reason: string): object => ({ kind: 'refused', reason });
   t.strictSame(transfer(network, S2, S3), refused('notLeader'));
@@ -135,7 +135,7 @@ t.test('who may be a target: a voter, another one, one at a time (R12)', (t) => 
   t.end();
 });
 
-t.test('without a wish the most up-to-date active voter takes over', (t) => {
+t.test('by default the most up-to-date active voter takes over', (t) => {
   const network = threeMembers();
   network.drop(ofKind('appendEntries', { to: S2 }));
   network.propose(S1, 'a');
@@ -147,7 +147,7 @@ t.test('without a wish the most up-to-date active voter takes over', (t) => {
   t.end();
 });
 
-t.test('a target that may not campaign says so, and the leader goes on at once (R10)', (t) => {
+t.test('an ineligible target declines, and the leader resumes at once (R10)', (t) => {
   const network = threeMembers();
   // S2 knows of a change that it has not applied.
   network.stickApply(S2);

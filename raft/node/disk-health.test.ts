@@ -1,4 +1,4 @@
-/** A member whose disk is full (R67), stuck (R68) or failing (R61), among members that are well. */
+/** A member whose disk is full (R67), stuck (R68) or failing (R61), among healthy members. */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
@@ -68,7 +68,7 @@ t.test('a leader without space hands over, votes, and comes back by itself (R67)
 });
 
 t.test(
-  'a single member without space refuses writes in words, and serves reads (R67)',
+  'a single member without space rejects writes clearly, and serves reads (R67)',
   async (t) => {
     const cluster = new Cluster('single full', 1);
     await cluster.startAll();
@@ -81,7 +81,7 @@ t.test(
     t.match(refused, { code: 'RAFT_NO_SPACE', retriable: true, outcome: 'none' });
     t.match(refused, { message: /no space left on the leader's WAL disk/ });
     t.ok((await simulator.runUntilSettled(life.node.readIndex())) > 0);
-    // A restart on the full disk elects itself anew: its vote and its empty entry have their space.
+    // It elects itself after a restart on the full disk: its vote and empty entry use the reserve.
     cluster.powerCut(idOf(life));
     const again = await cluster.start(idOf(life));
     await cluster.untilLeader();
@@ -100,7 +100,7 @@ t.test(
 );
 
 t.test(
-  'where nobody has space the leader stays, tries less often, and reads go on (R67)',
+  'with all disks full the leader stays, backs off transfers, and serves reads (R67)',
   async (t) => {
     const cluster = new Cluster('all full', 3);
     cluster.segmentBytes = 1024 * 1024;
@@ -156,7 +156,7 @@ t.test('a leader whose sync is stuck hands over; it follows when it is back (R68
   t.ok(items.includes('through the others') && items.includes('meanwhile'));
 });
 
-t.test('a disk that is busy for all of them moves no leadership (R68)', async (t) => {
+t.test('a disk that is slow for all members causes no transfer (R68)', async (t) => {
   const cluster = new Cluster('busy', 3);
   await cluster.startAll();
   const { simulator } = cluster;
@@ -178,7 +178,7 @@ t.test('a disk that is busy for all of them moves no leadership (R68)', async (t
     t.ok(await put);
   }
   t.ok(wasStuck, 'no lease is renewed meanwhile');
-  // Nobody has synced what the leader has not: there is nobody to hand over to.
+  // No follower has synced more than the leader, so there is no target for a transfer.
   for (const conditions of disks) conditions.latencyMinMs = conditions.latencyMaxMs = 5_000;
   void leader.node.propose(utf8('late'));
   await simulator.runFor(4_000);
@@ -192,7 +192,7 @@ t.test('a disk that is busy for all of them moves no leadership (R68)', async (t
   t.ok(leader.node.leadership().isLeader);
 });
 
-t.test('a follower with a stuck disk disturbs nobody (R68)', async (t) => {
+t.test('a follower with a stuck disk does not disrupt the cluster (R68)', async (t) => {
   const cluster = new Cluster('stuck follower', 3);
   await cluster.startAll();
   const leader = await cluster.untilLeader();
@@ -224,43 +224,47 @@ t.test('a failed sync ends the member, and a restart trusts only the disk (R61)'
   t.ok(items.includes('before') && items.includes('after'));
 });
 
-t.test('a vote without space commits nothing in the place of what waits (R24, R67)', async (t) => {
-  const cluster = new Cluster('overtaken', 3);
-  cluster.segmentBytes = 4 * 1024 * 1024;
-  await cluster.startAll();
-  const { simulator } = cluster;
-  const old = await cluster.untilLeader();
-  const id = idOf(old);
-  const others = cluster.ids.filter((each) => each !== id);
-  await cluster.put(old, 'first');
-  await simulator.runFor(300);
-  cluster.network.partition([id], others);
-  fill(cluster, old);
-  // Some are durable here and nowhere else, and more wait behind them for space.
-  const propose = (text: string): void => void old.node.propose(utf8(text)).catch(() => undefined);
-  for (let i = 0; i < 3; i++) propose('uncommitted');
-  await simulator.runFor(20);
-  for (let i = 0; i < 100; i++) propose('x'.repeat(100_000));
-  const isLed = (): boolean =>
-    others.some((each) => cluster.lives.get(each)?.node.leadership().isLeader);
-  await simulator.runUntil('another leads', isLed, 20_000);
-  // It hears that the empty entry of the new leader is committed, at the index of one of its own.
-  cluster.network.heal();
-  await simulator.runFor(3_000);
-  t.equal(old.node.status().disk, 'noSpace');
-  // Somebody asks for its vote.
-  const next = others.find((each) => cluster.lives.get(each)?.node.leadership().isLeader)!;
-  cluster.powerCut(next);
-  await simulator.runFor(1_000);
-  await cluster.start(next);
-  await simulator.runFor(2_000);
-  cluster.powerCut(id);
-  cluster.disk(id).conditions.capacityBytes = Infinity;
-  await cluster.start(id);
-  t.notOk((await cluster.untilEqual()).includes('uncommitted'));
-});
+t.test(
+  'a vote on a full disk does not commit entries about to be replaced (R24, R67)',
+  async (t) => {
+    const cluster = new Cluster('overtaken', 3);
+    cluster.segmentBytes = 4 * 1024 * 1024;
+    await cluster.startAll();
+    const { simulator } = cluster;
+    const old = await cluster.untilLeader();
+    const id = idOf(old);
+    const others = cluster.ids.filter((each) => each !== id);
+    await cluster.put(old, 'first');
+    await simulator.runFor(300);
+    cluster.network.partition([id], others);
+    fill(cluster, old);
+    // Some are durable here and nowhere else, and more wait behind them for space.
+    const propose = (text: string): void =>
+      void old.node.propose(utf8(text)).catch(() => undefined);
+    for (let i = 0; i < 3; i++) propose('uncommitted');
+    await simulator.runFor(20);
+    for (let i = 0; i < 100; i++) propose('x'.repeat(100_000));
+    const isLed = (): boolean =>
+      others.some((each) => cluster.lives.get(each)?.node.leadership().isLeader);
+    await simulator.runUntil('another leads', isLed, 20_000);
+    // It learns that the new leader's empty entry is committed, at the index of one of its own.
+    cluster.network.heal();
+    await simulator.runFor(3_000);
+    t.equal(old.node.status().disk, 'noSpace');
+    // Trigger an election, so that it has to vote.
+    const next = others.find((each) => cluster.lives.get(each)?.node.leadership().isLeader)!;
+    cluster.powerCut(next);
+    await simulator.runFor(1_000);
+    await cluster.start(next);
+    await simulator.runFor(2_000);
+    cluster.powerCut(id);
+    cluster.disk(id).conditions.capacityBytes = Infinity;
+    await cluster.start(id);
+    t.notOk((await cluster.untilEqual()).includes('uncommitted'));
+  },
+);
 
-t.test('without space appends with data are lost on the way, all else arrives (R67)', (t) => {
+t.test('without space appends with data are dropped, and other messages pass (R67)', (t) => {
   const wal = { reserve: 'noSpace' as const, syncStuckMs: 0 };
   const core = { status: () => ({ stableIndex: 0 as Index, progress: [] }) };
   const options = { wal, core, electionTimeoutTicks: 10, tickMs: 10, logger: nullLogger };
@@ -306,7 +310,7 @@ t.test('without space votes go ahead of all else, with the newest hard state (R1
   t.equal(saves.length, 1, 'with space nothing is special');
   t.not(saves[0]?.mayOvertake, true);
   wal.reserve = 'noSpace';
-  // The same question again: the vote it answers with waits behind entries, not yet on the disk.
+  // A repeated vote request: the vote is queued behind entries, and not yet on disk.
   pipeline.push(ready(undefined, ['requestVoteResponse', 'appendEntriesResponse']));
   t.equal(saves.length, 3);
   t.match(saves[1], { mayOvertake: true, mustSync: true, entries: [] });

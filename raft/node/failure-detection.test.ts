@@ -151,7 +151,7 @@ t.test('a restarted follower loses no proposal while it connects', async (t) => 
     cluster.lives.get(id)!.process.kill();
     await simulator.runFor(500);
     const { node } = await cluster.start(id);
-    // Each read sends a heartbeat, so the follower hears the leader as early as it can.
+    // Each read sends a heartbeat, so the follower learns of the leader as early as it can.
     for (let step = 0; step < 50; step++) {
       const text = `${round} ${step}`;
       void leader.node.readIndex();

@@ -10,7 +10,7 @@ async function restartAll(cluster: RaftCluster): Promise<void> {
   await cluster.startAll();
 }
 
-t.test('members that hear each other late find a leader, keep it and read (R8)', async (t) => {
+t.test('members with slow links elect a stable leader and serve reads (R8)', async (t) => {
   const cluster = new RaftCluster('late', 3);
   await cluster.startAll();
   await cluster.put(await cluster.untilLeader(), 'before');
@@ -24,7 +24,7 @@ t.test('members that hear each other late find a leader, keep it and read (R8)',
   t.type(await cluster.simulator.runUntilSettled(follower.node.readIndex()), 'number');
   await cluster.simulator.runFor(30_000);
   t.equal(leader.node.leadership().term, term, 'nobody else stood in half a minute');
-  // The patience that it took is over with its cause: the next leader is there as soon as usual.
+  // The backoff decays once the delay is gone: the next election takes the usual time.
   Object.assign(conditions, { delayMinMs: 0.2, delayMaxMs: 1 });
   await cluster.simulator.runFor(30_000);
   const killedMs = cluster.simulator.nowMs;
@@ -47,7 +47,7 @@ t.test('members that were cut off from each other elect at once when joined', as
   t.ok(cluster.simulator.nowMs - healedMs < 5 * TIMEOUT_MS);
 });
 
-t.test('members whose handshakes take seconds meet all the same', async (t) => {
+t.test('members connect even if handshakes take seconds', async (t) => {
   const cluster = new RaftCluster('slow hello', 3);
   Object.assign(cluster.network.conditions, { delayMinMs: 1_100, delayMaxMs: 1_200 });
   await cluster.startAll();

@@ -1,4 +1,4 @@
-/** Reads by lease against the clock: a leader that is stopped between question and answer (R84). */
+/** Lease reads against the clock: a leader that is paused between request and response (R84). */
 import t from 'tap';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { CoreNetwork, marksOf, memberIds } from '../testing';
@@ -10,7 +10,7 @@ const [ONE, TWO] = memberIds(3) as [MemberId, MemberId];
 const SETTINGS = { ...RAFT_DEFAULTS, readMode: 'lease' as const };
 const ELECTION_MS = SETTINGS.electionTimeoutTicks * SETTINGS.tickMs;
 
-/** Time that passes when told to. */
+/** A clock that the test advances. */
 class HandClock implements Clock {
   now = 1_000;
 
@@ -27,7 +27,7 @@ class HandClock implements Clock {
   }
 }
 
-/** ONE leads; `pass` is a tick of everybody, on time. */
+/** ONE leads; `pass` ticks all members on time. */
 function leading() {
   const network = new CoreNetwork({ ids: memberIds(3), settings: SETTINGS });
   const clock = new HandClock();
@@ -46,7 +46,7 @@ function leading() {
   return { network, clock, core, reads, pass };
 }
 
-t.test('while heartbeats are answered reads need nobody (R84)', (t) => {
+t.test('while heartbeats are acknowledged reads need no round (R84)', (t) => {
   const { reads, pass, network } = leading();
   t.equal(reads.readIndex(), 1);
   pass(500);
@@ -56,21 +56,18 @@ t.test('while heartbeats are answered reads need nobody (R84)', (t) => {
   t.end();
 });
 
-t.test(
-  'a leader that was stopped for two election timeouts answers nothing by lease (R84)',
-  (t) => {
-    const { reads, core, clock } = leading();
-    t.ok(reads.holds, 'before');
-    clock.now += 2 * ELECTION_MS;
-    t.ok(core.lease(), 'no tick has come yet, so the core knows nothing of it');
-    const marks = marksOf(() => t.equal(reads.readIndex(), undefined));
-    t.ok(marks.has('lease over by the clock alone'));
-    core.tick();
-    reads.noteTicks();
-    t.equal(reads.readIndex(), undefined, 'a tick now says nothing about a lease of before');
-    t.end();
-  },
-);
+t.test('a leader that was paused for two election timeouts serves no lease read (R84)', (t) => {
+  const { reads, core, clock } = leading();
+  t.ok(reads.holds, 'before');
+  clock.now += 2 * ELECTION_MS;
+  t.ok(core.lease(), 'no tick has come yet, so the core knows nothing of it');
+  const marks = marksOf(() => t.equal(reads.readIndex(), undefined));
+  t.ok(marks.has('lease over by the clock alone'));
+  core.tick();
+  reads.noteTicks();
+  t.equal(reads.readIndex(), undefined, 'a tick now says nothing about a lease of before');
+  t.end();
+});
 
 t.test('another leader wins meanwhile: the old one has no lease when it wakes (R84)', (t) => {
   const { network, reads, clock } = leading();
@@ -88,7 +85,7 @@ t.test('another leader wins meanwhile: the old one has no lease when it wakes (R
   t.end();
 });
 
-t.test('waiting reads are answered by lease, or else ask (R84)', async (t) => {
+t.test('waiting reads use the lease, or else start a round (R84)', async (t) => {
   const { network, clock, core, pass } = leading();
   const pending = new PendingReads(100, { core, clock, settings: SETTINGS });
   for (let tick = 0; tick < 2 * SETTINGS.heartbeatTicks; tick++) {

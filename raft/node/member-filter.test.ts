@@ -1,4 +1,4 @@
-/** Which messages that came in a frame are looked at. */
+/** Which messages from a frame reach the core. */
 import t from 'tap';
 import { simpleConfState, type Index, type MemberId, type Message, type Term } from '../core';
 import { MemberFilter } from './member-filter';
@@ -10,7 +10,7 @@ const confState = simpleConfState([self, member]);
 const index = 5 as Index;
 const term = 1 as Term;
 
-t.test('a stranger may ask for votes and lead, and nothing else (R9, R55)', (t) => {
+t.test('a non-member may request votes and lead, and nothing else (R9, R55)', (t) => {
   const filter = new MemberFilter();
   const key = { memberId: member, incarnation: 1, counter: 1 };
   const asked = { lastIndex: index, lastTerm: term, commitIndex: index, commitTerm: term };
@@ -47,7 +47,7 @@ t.test('a stranger may ask for votes and lead, and nothing else (R9, R55)', (t) 
   t.end();
 });
 
-t.test('a frame that claims an installed snapshot is dropped, whoever sends it (R93)', (t) => {
+t.test('an installSnapshot in a frame is dropped, from any sender (R93)', (t) => {
   const meta = { index, term, confState };
   const message: Message = { kind: 'installSnapshot', from: member, to: self, term, meta };
   t.notOk(new MemberFilter().admits(message, confState));

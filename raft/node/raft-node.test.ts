@@ -96,7 +96,7 @@ t.test(
         if (list.items.includes('x')) isAcknowledged = true;
       }
       cluster.powerCut(id);
-      // The list is a cache here: only the log decides what an acknowledged put is worth.
+      // The list is only a cache here: the acknowledged put must survive through the log.
       cluster.lists.set(id, new ListStorage());
       await cluster.start(id);
       await cluster.untilLeader();
@@ -161,7 +161,7 @@ t.test('proposals of many callers share appends and syncs (Raft §10.2.2)', asyn
 });
 
 t.test(
-  'what has come together is applied in small calls, so that heartbeats leave (R92)',
+  'a backlog is applied in small calls, so that heartbeats are not delayed (R92)',
   async (t) => {
     const cluster = new Cluster('small calls', 1);
     await cluster.startAll();
@@ -173,7 +173,7 @@ t.test(
       calls.push({ entries: entries.length, bytes });
       return apply(entries, confState);
     };
-    // While it is busy with the first one, the others come together.
+    // The other proposals queue up while the first is applied.
     machine.workMs = 1_000;
     const sizes = [
       1,
@@ -215,7 +215,7 @@ t.test(
   },
 );
 
-t.test('leadership moves on request, or its holder says why not (R12)', async (t) => {
+t.test('leadership moves on request, or the transfer reports why not (R12)', async (t) => {
   const cluster = new Cluster('transfer', 3);
   await cluster.startAll();
   const { simulator } = cluster;
@@ -240,7 +240,7 @@ t.test('leadership moves on request, or its holder says why not (R12)', async (t
   t.match(await ask(next), { kind: 'aborted', reason: 'stopped' });
 });
 
-t.test('a log that failed before the node runs ends it with that (R61)', async (t) => {
+t.test('a log that failed before the node runs ends it with that error (R61)', async (t) => {
   const cluster = new Cluster('failed early', 1);
   const [id] = cluster.ids as [MemberId];
   const starting = cluster.start(id, 1_000);
@@ -250,7 +250,7 @@ t.test('a log that failed before the node runs ends it with that (R61)', async (
   t.match(await life.ended, { code: 'RAFT_LOG_WRITE_FAILED' });
 });
 
-t.test('close ends a node twice, and what waits is told (R95)', async (t) => {
+t.test('close is idempotent, and rejects pending requests (R95)', async (t) => {
   const cluster = new Cluster('close', 3);
   await cluster.startAll();
   const leader = await cluster.untilLeader();
@@ -265,7 +265,7 @@ t.test('close ends a node twice, and what waits is told (R95)', async (t) => {
 });
 
 t.test(
-  'a store ahead of its log is refused at start (R44), one behind it catches up (R33)',
+  'a store ahead of its log is rejected at start (R44), one behind it catches up (R33)',
   async (t) => {
     const cluster = new Cluster('ahead', 1);
     const id = cluster.ids[0]!;
@@ -286,7 +286,7 @@ t.test(
   },
 );
 
-t.test('the log is released by memory, and a released member goes on (R40)', async (t) => {
+t.test('the log is released by size, and the member keeps working (R40)', async (t) => {
   const cluster = new Cluster('release', 3);
   cluster.retention = { catchUpEntries: 10, releaseEveryEntries: 1_000, releaseEveryBytes: 20_000 };
   await cluster.startAll();

@@ -1,4 +1,4 @@
-/** What is released of the log, and what a power cut may take after that (R40). */
+/** When the log is released, and what a power cut may lose after that (R40). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RaftCluster as Cluster } from '../../cluster-test/sim';
@@ -38,7 +38,7 @@ t.test('the log is released by count and by bytes, never beyond what is durable 
 
 t.test('one snapshot is enough, however much is written meanwhile (R40, R45)', async (t) => {
   const cluster = new Cluster('written meanwhile', 3);
-  // Far less than what comes while a snapshot travels.
+  // Far less than is written during a snapshot transfer.
   cluster.retention = { catchUpEntries: 10, releaseEveryEntries: 20, releaseEveryBytes: 50_000 };
   await cluster.startAll();
   const { simulator } = cluster;
@@ -60,26 +60,33 @@ t.test('one snapshot is enough, however much is written meanwhile (R40, R45)', a
   t.ok(behind < 10, `${behind} entries behind`);
 });
 
-t.test('a power cut right after a release takes nothing that the log has not (R40)', async (t) => {
-  for (let at = 0; at < 12; at++) {
-    const cluster = new Cluster(`release ${at}`, 3);
-    cluster.retention = { catchUpEntries: 2, releaseEveryEntries: 5, releaseEveryBytes: 1_000_000 };
-    cluster.segmentBytes = 16 * 1024;
-    for (const id of cluster.ids) cluster.list(id).flushEvery = 7 + at;
-    await cluster.startAll();
-    const leader = await cluster.untilLeader();
-    const acknowledged: string[] = [];
-    for (let i = 0; i < 40 + at; i++) {
-      const text = `${i} ${'x'.repeat(400)}`;
-      if (await cluster.put(leader, text)) acknowledged.push(text);
+t.test(
+  'a power cut right after a release loses nothing that the log cannot replay (R40)',
+  async (t) => {
+    for (let at = 0; at < 12; at++) {
+      const cluster = new Cluster(`release ${at}`, 3);
+      cluster.retention = {
+        catchUpEntries: 2,
+        releaseEveryEntries: 5,
+        releaseEveryBytes: 1_000_000,
+      };
+      cluster.segmentBytes = 16 * 1024;
+      for (const id of cluster.ids) cluster.list(id).flushEvery = 7 + at;
+      await cluster.startAll();
+      const leader = await cluster.untilLeader();
+      const acknowledged: string[] = [];
+      for (let i = 0; i < 40 + at; i++) {
+        const text = `${i} ${'x'.repeat(400)}`;
+        if (await cluster.put(leader, text)) acknowledged.push(text);
+      }
+      if (leader.node.status().firstIndex === 1) t.fail('nothing was released');
+      for (const id of cluster.ids) cluster.powerCut(id);
+      await cluster.startAll();
+      await cluster.put(await cluster.untilLeader(), 'after');
+      const items = await cluster.untilEqual();
+      const lost = acknowledged.filter((text) => !items.includes(text));
+      if (lost.length > 0 || acknowledged.length < 40) t.fail(`lost ${lost.length} at ${at}`);
+      if (cluster.ids.some((id) => cluster.list(id).installs > 0)) t.fail('a snapshot was needed');
     }
-    if (leader.node.status().firstIndex === 1) t.fail('nothing was released');
-    for (const id of cluster.ids) cluster.powerCut(id);
-    await cluster.startAll();
-    await cluster.put(await cluster.untilLeader(), 'after');
-    const items = await cluster.untilEqual();
-    const lost = acknowledged.filter((text) => !items.includes(text));
-    if (lost.length > 0 || acknowledged.length < 40) t.fail(`lost ${lost.length} at ${at}`);
-    if (cluster.ids.some((id) => cluster.list(id).installs > 0)) t.fail('a snapshot was needed');
-  }
-});
+  },
+);

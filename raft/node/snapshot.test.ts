@@ -1,6 +1,6 @@
 /**
- * Members that the log cannot help: snapshots sent, received and installed by the driver on virtual
- * time, with crashes at every step (R40, R43 to R46), and members that come and go (R51, R52, R54).
+ * Snapshots sent, received and installed by the driver on virtual time, with crashes at every step
+ * (R40, R43 to R46), and members that join and leave (R51, R52, R54).
  */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -17,7 +17,7 @@ function change(...changes: MemberChange[]): ConfChange {
 async function startCluster(seed: string, snapshotRetryTicks = 100): Promise<Cluster> {
   const cluster = new Cluster(seed, 3);
   cluster.retention = RETENTION;
-  // After a start a log goes back further: who led before is not to lead again, and send entries.
+  // A restart reloads older entries, so the former leader must not win and send those.
   cluster.settings = { snapshotRetryTicks, isFirstCampaignAtOnce: false };
   await cluster.startAll();
   await cluster.untilLeader();
@@ -114,7 +114,7 @@ t.test(
 );
 
 t.test(
-  'the leader hears of an installation when it is over, and the loop goes on (R43)',
+  'the leader learns of an installation when it ends, and the loop keeps running (R43)',
   async (t) => {
     const cluster = await startCluster('answer');
     const away = follower(cluster);
@@ -150,7 +150,7 @@ t.test(
   },
 );
 
-t.test('either end may be gone in the middle of a stream (R45, R46)', async (t) => {
+t.test('either end may crash in the middle of a stream (R45, R46)', async (t) => {
   for (const end of ['receiver', 'sender'] as const) {
     for (let at = 0; at < 5; at++) {
       const cluster = await startCluster(`${end} ${at}`);
@@ -181,39 +181,36 @@ t.test('either end may be gone in the middle of a stream (R45, R46)', async (t) 
   }
 });
 
-t.test(
-  'a state machine that gives or takes no snapshot costs only the transfer (R45)',
-  async (t) => {
-    await withMarks(async (marks) => {
-      // The core itself would try again after a while: here the driver has to say what failed.
-      const cluster = await startCluster('refuses', 1_000_000);
-      const away = follower(cluster);
-      cutOff(cluster, away);
-      await leaveBehind(cluster, away, 'x');
-      const { machine } = cluster.lives.get(away)!;
-      const receive = machine.receive.bind(machine);
-      machine.receive = () => Promise.reject(new Error('the disk is full'));
-      for (const life of cluster.lives.values()) {
-        const snapshot = life.machine.snapshot.bind(life.machine);
-        let failures = 2;
-        life.machine.snapshot = () => {
-          failures -= 1;
-          if (failures >= 0) return Promise.reject(new Error('too many files'));
-          return snapshot();
-        };
-      }
-      cluster.network.heal();
-      await cluster.simulator.runUntil(
-        'it was refused',
-        () => marks('snapshot not delivered') >= 4,
-        20_000,
-      );
-      machine.receive = receive;
-      t.ok((await cluster.untilEqual()).length > 0);
-      t.equal(cluster.list(away).installs, 1);
-    });
-  },
-);
+t.test('a failure to create or receive a snapshot fails only that transfer (R45)', async (t) => {
+  await withMarks(async (marks) => {
+    // Disable the core's own retry, so that the driver has to report the failure.
+    const cluster = await startCluster('refuses', 1_000_000);
+    const away = follower(cluster);
+    cutOff(cluster, away);
+    await leaveBehind(cluster, away, 'x');
+    const { machine } = cluster.lives.get(away)!;
+    const receive = machine.receive.bind(machine);
+    machine.receive = () => Promise.reject(new Error('the disk is full'));
+    for (const life of cluster.lives.values()) {
+      const snapshot = life.machine.snapshot.bind(life.machine);
+      let failures = 2;
+      life.machine.snapshot = () => {
+        failures -= 1;
+        if (failures >= 0) return Promise.reject(new Error('too many files'));
+        return snapshot();
+      };
+    }
+    cluster.network.heal();
+    await cluster.simulator.runUntil(
+      'it was refused',
+      () => marks('snapshot not delivered') >= 4,
+      20_000,
+    );
+    machine.receive = receive;
+    t.ok((await cluster.untilEqual()).length > 0);
+    t.equal(cluster.list(away).installs, 1);
+  });
+});
 
 t.test('a member joins by a snapshot, votes, and leaves again (R42, R51, R52)', async (t) => {
   const cluster = await startCluster('join');
@@ -321,7 +318,7 @@ t.test('a member that was away while others joined is found by them (R8, T6)', a
     await simulator.runUntilSettled(promoted);
   }
   await simulator.runFor(500);
-  // Three of the five are left, of which one has never heard of the other two.
+  // Three of the five are left, one of which does not know the other two.
   for (const id of [...cluster.lives.keys()]) {
     if (id !== away && !fresh.includes(id)) cluster.powerCut(id);
   }
@@ -333,43 +330,43 @@ t.test('a member that was away while others joined is found by them (R8, T6)', a
   t.equal(cluster.list(away).confState.voters.length, 5);
 });
 
-t.test(
-  'what follows a change in the log is applied under it, in calls of its own (R52)',
-  async (t) => {
-    const cluster = await startCluster('split');
-    const leader = await cluster.untilLeader();
-    await cluster.put(leader, 'first');
-    for (let i = 0; i < 10; i++) {
-      const memberId = cluster.addMachine();
-      const kind = i % 2 === 0 ? 'addLearner' : 'remove';
-      for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${i} before ${k}`));
-      const changed = leader.node.proposeConfChange(
-        change({ kind, memberId: kind === 'remove' ? cluster.ids.at(-2)! : memberId }),
-      );
-      for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${i} after ${k}`));
-      await cluster.simulator.runUntilSettled(changed);
-    }
-    const items = await cluster.untilEqual();
-    t.equal(items.length, 101);
-  },
-);
-
-t.test('a removed leader may go as soon as another member says so (R54)', async (t) => {
-  const cluster = new Cluster('removed and gone', 2);
-  // What is applied is lost with the power, as a state is that was not flushed.
-  for (const list of cluster.lists.values()) list.flushEvery = 1_000;
-  await cluster.startAll();
+t.test('entries after a membership change are applied in separate calls (R52)', async (t) => {
+  const cluster = await startCluster('split');
   const leader = await cluster.untilLeader();
   await cluster.put(leader, 'first');
-  const leaderId = leader.node.status().id;
-  const left = follower(cluster);
-  const { node } = cluster.lives.get(left)!;
-  leader.node
-    .proposeConfChange(change({ kind: 'remove', memberId: leaderId }))
-    .catch(() => undefined);
-  await cluster.simulator.runUntil('it says so', () => node.confState().voters.length === 1);
-  for (const id of [leaderId, left]) cluster.powerCut(id);
-  await cluster.start(left);
-  const next = await cluster.untilLeader();
-  t.equal(next.node.status().id, left, 'it needs no vote of the one that is gone');
+  for (let i = 0; i < 10; i++) {
+    const memberId = cluster.addMachine();
+    const kind = i % 2 === 0 ? 'addLearner' : 'remove';
+    for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${i} before ${k}`));
+    const changed = leader.node.proposeConfChange(
+      change({ kind, memberId: kind === 'remove' ? cluster.ids.at(-2)! : memberId }),
+    );
+    for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${i} after ${k}`));
+    await cluster.simulator.runUntilSettled(changed);
+  }
+  const items = await cluster.untilEqual();
+  t.equal(items.length, 101);
 });
+
+t.test(
+  'a removed leader may stop as soon as another member reports its removal (R54)',
+  async (t) => {
+    const cluster = new Cluster('removed and gone', 2);
+    // Applied state is not flushed, so a power cut loses it.
+    for (const list of cluster.lists.values()) list.flushEvery = 1_000;
+    await cluster.startAll();
+    const leader = await cluster.untilLeader();
+    await cluster.put(leader, 'first');
+    const leaderId = leader.node.status().id;
+    const left = follower(cluster);
+    const { node } = cluster.lives.get(left)!;
+    leader.node
+      .proposeConfChange(change({ kind: 'remove', memberId: leaderId }))
+      .catch(() => undefined);
+    await cluster.simulator.runUntil('it says so', () => node.confState().voters.length === 1);
+    for (const id of [leaderId, left]) cluster.powerCut(id);
+    await cluster.start(left);
+    const next = await cluster.untilLeader();
+    t.equal(next.node.status().id, left, 'it needs no vote of the one that is gone');
+  },
+);

@@ -1,16 +1,16 @@
-/** A member whose event loop stands still: time that passed counts once, nothing old is told. */
+/** A member whose event loop stalls: elapsed time counts once, and it serves no stale read. */
 import t from 'tap';
 import { RaftCluster } from '../../cluster-test/sim';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { Ticker } from './ticker';
 
-/** A clock of which the test moves the time; timers run when it says so. */
+/** A clock whose time and timer the test controls. */
 class HandClock implements Clock {
   nowMs = 0;
   #due: { readonly atMs: number; readonly run: () => void } | undefined;
 
-  /** How long the timer that is set still takes. */
+  /** The time left on the pending timer. */
   get waitsMs(): number | undefined {
     return this.#due && this.#due.atMs - this.nowMs;
   }
@@ -77,7 +77,7 @@ t.test('late ticks count in part, and only after pending input (R11, R92)', (t) 
   t.end();
 });
 
-t.test('members that get a turn now and then only keep their leader (R92)', async (t) => {
+t.test('members that get the CPU only now and then keep their leader (R92)', async (t) => {
   const cluster = new RaftCluster('starved', 3);
   await cluster.startAll();
   const leader = await cluster.untilLeader();
@@ -104,33 +104,30 @@ t.test('members that get a turn now and then only keep their leader (R92)', asyn
   t.ok(leader.node.leadership().isLeader);
 });
 
-t.test(
-  'a leader that stood still asks its quorum before it answers a read (R84, R92)',
-  async (t) => {
-    const cluster = new RaftCluster('stall', 3);
-    await cluster.startAll();
-    const old = await cluster.untilLeader();
-    await cluster.put(old, 'before');
-    old.process.pause();
-    const id = old.node.status().id;
-    const others = [...cluster.lives.values()].filter((life) => life !== old);
-    await cluster.simulator.runUntil('another member leads', () =>
-      others.some(({ node }) => node.leadership().isLeader),
-    );
-    const next = others.find(({ node }) => node.leadership().isLeader)!;
-    t.ok(await cluster.put(next, 'meanwhile'));
-    const written = next.node.status().commitIndex;
-    t.equal(old.node.leadership().isLeader, true, 'it does not know yet');
-    // Asked in the very turn in which it goes on, before it reads what came in meanwhile.
-    const read = old.node.readIndex().then(
-      (index) => index,
-      () => 'refused' as const,
-    );
-    old.process.resume();
-    const answer = await cluster.simulator.runUntilSettled(read);
-    t.ok(answer === 'refused' || answer >= written, `answered ${answer}, written at ${written}`);
-    await cluster.simulator.runUntil('it follows', () => !old.node.leadership().isLeader);
-    t.ok((await cluster.untilEqual()).includes('meanwhile'));
-    t.equal(cluster.lives.get(id), old, 'it was not restarted');
-  },
-);
+t.test('a leader that was stalled confirms a read with its quorum (R84, R92)', async (t) => {
+  const cluster = new RaftCluster('stall', 3);
+  await cluster.startAll();
+  const old = await cluster.untilLeader();
+  await cluster.put(old, 'before');
+  old.process.pause();
+  const id = old.node.status().id;
+  const others = [...cluster.lives.values()].filter((life) => life !== old);
+  await cluster.simulator.runUntil('another member leads', () =>
+    others.some(({ node }) => node.leadership().isLeader),
+  );
+  const next = others.find(({ node }) => node.leadership().isLeader)!;
+  t.ok(await cluster.put(next, 'meanwhile'));
+  const written = next.node.status().commitIndex;
+  t.equal(old.node.leadership().isLeader, true, 'it does not know yet');
+  // The read arrives in the turn in which it resumes, before it reads pending input.
+  const read = old.node.readIndex().then(
+    (index) => index,
+    () => 'refused' as const,
+  );
+  old.process.resume();
+  const answer = await cluster.simulator.runUntilSettled(read);
+  t.ok(answer === 'refused' || answer >= written, `answered ${answer}, written at ${written}`);
+  await cluster.simulator.runUntil('it follows', () => !old.node.leadership().isLeader);
+  t.ok((await cluster.untilEqual()).includes('meanwhile'));
+  t.equal(cluster.lives.get(id), old, 'it was not restarted');
+});

@@ -1,37 +1,36 @@
 /**
- * Confirms that what this member reads includes every write acknowledged before (Raft §6.4, R80 to
- * R83): asks for a read index, waits until it is applied. One round at a time serves all who came
- * before it began; who comes later waits for the next, since an index asked for earlier may be too
- * old for them.
+ * Makes reads on this member linearizable (Raft §6.4, R80 to R83): requests a read index and waits
+ * until it is applied. Concurrent reads share one ReadIndex round. A read that arrives during a
+ * round waits for the next, because that round's index may predate it.
  *
- * A leader with a lease confirms without asking anybody. The process may be stopped after that, for
- * as long as it takes to elect another leader, and go on with an answer from before. So whoever has
- * produced an answer looks again whether the confirmation stands, and else begins anew (R84).
+ * A leader with a lease confirms without a round. The process may then be paused long enough for
+ * another leader to be elected, and resume with a stale result. So a caller checks the confirmation
+ * again after producing its result, and retries if it no longer holds (R84).
  */
 import { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { CreateError } from './failures';
 import type { Proposer } from './proposer';
 
-/** What confirmation is made of. */
+/** The proposer, clock and timeouts of a {@link LinearizableRead}. */
 export interface LinearizableReadOptions {
   readonly proposer: Proposer;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
-  /** How long a reader waits at most. */
+  /** The timeout of a read, including retries. */
   readonly deadlineMs: number;
-  /** How long one question may stay unanswered: its message may be lost. */
+  /** The timeout of one ReadIndex request, whose message may be lost. */
   readonly roundTimeoutMs: number;
   readonly createError: CreateError;
 }
 
-/** That what is read now is linearizable. */
+/** Confirms that a read performed now is linearizable. */
 export interface ReadConfirmation {
-  /** Asked once more when the answer is there (R84). */
+  /** Whether it still holds; check after producing the result (R84). */
   stands(): boolean;
 }
 
-/** A quorum said so: that the index was the newest then stays true. */
+/** A quorum's confirmation never expires: the index was current at that time. */
 const BY_QUORUM: ReadConfirmation = { stands: () => true };
 
 interface Reader {
@@ -48,10 +47,10 @@ interface Confirmed {
 
 const RETRY_DELAY_MS = 20;
 
-/** Rounds of confirmation for all readers of a member. */
+/** Batches a member's reads into ReadIndex rounds. */
 export class LinearizableRead {
   readonly #options: LinearizableReadOptions;
-  /** For the next round. */
+  /** Readers waiting for the next round. */
   #readers: Reader[] = [];
   /** Confirmed, and waiting for their index to be applied; in the order of the indices. */
   #confirmed: Confirmed[] = [];
@@ -92,7 +91,7 @@ export class LinearizableRead {
     }
   }
 
-  /** Ends all waits. */
+  /** Rejects all waiting reads. */
   stop(): void {
     this.#isStopped = true;
     this.#stopListening();
@@ -141,7 +140,7 @@ export class LinearizableRead {
     if (this.#readers.length > 0) this.#startLater();
   }
 
-  /** One question; undefined if it has to be asked again. */
+  /** One ReadIndex request; undefined if it must be retried. */
   async #askIndex(): Promise<number | undefined> {
     const { proposer, clock, roundTimeoutMs } = this.#options;
     if (this.#abort.signal.aborted && !this.#isStopped) this.#abort = new AbortController();
@@ -158,7 +157,7 @@ export class LinearizableRead {
     }
   }
 
-  /** If the lease confirmed anything meanwhile, this round is taken for one of those. */
+  /** If the lease confirmed any read meanwhile, assume that this round relied on it too. */
   #confirmation(answersBefore: number | undefined): ReadConfirmation {
     const { proposer } = this.#options;
     if (proposer.leaseUse?.().answers === answersBefore) return BY_QUORUM;
@@ -169,13 +168,13 @@ export class LinearizableRead {
   }
 
   #waitApplied(index: number, readers: readonly Reader[], confirmation: ReadConfirmation): void {
-    // A later round may be told a lower index, by another leader; order keeps `applied` simple.
+    // Another leader may give a later round a lower index; order keeps `applied` simple.
     const last = this.#confirmed.at(-1);
     this.#confirmed.push({ index: Math.max(index, last?.index ?? 0), readers, confirmation });
     this.#expireConfirmedLater();
   }
 
-  /** Nothing more is applied where a member is cut off from the others after its question. */
+  /** Times out confirmed reads, since a member partitioned after its request applies no more. */
   #expireConfirmedLater(): void {
     const { clock } = this.#options;
     const first = this.#confirmed[0]?.readers[0];

@@ -7,9 +7,9 @@ const SEEDS = { from: 0, to: 400 };
 const EVENTS = 3_000;
 
 /**
- * Rare branches that the seeds must reach: else they show less than they seem to. Not among them: a
- * snapshot overtaken by appends, which takes an answer that is late in the one right moment
- * (core/snapshot-report.test.ts has it).
+ * Rare branches that the seeds must reach, or they test less than they seem to. Not included: a
+ * snapshot overtaken by appends, which needs a response delayed to exactly the right moment
+ * (core/snapshot-report.test.ts covers it).
  */
 const REQUIRED_MARKS = [
   'stuck member freed',
@@ -51,7 +51,7 @@ const REQUIRED_MARKS = [
   'nonmember does not campaign',
 ];
 
-t.test('no schedule breaks safety, and each healed cluster goes on', (t) => {
+t.test('no schedule breaks safety, and each healed cluster makes progress', (t) => {
   const [from = SEEDS.from, to = SEEDS.to] = (process.env['KEELSON_SEEDS'] ?? '')
     .split('..')
     .filter((part) => part !== '')

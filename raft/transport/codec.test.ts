@@ -125,29 +125,24 @@ function plain(value: unknown): unknown {
   );
 }
 
-t.test(
-  'every kind of message comes back as it was sent, whatever becomes of the frame (R90, R94)',
-  (t) => {
-    const random = new SeededRandom('codec');
-    for (const kind of MESSAGE_KINDS) {
-      for (let i = 0; i < 30; i++) {
-        const messages = Array.from({ length: 1 + random.below(3) }, () =>
-          makeMessage(kind, random),
-        );
-        const frame = encodeBatch(messages);
-        const batch = decodeBatch(frame);
-        frame.fill(0xee);
-        deepStrictEqual(plain(batch.messages), plain(messages));
-        const bound = messages.reduce((sum, each) => sum + messageBytes(each), BATCH_HEADER_BYTES);
-        ok(frame.length <= bound, `messageBytes is an upper bound for ${kind}`);
-      }
+t.test('every kind of message round-trips, and survives reuse of the frame (R90, R94)', (t) => {
+  const random = new SeededRandom('codec');
+  for (const kind of MESSAGE_KINDS) {
+    for (let i = 0; i < 30; i++) {
+      const messages = Array.from({ length: 1 + random.below(3) }, () => makeMessage(kind, random));
+      const frame = encodeBatch(messages);
+      const batch = decodeBatch(frame);
+      frame.fill(0xee);
+      deepStrictEqual(plain(batch.messages), plain(messages));
+      const bound = messages.reduce((sum, each) => sum + messageBytes(each), BATCH_HEADER_BYTES);
+      ok(frame.length <= bound, `messageBytes is an upper bound for ${kind}`);
     }
-    t.equal(MESSAGE_KINDS.length, 15);
-    t.end();
-  },
-);
+  }
+  t.equal(MESSAGE_KINDS.length, 15);
+  t.end();
+});
 
-t.test('frames are what raft.proto says, byte for byte through protobufjs', (t) => {
+t.test('frames match raft.proto byte for byte through protobufjs', (t) => {
   const root = loadProto('raft/transport/raft.proto');
   const Batch = root.lookupType('keelson.raft.Batch');
   const HelloType = root.lookupType('keelson.raft.Hello');
@@ -181,7 +176,7 @@ t.test('frames are what raft.proto says, byte for byte through protobufjs', (t) 
   t.end();
 });
 
-t.test('damaged and hostile frames are refused with a RangeError and nothing else (R93)', (t) => {
+t.test('damaged and hostile frames throw only RangeError (R93)', (t) => {
   const random = new SeededRandom('fuzz');
   const reseal = (frame: Uint8Array): void => {
     new DataView(frame.buffer, frame.byteOffset).setUint32(1, crc32(frame.subarray(5)), true);
@@ -207,7 +202,7 @@ t.test('damaged and hostile frames are refused with a RangeError and nothing els
     for (let n = random.below(4); n > 0 && damaged.length > 0; n--) {
       damaged[random.below(damaged.length)] = random.below(256);
     }
-    // With a right checksum the decoder itself is tried.
+    // A valid checksum lets the damage reach the decoder.
     if (damaged.length >= 5 && random.below(8) > 0) reseal(damaged);
     attempt(damaged);
   }
@@ -225,54 +220,51 @@ t.test('damaged and hostile frames are refused with a RangeError and nothing els
   t.end();
 });
 
-t.test(
-  'frames of a snapshot are what raft.proto says, and damage is a RangeError (R93, T11)',
-  (t) => {
-    const root = loadProto('raft/transport/raft.proto');
-    const type = root.lookupType('keelson.raft.SnapshotFrame');
-    const random = new SeededRandom('frames');
-    const frames: SnapshotFrame[] = [
-      {
-        kind: 'header',
-        snapshotId: 'fffffffffffffff1',
-        clusterId: '00000000000000c1',
-        term: (2 ** 40) as Term,
-        meta: {
-          index: 9 as Index,
-          term: 3 as Term,
-          confState: { ...simpleConfState([A]), learners: [B], autoLeave: true },
-        },
-        state: Uint8Array.of(1, 2, 3),
+t.test('snapshot frames match raft.proto, and damage is a RangeError (R93, T11)', (t) => {
+  const root = loadProto('raft/transport/raft.proto');
+  const type = root.lookupType('keelson.raft.SnapshotFrame');
+  const random = new SeededRandom('frames');
+  const frames: SnapshotFrame[] = [
+    {
+      kind: 'header',
+      snapshotId: 'fffffffffffffff1',
+      clusterId: '00000000000000c1',
+      term: (2 ** 40) as Term,
+      meta: {
+        index: 9 as Index,
+        term: 3 as Term,
+        confState: { ...simpleConfState([A]), learners: [B], autoLeave: true },
       },
-      { kind: 'chunk', sequence: 0, hash: 0xffff_ffff, payload: random.bytes(300) },
-      { kind: 'chunk', sequence: 5, hash: 1, payload: random.bytes(1) },
-      { kind: 'trailer', chunkCount: 6, hash: 7 },
-      { kind: 'ack', nextSequence: 0 },
-      { kind: 'ack', nextSequence: Number.MAX_SAFE_INTEGER },
-      { kind: 'end', result: 'complete', reason: '' },
-      { kind: 'end', result: 'refused', reason: 'no space' },
-    ];
-    for (const frame of frames) {
-      const bytes = encodeSnapshotFrame(frame);
-      t.same(decodeSnapshotFrame(bytes), frame);
-      t.ok(Buffer.compare(type.encode(type.decode(bytes)).finish(), bytes) === 0, frame.kind);
+      state: Uint8Array.of(1, 2, 3),
+    },
+    { kind: 'chunk', sequence: 0, hash: 0xffff_ffff, payload: random.bytes(300) },
+    { kind: 'chunk', sequence: 5, hash: 1, payload: random.bytes(1) },
+    { kind: 'trailer', chunkCount: 6, hash: 7 },
+    { kind: 'ack', nextSequence: 0 },
+    { kind: 'ack', nextSequence: Number.MAX_SAFE_INTEGER },
+    { kind: 'end', result: 'complete', reason: '' },
+    { kind: 'end', result: 'refused', reason: 'no space' },
+  ];
+  for (const frame of frames) {
+    const bytes = encodeSnapshotFrame(frame);
+    t.same(decodeSnapshotFrame(bytes), frame);
+    t.ok(Buffer.compare(type.encode(type.decode(bytes)).finish(), bytes) === 0, frame.kind);
+  }
+  let refused = 0;
+  for (let i = 0; i < 4_000; i++) {
+    const bytes = copyBytes(encodeSnapshotFrame(random.pick(frames)));
+    for (let n = 1 + random.below(3); n > 0; n--)
+      bytes[random.below(bytes.length)] = random.below(256);
+    if (random.below(4) > 0) {
+      new DataView(bytes.buffer).setUint32(1, crc32(bytes.subarray(5)), true);
     }
-    let refused = 0;
-    for (let i = 0; i < 4_000; i++) {
-      const bytes = copyBytes(encodeSnapshotFrame(random.pick(frames)));
-      for (let n = 1 + random.below(3); n > 0; n--)
-        bytes[random.below(bytes.length)] = random.below(256);
-      if (random.below(4) > 0) {
-        new DataView(bytes.buffer).setUint32(1, crc32(bytes.subarray(5)), true);
-      }
-      try {
-        decodeSnapshotFrame(bytes);
-      } catch (error) {
-        if (!(error instanceof RangeError)) throw error;
-        refused += 1;
-      }
+    try {
+      decodeSnapshotFrame(bytes);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      refused += 1;
     }
-    t.ok(refused > 1_000, `${refused} refused`);
-    t.end();
-  },
-);
+  }
+  t.ok(refused > 1_000, `${refused} refused`);
+  t.end();
+});

@@ -1,4 +1,4 @@
-/** A line on which one chunk of a snapshot takes longer than silence is allowed to last (T7, T11). */
+/** A line so slow that one snapshot chunk takes longer than the stall timeout (T7, T11). */
 import t from 'tap';
 import { crc32 } from '../../base/encoding/crc32';
 import type { Link } from '../../base/ports/network';
@@ -11,7 +11,7 @@ import { DEFAULT_SNAPSHOT_STREAM, type SnapshotSink } from './snapshot-types';
 const FROM = '00000000000000a1' as MemberId;
 const { stallMs } = DEFAULT_SNAPSHOT_STREAM;
 
-t.test('while a part of a chunk comes in the source hears of it, and not for ever', async (t) => {
+t.test('the receiver sends keepalives only while a chunk is arriving', async (t) => {
   const simulator = new Simulator('slow line');
   const { clock } = simulator.process('receiver');
   const signs: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Streams of snapshots over the simulated network: loss, broken links, damage, slow receivers, ends
- * that go (T7, T11; R45, R46, R93).
+ * Snapshot streams over the simulated network: loss, broken links, damage, slow receivers and peers
+ * that disappear (T7, T11; R45, R46, R93).
  */
 import t from 'tap';
 import { concatBytes, copyBytes } from '../../base/encoding/bytes';
@@ -36,7 +36,7 @@ interface Kept {
   state: 'open' | 'finished' | 'aborted';
 }
 
-/** One end: takes what comes, and keeps what became of it. */
+/** One end, which records the snapshots that it receives and their outcomes. */
 class End {
   readonly transport: PeerTransport;
   readonly process: SimProcess;
@@ -189,7 +189,7 @@ function equal(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
 
-t.test('a snapshot arrives whole, with few chunks under way (T7, T11)', async (t) => {
+t.test('a snapshot arrives intact, with few chunks in flight (T7, T11)', async (t) => {
   const net = new Net('plain');
   const { a, b } = await net.start();
   const bytes = new SeededRandom('state').bytes(5_000);
@@ -210,7 +210,7 @@ t.test('a snapshot arrives whole, with few chunks under way (T7, T11)', async (t
   t.equal(b.complete.length, 2, 'an empty one is one too');
 });
 
-t.test('a verdict other than wanted costs no chunk', async (t) => {
+t.test('no chunk is sent for an unwanted snapshot', async (t) => {
   const net = new Net('verdict');
   const { a, b } = await net.start();
   b.verdict = { kind: 'unneeded' };
@@ -228,7 +228,7 @@ t.test('a verdict other than wanted costs no chunk', async (t) => {
   t.equal(b.kept[0]!.state, 'aborted');
 });
 
-t.test('lost frames and broken links: a stream goes on where it was (T11, R45)', async (t) => {
+t.test('a stream resumes after lost frames and broken links (T11, R45)', async (t) => {
   const resumes: string[] = [];
   const before = observeMarks((name) => resumes.push(name));
   for (let seed = 0; seed < 20; seed++) {
@@ -257,7 +257,7 @@ t.test('lost frames and broken links: a stream goes on where it was (T11, R45)',
   t.ok(count >= 20, `${count} resumed`);
 });
 
-t.test('damage closes the link, and the stream goes on over the next (R93)', async (t) => {
+t.test('damage closes the link, and the stream resumes on the next (R93)', async (t) => {
   const net = new Net('damage');
   const { a, b } = await net.start();
   const random = new SeededRandom('bits');
@@ -277,42 +277,49 @@ t.test('damage closes the link, and the stream goes on over the next (R93)', asy
   t.equal(b.complete.length, 1);
 });
 
-t.test('a source that breaks the rules gets nowhere, and harms nobody (R93)', async (t) => {
-  const rules: readonly [string, (frame: SnapshotFrame) => SnapshotFrame][] = [
-    ['gap', (f) => (f.kind === 'chunk' ? { ...f, sequence: f.sequence + 1 } : f)],
-    ['hash', (f) => (f.kind === 'chunk' ? { ...f, hash: f.hash ^ 1 } : f)],
-    ['count', (f) => (f.kind === 'trailer' ? { ...f, chunkCount: f.chunkCount + 1 } : f)],
-    ['cluster', (f) => (f.kind === 'header' ? { ...f, clusterId: A } : f)],
-    ['empty', (f) => (f.kind === 'chunk' ? { ...f, payload: new Uint8Array(0) } : f)],
-    ['large', (f) => (f.kind === 'chunk' ? { ...f, payload: new Uint8Array(CHUNK + 1) } : f)],
-    ['kind', (f) => (f.kind === 'chunk' ? { kind: 'ack', nextSequence: 0 } : f)],
-  ];
-  for (const [name, breakRule] of rules) {
-    const net = new Net(name);
-    const { a, b } = await net.start();
-    let frames = 0;
-    const seen = new Set<Link>();
-    net.meddle = (frame, link) => {
-      // The first frame of a link is the hello.
-      if (!seen.has(link)) {
-        seen.add(link);
-        return frame;
-      }
-      frames += 1;
-      return encodeSnapshotFrame(breakRule(decodeSnapshotFrame(frame)));
-    };
-    const result = net.send(a, net.snapshot(new Uint8Array(1_000).fill(1)));
-    const ended = await net.simulator.runUntilSettled(result);
-    t.match(ended, { kind: 'failed' }, name);
-    t.ok(frames > 3, `${name}: it tried for a while`);
-    await net.simulator.runFor(6_000);
-    t.equal(b.complete.length, 0);
-    t.ok(b.kept.every(({ state }) => state === 'aborted'));
-    net.meddle = (frame) => frame;
-    const good = net.send(a, net.snapshot(new Uint8Array(300), 20));
-    t.same(await net.simulator.runUntilSettled(good), { kind: 'delivered' }, `${name}: then well`);
-  }
-});
+t.test(
+  'a source that violates the protocol fails without harming the receiver (R93)',
+  async (t) => {
+    const rules: readonly [string, (frame: SnapshotFrame) => SnapshotFrame][] = [
+      ['gap', (f) => (f.kind === 'chunk' ? { ...f, sequence: f.sequence + 1 } : f)],
+      ['hash', (f) => (f.kind === 'chunk' ? { ...f, hash: f.hash ^ 1 } : f)],
+      ['count', (f) => (f.kind === 'trailer' ? { ...f, chunkCount: f.chunkCount + 1 } : f)],
+      ['cluster', (f) => (f.kind === 'header' ? { ...f, clusterId: A } : f)],
+      ['empty', (f) => (f.kind === 'chunk' ? { ...f, payload: new Uint8Array(0) } : f)],
+      ['large', (f) => (f.kind === 'chunk' ? { ...f, payload: new Uint8Array(CHUNK + 1) } : f)],
+      ['kind', (f) => (f.kind === 'chunk' ? { kind: 'ack', nextSequence: 0 } : f)],
+    ];
+    for (const [name, breakRule] of rules) {
+      const net = new Net(name);
+      const { a, b } = await net.start();
+      let frames = 0;
+      const seen = new Set<Link>();
+      net.meddle = (frame, link) => {
+        // The first frame of a link is the hello.
+        if (!seen.has(link)) {
+          seen.add(link);
+          return frame;
+        }
+        frames += 1;
+        return encodeSnapshotFrame(breakRule(decodeSnapshotFrame(frame)));
+      };
+      const result = net.send(a, net.snapshot(new Uint8Array(1_000).fill(1)));
+      const ended = await net.simulator.runUntilSettled(result);
+      t.match(ended, { kind: 'failed' }, name);
+      t.ok(frames > 3, `${name}: it tried for a while`);
+      await net.simulator.runFor(6_000);
+      t.equal(b.complete.length, 0);
+      t.ok(b.kept.every(({ state }) => state === 'aborted'));
+      net.meddle = (frame) => frame;
+      const good = net.send(a, net.snapshot(new Uint8Array(300), 20));
+      t.same(
+        await net.simulator.runUntilSettled(good),
+        { kind: 'delivered' },
+        `${name}: then well`,
+      );
+    }
+  },
+);
 
 t.test('a newer snapshot replaces a half-received one: never two sinks (R46)', async (t) => {
   const net = new Net('newer');
@@ -367,7 +374,7 @@ t.test('a stream without progress is given up at both ends (R45, R46)', async (t
   await a.transport.close();
 });
 
-t.test('a busy sink is no dead link, and a rate is kept (T7)', async (t) => {
+t.test('a busy sink does not look like a dead link, and the rate limit holds (T7)', async (t) => {
   const net = new Net('busy');
   net.settings = { bytesPerSecond: 1_000 };
   const { a, b } = await net.start();

@@ -1,6 +1,6 @@
 /**
- * The transport over the simulated network: who may talk (T2, R66), what a slow link drops (T5),
- * links that end (T9).
+ * The transport over the simulated network: the handshake (T2, R66), what a slow link drops (T5),
+ * and links that close (T9).
  */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
@@ -145,7 +145,7 @@ t.test('members connect both ways and reconnect after a restart (T3, T8, T9)', a
   await net.simulator.runUntilSettled(a.transport.close());
 });
 
-t.test('what the application says comes to the application alone, or not (T10)', async (t) => {
+t.test('application data reaches only the application, or is dropped (T10)', async (t) => {
   const net = new Net('application');
   const heard: unknown[] = [];
   const onApplication = (from: MemberId, data: Uint8Array): unknown => heard.push([from, ...data]);
@@ -167,45 +167,48 @@ t.test('what the application says comes to the application alone, or not (T10)',
   t.ok(net.isConnected(b), 'and keeps the link');
 });
 
-t.test('another cluster, member, log, start or schema may not talk (T1, T2, R66)', async (t) => {
-  const cases: [string, Partial<WalIdentity>, object, number][] = [
-    ['another cluster', { clusterId: '00000000000000c2' }, {}, CLOSE_CODES.cluster],
-    ['another schema', {}, { storeSchema: 2 }, CLOSE_CODES.storeSchema],
-    ['no certificate', {}, { isMutuallyAuthenticated: true }, CLOSE_CODES.certificate],
-    [
-      'another member at the address',
-      { memberId: '0000000000000bad' },
-      {},
-      CLOSE_CODES.otherMember,
-    ],
-  ];
-  for (const [name, identity, options, code] of cases) {
-    const net = new Net(name);
-    const a = await net.start(A, B);
-    const b = await net.start(B, A, identity, options);
-    await net.simulator.runFor(3_000);
-    t.notOk(net.isConnected(a) && net.isConnected(b), name);
-    const reasons = [a, b].map((node) => node.transport.peers()[0]!.reason).join();
-    t.match(reasons, String(code), `${name}: ${reasons}`);
-    a.transport.send([beat(A, B)]);
-    await net.simulator.runFor(100);
-    t.same(b.received, []);
-  }
-  for (const identity of [{ logId: '0000000000000002' }, { incarnation: 1 }]) {
-    const net = new Net('wiped');
-    const a = await net.start(A, B);
-    let b = await net.start(B, A, { incarnation: 2 });
-    await net.simulator.runUntil('connected', () => net.isConnected(a));
-    b.process.kill();
-    await net.simulator.runFor(100);
-    b = await net.start(B, A, { incarnation: 2, ...identity });
-    await net.simulator.runFor(3_000);
-    t.notOk(net.isConnected(a), 'a wiped or rolled back member stays outside');
-  }
-});
+t.test(
+  'a wrong cluster, member, log, incarnation or schema is rejected (T1, T2, R66)',
+  async (t) => {
+    const cases: [string, Partial<WalIdentity>, object, number][] = [
+      ['another cluster', { clusterId: '00000000000000c2' }, {}, CLOSE_CODES.cluster],
+      ['another schema', {}, { storeSchema: 2 }, CLOSE_CODES.storeSchema],
+      ['no certificate', {}, { isMutuallyAuthenticated: true }, CLOSE_CODES.certificate],
+      [
+        'another member at the address',
+        { memberId: '0000000000000bad' },
+        {},
+        CLOSE_CODES.otherMember,
+      ],
+    ];
+    for (const [name, identity, options, code] of cases) {
+      const net = new Net(name);
+      const a = await net.start(A, B);
+      const b = await net.start(B, A, identity, options);
+      await net.simulator.runFor(3_000);
+      t.notOk(net.isConnected(a) && net.isConnected(b), name);
+      const reasons = [a, b].map((node) => node.transport.peers()[0]!.reason).join();
+      t.match(reasons, String(code), `${name}: ${reasons}`);
+      a.transport.send([beat(A, B)]);
+      await net.simulator.runFor(100);
+      t.same(b.received, []);
+    }
+    for (const identity of [{ logId: '0000000000000002' }, { incarnation: 1 }]) {
+      const net = new Net('wiped');
+      const a = await net.start(A, B);
+      let b = await net.start(B, A, { incarnation: 2 });
+      await net.simulator.runUntil('connected', () => net.isConnected(a));
+      b.process.kill();
+      await net.simulator.runFor(100);
+      b = await net.start(B, A, { incarnation: 2, ...identity });
+      await net.simulator.runFor(3_000);
+      t.notOk(net.isConnected(a), 'a wiped or rolled back member stays outside');
+    }
+  },
+);
 
 t.test(
-  'a clogged link queues within its bound, and leaves when it is free (T5, R34)',
+  'a clogged link queues within its limit, and drains when it is free (T5, R34)',
   async (t) => {
     const net = new Net('clog');
     const a = await net.start(A, B);
@@ -251,68 +254,65 @@ t.test(
   },
 );
 
-t.test(
-  'a frame that is no frame, or not for us, closes the link and nothing else (R93, T6)',
-  async (t) => {
-    const net = new Net('garbage');
-    const a = await net.start(A, B);
-    const intruder = net.simulator.process('intruder');
-    const closes: number[] = [];
-    const knock = (frames: Uint8Array[]): void => {
-      const link = net.network.of(intruder).dial(`${A}:1`, 'raft', {
-        onOpen: () => {
-          for (const frame of frames) link.send(frame);
-        },
-        onFrame: () => undefined,
-        onClose: ({ code }) => closes.push(code),
-      });
-    };
-    const hello = {
-      versionMin: 1,
-      versionMax: 1,
-      clusterId: '00000000000000c1',
-      memberId: B,
-      logId: A,
-      address: '',
-    };
-    const good = encodeHello({ ...hello, expectedPeerId: A, incarnation: 1, storeSchema: 1 });
-    const knocks: [string, Uint8Array[], number][] = [
-      ['garbage', [new Uint8Array([1, 2, 3])], CLOSE_CODES.frameInvalid],
-      ['a batch first', [encodeBatch([beat(B, A)])], CLOSE_CODES.frameInvalid],
-      ['hello twice', [good, good], CLOSE_CODES.frameInvalid],
-      ['nothing', [], CLOSE_CODES.helloTimeout],
+t.test('a malformed or misrouted frame closes only its link (R93, T6)', async (t) => {
+  const net = new Net('garbage');
+  const a = await net.start(A, B);
+  const intruder = net.simulator.process('intruder');
+  const closes: number[] = [];
+  const knock = (frames: Uint8Array[]): void => {
+    const link = net.network.of(intruder).dial(`${A}:1`, 'raft', {
+      onOpen: () => {
+        for (const frame of frames) link.send(frame);
+      },
+      onFrame: () => undefined,
+      onClose: ({ code }) => closes.push(code),
+    });
+  };
+  const hello = {
+    versionMin: 1,
+    versionMax: 1,
+    clusterId: '00000000000000c1',
+    memberId: B,
+    logId: A,
+    address: '',
+  };
+  const good = encodeHello({ ...hello, expectedPeerId: A, incarnation: 1, storeSchema: 1 });
+  const knocks: [string, Uint8Array[], number][] = [
+    ['garbage', [new Uint8Array([1, 2, 3])], CLOSE_CODES.frameInvalid],
+    ['a batch first', [encodeBatch([beat(B, A)])], CLOSE_CODES.frameInvalid],
+    ['hello twice', [good, good], CLOSE_CODES.frameInvalid],
+    ['nothing', [], CLOSE_CODES.helloTimeout],
+    [
+      'for another member',
+      [encodeHello({ ...hello, expectedPeerId: B, incarnation: 1, storeSchema: 1 })],
+      CLOSE_CODES.otherMember,
+    ],
+    [
+      'another version',
       [
-        'for another member',
-        [encodeHello({ ...hello, expectedPeerId: B, incarnation: 1, storeSchema: 1 })],
-        CLOSE_CODES.otherMember,
+        encodeHello({
+          ...hello,
+          versionMin: 2,
+          versionMax: 3,
+          expectedPeerId: A,
+          incarnation: 1,
+          storeSchema: 1,
+        }),
       ],
-      [
-        'another version',
-        [
-          encodeHello({
-            ...hello,
-            versionMin: 2,
-            versionMax: 3,
-            expectedPeerId: A,
-            incarnation: 1,
-            storeSchema: 1,
-          }),
-        ],
-        CLOSE_CODES.version,
-      ],
-    ];
-    for (const [name, frames, code] of knocks) {
-      const before = closes.length;
-      knock(frames);
-      await net.simulator.runUntil(`${name} is refused`, () => closes.length > before, 20_000);
-      t.equal(closes.at(-1), code, name);
-    }
-    t.same(a.received, []);
-  },
-);
+      CLOSE_CODES.version,
+    ],
+  ];
+  for (const [name, frames, code] of knocks) {
+    const before = closes.length;
+    knock(frames);
+    await net.simulator.runUntil(`${name} is refused`, () => closes.length > before, 20_000);
+    t.equal(closes.at(-1), code, name);
+  }
+  t.same(a.received, []);
+});
 
 t.test(
-  'a member that was removed is told so; a wiped one, or an old copy, is not heard (R56, R66)',
+  'a removed member is notified; a wiped one or an old copy is rejected (R56, R66)',
   async (t) => {
     const net = new Net('removed');
     const told: string[] = [];
@@ -341,7 +341,7 @@ t.test(
   },
 );
 
-t.test('peers come and go with the table, and whoever it does not name yet (T6, T9)', async (t) => {
+t.test('peers follow the member table, and newcomers are admitted (T6, T9)', async (t) => {
   const net = new Net('table');
   const removed = new Set<MemberId>();
   const contacts: unknown[] = [];

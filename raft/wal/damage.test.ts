@@ -1,6 +1,6 @@
 /**
- * Opening a damaged log (R63 to R66; spec: raft 4.5): every prefix and random subsets of a torn
- * batch, bits flipped everywhere, a power cut at every change of the disk.
+ * Opening a damaged log (R63 to R66): every prefix and random subsets of a torn batch, bits flipped
+ * everywhere, a power cut at every change of the disk.
  */
 import t from 'tap';
 import { viewOf } from '../../base/encoding/bytes';
@@ -110,13 +110,13 @@ t.test(
 );
 
 t.test(
-  'a flipped bit is refused or harmless, never a silently shorter log (R63, R65)',
+  'a flipped bit is rejected or harmless, never a silently shorter log (R63, R65)',
   async (t) => {
     const machine = new Machine('rot', { segmentBytes: 32 * 1024 });
     let wal = await machine.open();
     for (let i = 1; i <= 6; i++)
       await machine.save(wal, [entry(i, 1, 200)], hardState(1, i - 1, MEMBER));
-    // A second life, so that there are two segments with a link.
+    // Reopen, so that there are two linked segments.
     wal = await machine.open();
     for (let i = 7; i <= 10; i++)
       await machine.save(wal, [entry(i, 1, 100)], hardState(1, i - 1, MEMBER));

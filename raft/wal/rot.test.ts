@@ -41,31 +41,34 @@ async function smallLog(seed: string): Promise<{ machine: Machine; wal: Wal; pat
   return { machine, wal, path: machine.path(wal) };
 }
 
-t.test('a flipped bit at every byte is seen, and never taken for a torn write (R63)', async (t) => {
-  const { machine, path } = await smallLog('every byte');
-  const bytes = machine.disk.snapshot().get(path)!;
-  const header = decodeSegmentHeader(bytes);
-  if (!('salt' in header)) throw new Error('no header');
-  const options = { limit: bytes.length, keepAbove: Number.POSITIVE_INFINITY };
-  const whole = scanSegment(bytes, header, options);
-  t.equal(whole.batches.length, 6);
-  const found = { rot: 0, suspect: 0, padding: 0 };
-  for (let at = SEGMENT_HEADER_BYTES; at < whole.end; at++) {
-    const bit = 1 << (at % 8);
-    bytes[at]! ^= bit;
-    const scan = scanSegment(bytes, header, options);
-    const verdict = judgeTail(bytes, header, scan);
-    bytes[at]! ^= bit;
-    if (scan.badAt === undefined && scan.end === whole.end) found.padding += 1;
-    else if (verdict.kind === 'rot' || verdict.kind === 'suspect') found[verdict.kind] += 1;
-    else t.fail(`byte ${at}: ${verdict.kind}`);
-  }
-  t.ok(found.rot > 5_000, `${found.rot} rot`);
-  t.ok(found.suspect > 250, `${found.suspect} suspect`);
-  t.ok(found.padding < 2_500, `${found.padding} in the zeros after a seal`);
-});
+t.test(
+  'a flipped bit at every byte is detected, and never taken for a torn write (R63)',
+  async (t) => {
+    const { machine, path } = await smallLog('every byte');
+    const bytes = machine.disk.snapshot().get(path)!;
+    const header = decodeSegmentHeader(bytes);
+    if (!('salt' in header)) throw new Error('no header');
+    const options = { limit: bytes.length, keepAbove: Number.POSITIVE_INFINITY };
+    const whole = scanSegment(bytes, header, options);
+    t.equal(whole.batches.length, 6);
+    const found = { rot: 0, suspect: 0, padding: 0 };
+    for (let at = SEGMENT_HEADER_BYTES; at < whole.end; at++) {
+      const bit = 1 << (at % 8);
+      bytes[at]! ^= bit;
+      const scan = scanSegment(bytes, header, options);
+      const verdict = judgeTail(bytes, header, scan);
+      bytes[at]! ^= bit;
+      if (scan.badAt === undefined && scan.end === whole.end) found.padding += 1;
+      else if (verdict.kind === 'rot' || verdict.kind === 'suspect') found[verdict.kind] += 1;
+      else t.fail(`byte ${at}: ${verdict.kind}`);
+    }
+    t.ok(found.rot > 5_000, `${found.rot} rot`);
+    t.ok(found.suspect > 250, `${found.suspect} suspect`);
+    t.ok(found.padding < 2_500, `${found.padding} in the zeros after a seal`);
+  },
+);
 
-t.test('a flipped bit at every byte of a header is refused (R64)', async (t) => {
+t.test('a flipped bit at every byte of a header is rejected (R64)', async (t) => {
   const { machine, path } = await smallLog('header');
   const bytes = machine.disk.snapshot().get(path)!;
   for (let at = 0; at < SEGMENT_HEADER_BYTES; at++) {
@@ -77,7 +80,7 @@ t.test('a flipped bit at every byte of a header is refused (R64)', async (t) => 
   t.type(await outcome(machine.open()), KeelsonError);
 });
 
-t.test('a file that became shorter is refused, wherever it ends (R65)', async (t) => {
+t.test('a truncated file is rejected, wherever it ends (R65)', async (t) => {
   const { machine, path } = await smallLog('shorter');
   const files = machine.disk.snapshot();
   const bytes = files.get(path)!;
@@ -93,7 +96,7 @@ t.test('a file that became shorter is refused, wherever it ends (R65)', async (t
   t.equal(((await outcome(machine.open())) as Wal).log.lastIndex(), 5);
 });
 
-t.test('a bad block that reads as zeros does not erase a vote (R65, spec 4.3)', async (t) => {
+t.test('a bad block that reads as zeros does not erase a vote (R65)', async (t) => {
   const machine = new Machine('bad block', { segmentBytes: 64 * 1024 });
   const wal = await machine.open();
   await machine.save(wal, [entry(1), entry(2)], hardState(1, 0, MEMBER));
@@ -111,7 +114,7 @@ t.test('a bad block that reads as zeros does not erase a vote (R65, spec 4.3)', 
   t.ok(blocks.length >= 2, `${blocks.length} blocks`);
   for (const block of blocks) {
     const bytes = Uint8Array.from(now);
-    // What other batches have in the block stays: they are not what this is about.
+    // Keep the other batches' sectors in the block: they are not under test.
     for (let at = block; at < block + 4096; at += 512) {
       if (isZero(old, at, at + 512)) bytes.fill(0, at, at + 512);
     }
@@ -152,19 +155,16 @@ t.test('a damaged hard state is never replaced by an older one (R65, R66)', asyn
   t.ok(count > 20, `${count} refused`);
 });
 
-t.test(
-  'rot in the middle is refused even with all of it applied but in older segments',
-  async (t) => {
-    const { machine, path } = await smallLog('active');
-    machine.disk.flip(path, SEGMENT_HEADER_BYTES + 5_000, 4);
-    const applied = { durableAppliedIndex: 5 as Index, releasedIndex: 5 as Index };
-    t.type(
-      await outcome(machine.open(applied)),
-      KeelsonError,
-      'the segment in use holds the last hard state: it is never dropped (4.5 step 4)',
-    );
-  },
-);
+t.test('rot in the active segment is rejected even if all of it is applied', async (t) => {
+  const { machine, path } = await smallLog('active');
+  machine.disk.flip(path, SEGMENT_HEADER_BYTES + 5_000, 4);
+  const applied = { durableAppliedIndex: 5 as Index, releasedIndex: 5 as Index };
+  t.type(
+    await outcome(machine.open(applied)),
+    KeelsonError,
+    'the segment in use holds the last hard state: it is never dropped (4.5 step 4)',
+  );
+});
 
 t.test('names are durable before the log relies on them (R62)', async (t) => {
   // The names of segments and the spare, as they would be after a cut at each change of the disk.

@@ -1,6 +1,6 @@
 /**
- * The log's part of an installed snapshot (R41 to R44): its mark, what stays of the log, the same
- * log after a restart, and the one window in which the state knows of it and the log does not.
+ * The log's part in installing a snapshot (R41 to R44): the mark, which entries are kept, replay
+ * after a restart, and the window in which the state has switched but the log has not.
  */
 import t from 'tap';
 import { KeelsonError } from '../../base/error';
@@ -32,7 +32,7 @@ function install(machine: Machine, wal: Wal, snapshot: SnapshotMeta): Promise<vo
   return machine.simulator.runUntilSettled(wal.installSnapshot(snapshot));
 }
 
-/** What a log is: its begin, its terms, its hard state. */
+/** A summary of a log: its first index, terms and hard state. */
 function shape(wal: Wal): string {
   const { log } = wal;
   const terms: number[] = [];
@@ -74,7 +74,7 @@ t.test('a snapshot of an entry that the log holds keeps what follows it (R41)', 
   t.equal((await machine.open()).log.lastIndex(), 9);
 });
 
-t.test('any other snapshot drops the whole log, and the log goes on after it (R41)', async (t) => {
+t.test('any other snapshot drops the whole log, which continues after it (R41)', async (t) => {
   for (const [index, term, isFilled] of [
     [20, 3, true],
     [6, 3, true],
@@ -120,7 +120,7 @@ t.test('the hard state of the same Ready becomes durable with the mark (R1)', as
   t.same((await machine.open()).log.initialState().hardState, given);
 });
 
-t.test('old and doubled snapshots change nothing (R41)', async (t) => {
+t.test('old and duplicate snapshots change nothing (R41)', async (t) => {
   const { machine, wal } = await filled('old');
   await install(machine, wal, meta(20, 3));
   await machine.save(wal, [entry(21, 3)], hardState(3, 20));
@@ -191,7 +191,7 @@ t.test('a state that was switched without a mark gets it at open (R44)', async (
   const wal = await machine.open({ installedSnapshot, ...applied });
   t.equal(shape(wal), '21 3 3 undefined 20');
   machine.powerCut();
-  // The next start knows it from the log: another life of the state goes on from there.
+  // The next start finds the mark in the log, without being given the snapshot.
   t.equal(shape(await machine.open()), '21 3 3 undefined 20');
   const again = await machine.open({ installedSnapshot, ...applied });
   await machine.save(again, [entry(21, 3)], hardState(3, 21));
@@ -203,7 +203,7 @@ t.test('a state that was switched without a mark gets it at open (R44)', async (
   t.equal((await machine.open(later)).log.lastIndex(), 21, 'and it is not written twice');
 });
 
-t.test('any other state ahead of the log is refused (R44), and so is a lost log', async (t) => {
+t.test('any other state ahead of the log is rejected (R44), and so is a lost log', async (t) => {
   const { machine } = await filled('ahead');
   const files = machine.disk.snapshot();
   const options = { installedSnapshot: meta(20, 3), durableAppliedIndex: 25 as Index };
@@ -216,7 +216,7 @@ t.test('any other state ahead of the log is refused (R44), and so is a lost log'
   t.equal((await refusal(machine.open(options))).code, 'RAFT_LOG_DAMAGED');
 });
 
-t.test('a log that was longer once is released and read right (R22, R40, R41)', async (t) => {
+t.test('a log that was truncated is released and read correctly (R22, R40, R41)', async (t) => {
   const machine = new Machine('longer once');
   let wal = await machine.open();
   // A tail of an old term over several segments, then a cut far below, then a snapshot above.
@@ -235,12 +235,12 @@ t.test('a log that was longer once is released and read right (R22, R40, R41)', 
   t.equal(shape(await machine.open()), '36 3 3 undefined 35');
 });
 
-t.test('a snapshot that cut the log off far below its end is read right (R41)', async (t) => {
+t.test('a snapshot that cut the log far below its end is replayed correctly (R41)', async (t) => {
   for (let after = 0; after <= 16; after++) {
     const machine = new Machine(`cut below ${after}`);
     let wal = await machine.open();
     for (let i = 1; i <= 40; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, 0));
-    // A segment begins here, at a place that the log has left: reading may begin with it.
+    // Start a segment in the tail that the snapshot discards: replay may begin with it.
     wal = await machine.open();
     await install(machine, wal, meta(20, 2));
     const small = Array.from({ length: 40 }, (_, i) => entry(21 + i, 2));
@@ -252,8 +252,8 @@ t.test('a snapshot that cut the log off far below its end is read right (R41)', 
   }
 });
 
-t.test('a mark below the begin of the log says nothing new (R41)', (t) => {
-  // As replay meets it where the segments before were released, and the mark was copied on.
+t.test('a mark below the start of the log is ignored (R41)', (t) => {
+  // Replay sees this when older segments were released and the mark was copied forward.
   const log = new StableLog();
   log.reset(10 as Index, 2 as Term);
   log.append([entry(11, 2)]);

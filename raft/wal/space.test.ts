@@ -1,7 +1,4 @@
-/**
- * A disk without space (R67): entries wait, votes do not, and all goes on by itself when there is
- * space again.
- */
+/** A full disk (R67): entries wait, votes do not, and writes resume once there is space. */
 import t from 'tap';
 import {
   entry,
@@ -55,7 +52,7 @@ async function full(seed: string): Promise<{ machine: Machine; wal: Wal; saver: 
   return { machine, wal, saver };
 }
 
-t.test('without space entries wait, and go on by themselves (R67)', async (t) => {
+t.test('without space entries wait, and resume automatically (R67)', async (t) => {
   const { machine, wal, saver } = await full('waits');
   const told: string[] = [];
   wal.onReserveChange((state) => told.push(state));
@@ -108,7 +105,7 @@ t.test('votes do not wait behind entries that wait for space (R67, R1)', async (
   t.equal(wal.log.lastIndex(), COUNT);
 });
 
-t.test('empty entries go on where nothing waits before them (R67)', async (t) => {
+t.test('empty entries are written if nothing is queued before them (R67)', async (t) => {
   const machine = new Machine('empty', OPTIONS);
   const wal = await machine.open();
   await machine.simulator.runFor(100);
@@ -145,7 +142,7 @@ t.test('a full disk does not keep the log from being opened (R67)', async (t) =>
 });
 
 t.test('a snapshot does not wait behind the entries that it replaces (R67)', async (t) => {
-  // Above all that waits, and among it: then other entries were written in their place.
+  // A snapshot beyond the queued entries, and one that conflicts with them.
   for (const index of [5_000, COUNT - 10] as Index[]) {
     const { machine, wal, saver } = await full(`replaced at ${index}`);
     t.ok(saver.durable.length < COUNT - 10);
@@ -169,7 +166,7 @@ t.test('a torn tail needs no space for its copy (R67)', async (t) => {
   machine.process.kill();
   const files = machine.disk.snapshot();
   const bytes = files.get(path)!;
-  // Of a last batch its middle never came.
+  // The middle of the last batch was never written.
   const end = Math.ceil((bytes.findLastIndex((byte) => byte !== 0) + 1) / 512) * 512;
   bytes.set(entry(2, 1, 512 * 40).data, end);
   bytes.fill(0, end + 512 * 20, end + 512 * 22);
@@ -213,7 +210,7 @@ t.test('a segment for one large entry waits for its own space (R67)', async (t) 
   t.notOk(machine.disk.paths().some((path) => path.endsWith('.new')));
 });
 
-t.test('a failure that is not a lack of space ends the log, also in the spare (R61)', async (t) => {
+t.test('any error other than a full disk ends the log, even in the spare (R61)', async (t) => {
   const machine = new Machine('spare fails', OPTIONS);
   const wal = await machine.open();
   let failure: unknown;

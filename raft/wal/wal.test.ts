@@ -1,4 +1,4 @@
-/** The log on disk: what it gives back, group commit, release, a failing disk (R40, R61). */
+/** The WAL: round trips, group commit, release and a failing disk (R40, R61). */
 import t from 'tap';
 import { viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
@@ -30,25 +30,32 @@ async function refusal(opening: Promise<Wal>): Promise<KeelsonError> {
   throw new Error('the log was opened');
 }
 
-t.test('a log gives back what was saved, under the same log id, one start later', async (t) => {
-  const machine = new Machine('round trip');
-  const first = await machine.open();
-  t.equal(first.log.initialState().hardState, undefined);
-  await machine.save(first, [entry(1), entry(2)], hardState(1, 0, MEMBER));
-  await machine.save(first, [entry(3, 2), { ...entry(4, 2), kind: 'confChange' }], hardState(2, 2));
-  const before = contents(first);
-  const second = await machine.open();
-  t.same(contents(second), before);
-  t.same(second.log.initialState().hardState, hardState(2, 2));
-  t.equal(second.identity.logId, first.identity.logId);
-  t.equal(second.identity.incarnation, first.identity.incarnation + 1);
-  t.equal(second.log.entries(4 as Index, 5 as Index, 1)[0]?.kind, 'confChange');
-  await machine.save(second, [entry(3, 3)], hardState(3, 2, MEMBER));
-  const third = await machine.open();
-  t.equal(third.log.lastIndex(), 3, 'an entry replaces everything at and above its index');
-  t.equal(third.log.termAt(3 as Index), 3);
-  t.same(third.log.initialState().hardState, hardState(3, 2, MEMBER));
-});
+t.test(
+  'a reopened log has the saved entries, the same log id and the next incarnation',
+  async (t) => {
+    const machine = new Machine('round trip');
+    const first = await machine.open();
+    t.equal(first.log.initialState().hardState, undefined);
+    await machine.save(first, [entry(1), entry(2)], hardState(1, 0, MEMBER));
+    await machine.save(
+      first,
+      [entry(3, 2), { ...entry(4, 2), kind: 'confChange' }],
+      hardState(2, 2),
+    );
+    const before = contents(first);
+    const second = await machine.open();
+    t.same(contents(second), before);
+    t.same(second.log.initialState().hardState, hardState(2, 2));
+    t.equal(second.identity.logId, first.identity.logId);
+    t.equal(second.identity.incarnation, first.identity.incarnation + 1);
+    t.equal(second.log.entries(4 as Index, 5 as Index, 1)[0]?.kind, 'confChange');
+    await machine.save(second, [entry(3, 3)], hardState(3, 2, MEMBER));
+    const third = await machine.open();
+    t.equal(third.log.lastIndex(), 3, 'an entry replaces everything at and above its index');
+    t.equal(third.log.termAt(3 as Index), 3);
+    t.same(third.log.initialState().hardState, hardState(3, 2, MEMBER));
+  },
+);
 
 t.test('a failed sync ends the log and acknowledges nothing (R61)', async (t) => {
   const machine = new Machine('sync');
@@ -57,7 +64,7 @@ t.test('a failed sync ends the log and acknowledges nothing (R61)', async (t) =>
   await machine.simulator.runFor(50);
   let failure: unknown;
   void wal.whenFailed.then((error) => (failure = error));
-  // That of a batch: the one before it is of the header of its segment, which was the spare.
+  // Fail the batch's sync. The first sync of the former spare is for its header.
   let syncs = 0;
   machine.disk.beforeChange = (operation, path) => {
     if (operation !== 'sync' || path !== 'wal/spare') return;
@@ -104,68 +111,74 @@ t.test('saves that arrive during a sync share the next one, in order', async (t)
   t.equal(wal.log.lastIndex(), 19);
 });
 
-t.test('released segments go, and the log still knows where it begins (R40)', async (t) => {
-  const machine = new Machine('release');
-  let wal = await machine.open();
-  for (let i = 1; i <= 40; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
-  const count = wal.segmentNames().length;
-  t.ok(count > 3);
-  await machine.simulator.runUntilSettled(wal.releaseUpTo(35 as Index));
-  t.equal(wal.log.firstIndex(), 36);
-  t.equal(wal.log.termAt(35 as Index), 1);
-  t.equal(wal.log.termAt(34 as Index), undefined);
-  t.ok(wal.segmentNames().length < count);
-  machine.powerCut();
-  wal = await machine.open({ releasedIndex: 35 as Index, durableAppliedIndex: 35 as Index });
-  t.equal(wal.log.firstIndex(), 36);
-  t.equal(wal.log.lastIndex(), 40);
-  const all = await machine.open();
-  t.ok(all.log.firstIndex() <= 36, 'what the kept segments hold is there without the hint');
-  t.equal(all.log.lastIndex(), 40);
-});
-
 t.test(
-  'damage below what the state machine holds drops the old segments (4.5 step 4)',
+  'released segments are deleted, and the log still knows where it begins (R40)',
   async (t) => {
-    const machine = new Machine('below');
+    const machine = new Machine('release');
     let wal = await machine.open();
-    for (let i = 1; i <= 30; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
-    const names = wal.segmentNames().map((name) => `wal/${name}`);
-    machine.disk.flip(names.at(-2)!, SEGMENT_HEADER_BYTES + 700, 1);
-    const files = machine.disk.snapshot();
-    t.equal((await refusal(machine.open())).code, 'RAFT_LOG_DAMAGED');
-    machine.disk.restore(files);
-    wal = await machine.open({ durableAppliedIndex: 29 as Index });
-    t.equal(wal.log.lastIndex(), 30);
-    t.ok(wal.log.firstIndex() <= 30);
-    t.notOk(names.slice(0, -1).some((name) => machine.disk.paths().includes(name)));
+    for (let i = 1; i <= 40; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
+    const count = wal.segmentNames().length;
+    t.ok(count > 3);
+    await machine.simulator.runUntilSettled(wal.releaseUpTo(35 as Index));
+    t.equal(wal.log.firstIndex(), 36);
+    t.equal(wal.log.termAt(35 as Index), 1);
+    t.equal(wal.log.termAt(34 as Index), undefined);
+    t.ok(wal.segmentNames().length < count);
+    machine.powerCut();
+    wal = await machine.open({ releasedIndex: 35 as Index, durableAppliedIndex: 35 as Index });
+    t.equal(wal.log.firstIndex(), 36);
+    t.equal(wal.log.lastIndex(), 40);
+    const all = await machine.open();
+    t.ok(all.log.firstIndex() <= 36, 'what the kept segments hold is there without the hint');
+    t.equal(all.log.lastIndex(), 40);
   },
 );
 
-t.test('another cluster, another member, a newer format and a wiped log are refused', async (t) => {
-  const machine = new Machine('foreign');
-  const wal = await machine.open();
-  await machine.save(wal, [entry(1)], hardState(1, 0));
-  const foreign = await refusal(machine.open({ clusterId: '00000000000000c2' }));
-  t.equal(foreign.code, 'RAFT_LOG_FOREIGN');
-  t.match(foreign.message, CLUSTER);
-  t.equal((await refusal(machine.open({ memberId: '00000000000000a2' }))).code, 'RAFT_LOG_FOREIGN');
-  const path = machine.path(wal);
-  const bytes = machine.disk.inode(path).current;
-  const header = decodeSegmentHeader(bytes);
-  if (!('salt' in header)) throw new Error('no header');
-  const newer = encodeSegmentHeader(header);
-  viewOf(newer).setUint32(8, 2, true);
-  viewOf(newer).setUint32(4092, crc32(newer.subarray(0, 4092)), true);
+t.test('damage below the durable applied index drops the old segments', async (t) => {
+  const machine = new Machine('below');
+  let wal = await machine.open();
+  for (let i = 1; i <= 30; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
+  const names = wal.segmentNames().map((name) => `wal/${name}`);
+  machine.disk.flip(names.at(-2)!, SEGMENT_HEADER_BYTES + 700, 1);
   const files = machine.disk.snapshot();
-  files.get(path)!.set(newer, 0);
+  t.equal((await refusal(machine.open())).code, 'RAFT_LOG_DAMAGED');
   machine.disk.restore(files);
-  t.equal((await refusal(machine.open())).code, 'RAFT_LOG_VERSION');
-  machine.disk.restore(new Map());
-  t.equal((await refusal(machine.open({ isCreationAllowed: false }))).code, 'RAFT_LOG_DAMAGED');
+  wal = await machine.open({ durableAppliedIndex: 29 as Index });
+  t.equal(wal.log.lastIndex(), 30);
+  t.ok(wal.log.firstIndex() <= 30);
+  t.notOk(names.slice(0, -1).some((name) => machine.disk.paths().includes(name)));
 });
 
-t.test('a missing segment in the middle is refused', async (t) => {
+t.test(
+  'another cluster, another member, a newer format and a wiped log are rejected',
+  async (t) => {
+    const machine = new Machine('foreign');
+    const wal = await machine.open();
+    await machine.save(wal, [entry(1)], hardState(1, 0));
+    const foreign = await refusal(machine.open({ clusterId: '00000000000000c2' }));
+    t.equal(foreign.code, 'RAFT_LOG_FOREIGN');
+    t.match(foreign.message, CLUSTER);
+    t.equal(
+      (await refusal(machine.open({ memberId: '00000000000000a2' }))).code,
+      'RAFT_LOG_FOREIGN',
+    );
+    const path = machine.path(wal);
+    const bytes = machine.disk.inode(path).current;
+    const header = decodeSegmentHeader(bytes);
+    if (!('salt' in header)) throw new Error('no header');
+    const newer = encodeSegmentHeader(header);
+    viewOf(newer).setUint32(8, 2, true);
+    viewOf(newer).setUint32(4092, crc32(newer.subarray(0, 4092)), true);
+    const files = machine.disk.snapshot();
+    files.get(path)!.set(newer, 0);
+    machine.disk.restore(files);
+    t.equal((await refusal(machine.open())).code, 'RAFT_LOG_VERSION');
+    machine.disk.restore(new Map());
+    t.equal((await refusal(machine.open({ isCreationAllowed: false }))).code, 'RAFT_LOG_DAMAGED');
+  },
+);
+
+t.test('a missing segment in the middle is rejected', async (t) => {
   const machine = new Machine('missing');
   const wal = await machine.open();
   for (let i = 1; i <= 30; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
@@ -208,7 +221,7 @@ t.test('opening many times with all of it applied reads only the end of the log'
   t.equal((await machine.open()).log.lastIndex(), 5);
 });
 
-t.test('of what the state machine holds only about a segment is read (R40)', async (t) => {
+t.test('only about one segment of applied entries is read at open (R40)', async (t) => {
   const machine = new Machine('applied');
   const wal = await machine.open();
   for (let i = 1; i <= 100; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
