@@ -1,4 +1,4 @@
-/** Admission as a client meets it (K74): the plugins of a server, and the exact answers. */
+/** The admission plugins of a whole server, and the exact responses that clients get (K74). */
 import t from 'tap';
 import { MASTERS_REQUEST, pemRequest, STAFF_REQUEST } from './testing/certificate-requests';
 import { allPlugins } from './testing/guarded-api';
@@ -15,7 +15,7 @@ function pod(name: string, container: object = {}, spec: object = {}): object {
   return { metadata: { name }, spec: { containers, ...spec } };
 }
 
-/** What a 403 about an object looks like. */
+/** The expected Status of a 403 about an object. */
 function refusal(kind: string, name: string, why: string, group = ''): object {
   const about = group === '' ? kind : `${kind}.${group}`;
   return {
@@ -30,17 +30,17 @@ function refusal(kind: string, name: string, why: string, group = ''): object {
   };
 }
 
-/** Creates something, which must work. */
+/** Creates an object, and throws if that fails. */
 async function make(api: TestApi, url: string, body: object): Promise<TestAnswer> {
   const answer = await api.post(url, body);
   if (answer.status !== 201) throw new Error(answer.text);
-  // What is written is in the cache once a read at least as fresh was answered.
+  // A read at the new resourceVersion waits until the write has reached the cache.
   const { name, resourceVersion } = answer.json.metadata;
   await api.get(`${url}/${name}?resourceVersion=${resourceVersion}`);
   return answer;
 }
 
-t.test('K74: pods are held to the standard of their namespace', async (t) => {
+t.test('K74: pods must meet the Pod Security Standard of their namespace', async (t) => {
   const api = await start(t);
   await make(api, PODS, pod('old', { securityContext: { privileged: true } }));
   const labels = { 'pod-security.kubernetes.io/enforce': 'baseline' };
@@ -81,7 +81,7 @@ t.test('K74: pods are held to the standard of their namespace', async (t) => {
   });
 });
 
-t.test('K74: limit ranges complete pods and bound them', async (t) => {
+t.test('K74: LimitRanges default and bound the resources of pods', async (t) => {
   const api = await start(t);
   const limits = [{ type: 'Container', default: { cpu: '1' }, max: { cpu: '2' } }];
   await make(api, `${NS}/limitranges`, { metadata: { name: 'l' }, spec: { limits } });
@@ -113,7 +113,7 @@ t.test('K74: objects without a class get the default one', async (t) => {
   t.equal(other.json.spec['ingressClassName'], 'own');
 });
 
-t.test('K74: claims grow only where their class lets them', async (t) => {
+t.test('K74: claims can be expanded only if their StorageClass allows it', async (t) => {
   const api = await start(t);
   const classes = '/apis/storage.k8s.io/v1/storageclasses';
   await make(api, classes, { metadata: { name: 'fixed' }, provisioner: 'p' });
@@ -137,7 +137,7 @@ t.test('K74: claims grow only where their class lets them', async (t) => {
   t.same((await grow('fixed')).json, refusal('persistentvolumeclaims', 'fixed', why));
 });
 
-t.test('K74: a runtime class says what its pods cost and where they run', async (t) => {
+t.test('K74: a RuntimeClass sets the overhead and scheduling of its pods', async (t) => {
   const api = await start(t);
   await make(api, '/apis/node.k8s.io/v1/runtimeclasses', {
     metadata: { name: 'vm' },
@@ -174,7 +174,7 @@ t.test('K74: a runtime class says what its pods cost and where they run', async 
   }
 });
 
-t.test('K74: what a quota limits is charged, and refused when there is no more', async (t) => {
+t.test('K74: writes are charged to a quota, and rejected when it is exhausted', async (t) => {
   const api = await startTestApi(t, {
     admissionPlugins: allPlugins,
     controllers: ['quota-usage'],
@@ -210,14 +210,14 @@ t.test('K74: what a quota limits is charged, and refused when there is no more',
   await untilUsed('q', { 'count/configmaps': '0', pods: '1', 'requests.cpu': '100m' });
   t.equal((await api.post(PODS, pod('third', small))).status, 201, 'what went makes room');
 
-  // Charged, but never stored: there is one of that name.
+  // Charged but never stored, because the name is taken.
   const map = { metadata: { name: 'm' } };
   await make(api, `${NS}/configmaps`, map);
   t.equal((await api.post(`${NS}/configmaps`, map)).status, 409);
   await untilUsed('q', { 'count/configmaps': '1', pods: '2', 'requests.cpu': '200m' });
 });
 
-t.test('K74: a request for a certificate is one, and not for all rights', async (t) => {
+t.test('K74: a certificate request must be well-formed and not for system:masters', async (t) => {
   const api = await start(t);
   const url = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
   const requestOf = (name: string, content: string, signer: string): object => {
@@ -269,7 +269,7 @@ async function bindPolicy(
   });
 }
 
-t.test('K74: a write that breaks a bound policy is refused in its words', async (t) => {
+t.test('K74: a write that violates a bound policy is rejected with its message', async (t) => {
   const api = await start(t);
   const maps = `${NS}/configmaps`;
   await make(api, maps, { metadata: { name: 'limit' }, data: { most: '2' } });
@@ -312,7 +312,7 @@ t.test('K74: a write that breaks a bound policy is refused in its words', async 
   t.match((await post('late', { a: '1' })).json.message, lost);
 });
 
-t.test('K74: a policy can warn, and select what it is about', async (t) => {
+t.test('K74: a policy can warn, and can select the objects it applies to', async (t) => {
   const api = await start(t);
   const spec = { validations: [{ expression: 'object.data.x == "1"', message: 'x is 1' }] };
   const matchResources = { objectSelector: { matchLabels: { watched: 'yes' } } };
@@ -342,42 +342,35 @@ t.test('K74: a policy can warn, and select what it is about', async (t) => {
   );
 });
 
-t.test(
-  'K74: a policy sees tokens, evictions and bindings as they are asked for, once',
-  async (t) => {
-    const api = await start(t);
-    await make(api, `${NS}/serviceaccounts`, { metadata: { name: 'a' } });
-    for (const name of ['a', 'b']) await make(api, PODS, pod(name));
-    const resources = ['serviceaccounts/token', 'pods', 'pods/*', 'bindings'];
-    const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources };
-    const expressions = [
-      "request.operation == 'CREATE' && object.kind == request.kind.kind",
-      "request.name == object.metadata.name && object.metadata.namespace == 'default'",
-      '!has(object.spec) || object.spec.expirationSeconds == 3600',
-      '!has(object.metadata.labels)',
-    ];
-    await bindPolicy(api, 'plain', {
-      spec: {
-        matchConstraints: { resourceRules: [rule] },
-        validations: expressions.map((expression) => ({ expression })),
-      },
-    });
-    const target = { kind: 'Node', name: 'n' };
-    const wanted: readonly (readonly [url: string, name: string, body: object])[] = [
-      [`${NS}/serviceaccounts/a/token`, 'a', { spec: {} }],
-      [`${PODS}/a/binding`, 'a', { target }],
-      [`${NS}/bindings`, 'b', { target }],
-      [`${PODS}/a/eviction`, 'a', {}],
-    ];
-    for (const [url, name, body] of wanted) {
-      const labels = { x: 'y' };
-      const denied = await api.post(url, { metadata: { name, labels }, ...body });
-      t.match(
-        denied.json,
-        { code: 422, message: /denied request: failed expression: !has\(/ },
-        url,
-      );
-      t.equal((await api.post(url, { metadata: { name }, ...body })).status, 201, url);
-    }
-  },
-);
+t.test('K74: a policy sees each token request, eviction and binding once, as sent', async (t) => {
+  const api = await start(t);
+  await make(api, `${NS}/serviceaccounts`, { metadata: { name: 'a' } });
+  for (const name of ['a', 'b']) await make(api, PODS, pod(name));
+  const resources = ['serviceaccounts/token', 'pods', 'pods/*', 'bindings'];
+  const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources };
+  const expressions = [
+    "request.operation == 'CREATE' && object.kind == request.kind.kind",
+    "request.name == object.metadata.name && object.metadata.namespace == 'default'",
+    '!has(object.spec) || object.spec.expirationSeconds == 3600',
+    '!has(object.metadata.labels)',
+  ];
+  await bindPolicy(api, 'plain', {
+    spec: {
+      matchConstraints: { resourceRules: [rule] },
+      validations: expressions.map((expression) => ({ expression })),
+    },
+  });
+  const target = { kind: 'Node', name: 'n' };
+  const wanted: readonly (readonly [url: string, name: string, body: object])[] = [
+    [`${NS}/serviceaccounts/a/token`, 'a', { spec: {} }],
+    [`${PODS}/a/binding`, 'a', { target }],
+    [`${NS}/bindings`, 'b', { target }],
+    [`${PODS}/a/eviction`, 'a', {}],
+  ];
+  for (const [url, name, body] of wanted) {
+    const labels = { x: 'y' };
+    const denied = await api.post(url, { metadata: { name, labels }, ...body });
+    t.match(denied.json, { code: 422, message: /denied request: failed expression: !has\(/ }, url);
+    t.equal((await api.post(url, { metadata: { name }, ...body })).status, 201, url);
+  }
+});

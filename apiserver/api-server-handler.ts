@@ -36,10 +36,10 @@ import type { BuiltinTypes } from './schema';
 import { routedResources, storeOptions, type Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
 
-/** What the handler is put together from, beyond the options. */
+/** The handler's dependencies, in addition to the options. */
 export interface Assembly {
   readonly definitions: readonly ResourceDefinition[];
-  /** All that is served, for the controllers. */
+  /** All served resources, for the controllers. */
   readonly resources: ResourceTable;
   readonly types: BuiltinTypes;
   readonly limits: ApiServerLimits;
@@ -55,7 +55,7 @@ export interface Assembly {
   readonly isStarted: () => boolean;
 }
 
-/** The whole API as one function. */
+/** Builds the function that serves every API request. */
 export function assembleHandler(options: ApiServerOptions, assembly: Assembly): ApiHandler {
   const { definitions, types, limits, parts, storages, shutdown, requestMetrics } = assembly;
   const { clock, random, logger, kv } = options;
@@ -145,7 +145,7 @@ function pipelineParts(
     allowAnonymous: options.allowAnonymous ?? true,
     storeSilentMs: assembly.storeSilentMs,
     auditLog: options.auditLog,
-    // The controllers hand over while the others are turned away already.
+    // The controllers' own requests still pass during shutdown, so that they can hand over.
     isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
     isKnown,
   };

@@ -19,7 +19,7 @@ import type { Authorities } from './registry';
 import type { Encryption, Storage } from './storage';
 import type { ServiceResolver, WebhookClient } from './webhook';
 
-/** What injected parts (RBAC, admission plugins) may use of the server they become part of. */
+/** The server's facilities that injected parts (RBAC, admission plugins) may use. */
 export interface ApiServerParts {
   readonly clock: Clock;
   readonly random: Random;
@@ -33,10 +33,10 @@ export interface ApiServerParts {
   readonly webhooks: WebhookClient;
 }
 
-/** Work that goes on until the signal aborts; its failure ends the server. */
+/** A task that runs until the signal aborts. Its failure stops the server. */
 export type Loop = (signal: AbortSignal) => Promise<void>;
 
-/** Everything an API server is made of. */
+/** The dependencies and settings of an API server. */
 export interface ApiServerOptions {
   readonly kv: Kv;
   readonly clock: Clock;
@@ -44,12 +44,12 @@ export interface ApiServerOptions {
   readonly logger: Logger;
   /** Reads a generated file of `dist/api/` by name: `resources.json`, `schemas.json`. */
   readonly readApiFile: (name: string) => string;
-  /** Tried in order; the first that knows the credential decides (K67). */
+  /** Tried in order; the first that recognizes the credential decides (K67). */
   readonly authenticators: (parts: ApiServerParts) => readonly Authenticator[];
   /** Whether a request without a credential is `system:anonymous` (default) or 401. */
   readonly allowAnonymous?: boolean;
   readonly authorizer: (parts: ApiServerParts) => Authorizer;
-  /** Signs the tokens that service accounts ask for (K68). */
+  /** Signs service account tokens (K68). */
   readonly serviceAccountTokens: ServiceAccountTokens;
   /** In admission's order (K74). */
   readonly admissionPlugins: (parts: AdmissionParts) => readonly AdmissionPlugin[];
@@ -63,7 +63,7 @@ export interface ApiServerOptions {
   readonly name?: string;
   /** What `/flagz` shows, by the name of the flag. It must hold no secret. */
   readonly flags?: Readonly<Record<string, string>>;
-  /** What the cluster is told about certificates; by default nothing. */
+  /** The CAs to publish in the cluster's ConfigMaps; none by default. */
   readonly authorities?: Authorities;
   /** How aggregated API servers recognize this server; by default it presents no certificate. */
   readonly frontProxy?: FrontProxy;
@@ -87,7 +87,7 @@ export interface ApiServerOptions {
   readonly serviceAddress?: readonly string[] | undefined;
   /** Serve reads without a watch cache, straight from the store; false by default. */
   readonly withoutCache?: boolean;
-  /** Encrypts what it names before it is stored (K78). */
+  /** Encrypts the configured resources before they are stored (K78). */
   readonly encryption?: Encryption;
   /**
    * Built-in objects that cannot be decoded fail `/readyz` (K81). With `reject` they also fail
@@ -95,6 +95,6 @@ export interface ApiServerOptions {
    * the encryption configuration cannot read, and `allow` for the others.
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
-  /** Where requests are written down, and which. */
+  /** The audit log, with its policy of which requests to record. */
   readonly auditLog?: AuditLog;
 }

@@ -1,4 +1,4 @@
-/** The loops that run as long as their owner does: one that fails ends it, none fails unseen. */
+/** Supervises loops that run for their owner's lifetime, and reports any failure to the owner. */
 
 /** Loops that are awaited together. */
 export class Background {
@@ -12,11 +12,11 @@ export class Background {
       this.#end = resolve;
       this.#fail = reject;
     });
-    // Who calls run() gets the failure; so does close().
+    // Not an unhandled rejection: run() and close() report the failure.
     this.#ended.catch(() => undefined);
   }
 
-  /** Adds a loop that has begun. */
+  /** Adds a loop that is already running. */
   add(loop: Promise<void>): void {
     this.#loops.push(loop);
     loop.catch((error: unknown) => {
@@ -24,12 +24,12 @@ export class Background {
     });
   }
 
-  /** Resolves after `close`; rejects as the first loop that fails. */
+  /** Resolves after `close`, or rejects with the error of the first loop that fails. */
   run(): Promise<void> {
     return this.#ended;
   }
 
-  /** Waits for all loops, which their signal has told to end. */
+  /** Waits for all loops to end. The caller must have aborted their signal. */
   async close(): Promise<void> {
     await Promise.all(this.#loops);
     this.#end();

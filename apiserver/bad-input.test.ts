@@ -1,6 +1,6 @@
 /**
- * What no client should send: each gets the Status of a real server, whatever it is never ends in an
- * exception, a hang or a 500. Slow and half-closed connections are in `http/server.test.ts`.
+ * Malformed requests get the Status that kube-apiserver returns, and never cause an exception, a
+ * hang or a 500. Slow and half-closed connections are in `http/server.test.ts`.
  */
 import fc from 'fast-check';
 import t from 'tap';
@@ -67,7 +67,7 @@ const ROWS: readonly Row[] = [
   ['an unknown patch', `${CM}/a`, 415, /unknown format/, patch('application/json', '{}')],
 ];
 
-t.test('bad input gets the Status of a real server', async (t) => {
+t.test('bad input gets the Status that kube-apiserver returns', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, { metadata: { name: 'a' } });
   for (const [what, url, code, message, body] of ROWS) {
@@ -103,14 +103,14 @@ t.test('a token of another prefix stays within its own list (K12)', async (t) =>
   }
 });
 
-/** An answer however long it takes on the test's clock. */
+/** Advances the test clock until the response arrives. */
 async function answered<T>({ clock, kv }: TestApi, answer: Promise<T>): Promise<T> {
   const state = { isDone: false };
   const done = answer.finally(() => (state.isDone = true));
   for (let turn = 0; turn < 100; turn++) {
     await new Promise((resolve) => setImmediate(resolve));
     if (state.isDone) return done;
-    // What is not in this process answers in its own time.
+    // A store outside this process responds in real time.
     await kv.currentRevision();
     clock.advance(1_000);
   }
@@ -166,7 +166,7 @@ const query = fc.oneof(
   fc.array(parameter, { maxLength: 3 }).map((all) => new URLSearchParams(all).toString()),
 );
 
-/** Objects that are nearly right, with anything somewhere in them. */
+/** Nearly valid objects, with an arbitrary value somewhere in them. */
 const object = fc.record(
   {
     kind: mostly(oneOf('ConfigMap', 'Pod', 'Deployment', 'DeleteOptions')),
@@ -217,7 +217,7 @@ const mediaType = fc.oneof(
   fc.string(),
 );
 
-t.test('nothing that a client sends is an exception, a hang or a 500', async (t) => {
+t.test('no client input causes an exception, a hang or a 500', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, { metadata: { name: 'a' } });
   const codes = new Map<number, number>();
@@ -226,7 +226,7 @@ t.test('nothing that a client sends is an exception, a hang or a 500', async (t)
   const json = oneOf('application/json');
   const request = fc.oneof(
     fc.tuple(method, path, query, body, mediaType, accept),
-    // Those that come as far as the object.
+    // Requests that get as far as decoding the object.
     fc.tuple(oneOf('POST'), oneOf(CM), query, body, json, accept),
     fc.tuple(oneOf('PUT'), oneOf(`${CM}/a`), query, body, json, accept),
     fc.tuple(oneOf('PATCH'), oneOf(`${CM}/a`), query, body, patchType, accept),
@@ -255,7 +255,7 @@ t.test('nothing that a client sends is an exception, a hang or a 500', async (t)
   }
 });
 
-t.test('a schema of 1 MB and an object of 10,000 fields are taken like others (K89)', async (t) => {
+t.test('a schema of 1 MB and an object of 10,000 fields are accepted (K89)', async (t) => {
   const description = 'x'.repeat(50);
   const fields = Array.from({ length: 10_000 }, (_, i) => {
     return [`field${String(i)}`, { type: 'integer', minimum: 0, description }] as const;

@@ -4,7 +4,7 @@ import { startTestApi, type TestAnswer } from './testing/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 
-t.test('bad bodies are named, never a stack (K30, K50)', async (t) => {
+t.test('a malformed body gets a specific error, never a stack trace (K30, K50)', async (t) => {
   const api = await startTestApi(t);
   const send = (body: string, type = 'application/json'): Promise<TestAnswer> =>
     api.call('POST', CM, { body, headers: { 'content-type': type } });

@@ -1,7 +1,6 @@
 /**
- * Brings the default roles and bindings up to date at start (K73), as a client of the server
- * itself. Several API servers may do so at once: what another one was faster with is looked at
- * again.
+ * Reconciles the default roles and bindings at startup (K73), through the loopback client. Several
+ * API servers may do so at once: after a lost race, the object is read and compared again.
  */
 import {
   BOOTSTRAP_CLUSTER_ROLE_BINDINGS,
@@ -17,9 +16,9 @@ import type { KubernetesObject } from './machinery/object';
 import { isApiError } from './machinery/status';
 
 const API = `/apis/${RBAC_GROUP}/v1`;
-/** Races end after a round or two; something that undoes every write must not hold up the start. */
+/** Races end after a round or two. A client that reverts every write must not block startup. */
 const ROUNDS_MAX = 5;
-/** How a write fails that another server was faster with. */
+/** The errors of a write that lost a race with another server. */
 const LOST_RACES = ['AlreadyExists', 'Conflict', 'NotFound'];
 
 const RESOURCES = [
@@ -29,7 +28,7 @@ const RESOURCES = [
   ['rolebindings', BOOTSTRAP_ROLE_BINDINGS],
 ] as const;
 
-/** Resolves when every default is there, or was left alone. */
+/** Resolves when every default object is up to date or has been skipped. */
 export async function bootstrapRbac(loopback: Loopback, signal: AbortSignal): Promise<void> {
   const collections = new Map<string, KubernetesObject[]>();
   for (const [resource, objects] of RESOURCES) {
@@ -40,13 +39,13 @@ export async function bootstrapRbac(loopback: Loopback, signal: AbortSignal): Pr
       collections.set(path, [...(collections.get(path) ?? []), object]);
     }
   }
-  // All at once, some hundred writes: one after the other they would be most of the first start.
+  // Concurrently: run in sequence, these hundreds of writes would dominate the first startup.
   await Promise.all(
     [...collections].map(([path, wanted]) => reconcile({ loopback, path, signal }, wanted)),
   );
 }
 
-/** Where a collection is, and who asks for it. */
+/** A collection's path, and the client that accesses it. */
 interface Collection {
   readonly loopback: Loopback;
   readonly path: string;
@@ -70,7 +69,7 @@ async function reconcile(
   }
 }
 
-/** Makes a change; false if the object is to be looked at again. */
+/** Makes a change. Returns false if the object needs another round. */
 async function apply(
   { loopback, path, signal }: Collection,
   { method, object }: Change,
@@ -81,7 +80,7 @@ async function apply(
       method,
       path: method === 'POST' ? path : own,
       body: object,
-      // One each: a hundred listeners on a signal look like a leak.
+      // A signal per request: a hundred listeners on one signal look like a leak.
       signal: AbortSignal.any([signal]),
     });
     return method !== 'DELETE';

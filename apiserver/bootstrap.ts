@@ -1,4 +1,4 @@
-/** Creates what every cluster begins with (K73), as a client of the server itself. */
+/** Creates the objects that every cluster starts with (K73), through the loopback client. */
 import { delay, type Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import { bootstrapRbac } from './bootstrap-rbac';
@@ -21,7 +21,7 @@ import { isTolerated, type UndecodablePolicy } from './undecodable';
 /** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
 export type BootstrapStep = 'defaults' | 'keptObjects';
 
-/** What a new cluster is given, and what by. */
+/** The objects to bootstrap, and the dependencies for doing so. */
 export interface BootstrapParts {
   /** All by default. */
   readonly steps?: readonly BootstrapStep[] | undefined;
@@ -29,20 +29,20 @@ export interface BootstrapParts {
   readonly undecodable?: UndecodablePolicy;
   readonly loopback: Loopback;
   readonly keptObjects: readonly KeptObject[];
-  /** All that is built in. */
+  /** All built-in resources. */
   readonly definitions: readonly ResourceDefinition[];
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Between two tries while the store takes no writes. */
+/** Delay between attempts while the store accepts no writes. */
 const RETRY_MS = 500;
-/** Reasons of failures that pass by themselves. */
+/** Status reasons of transient failures. */
 const PASSING: readonly string[] = ['Timeout', 'ServiceUnavailable', 'TooManyRequests'];
 
 const FLOW_CONTROL = '/apis/flowcontrol.apiserver.k8s.io/v1';
 
-/** Tries until all is there: a store without a leader is no reason to end, but to wait for one. */
+/** Retries until all objects exist, so that a server waits for the store to elect a leader. */
 export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   for (;;) {
     try {
@@ -59,8 +59,8 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
 }
 
 /**
- * Namespaces first, since everything else may live in one; then all at once, so that a new cluster
- * waits for two writes and not for two hundred.
+ * Creates namespaces first, since other objects may live in them, and then the rest concurrently,
+ * so that a new cluster waits for two rounds of writes rather than two hundred.
  */
 async function createDefaults(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   const { loopback, definitions } = parts;
@@ -76,7 +76,7 @@ async function createDefaults(parts: BootstrapParts, signal: AbortSignal): Promi
   ]);
 }
 
-/** The first namespaces have these before the server is ready; a controller does the rest. */
+/** The initial namespaces get these before the server is ready; a controller handles later ones. */
 async function createKept(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   await Promise.all(
     parts.keptObjects.flatMap((kept) =>
@@ -110,7 +110,7 @@ function collection(
     exists: async (name) => {
       try {
         const own = `${path}/${encodeURIComponent(name)}`;
-        // The caches are full by now: a restart asks the store for nothing.
+        // The caches are filled by now, so a restart does not read from the store.
         const query = { resourceVersion: '0' };
         await loopback.send({ method: 'GET', path: own, query, signal });
         return true;

@@ -1,6 +1,6 @@
 /**
- * The old list of a control plane's components, which scripts still ask for. Kubernetes asks each
- * of them when it is read; here the store is asked, and the others are said not to be there.
+ * The deprecated `componentstatuses` list, which scripts still use. Kubernetes probes each
+ * component on every read; keelson probes the store and reports the others as absent.
  */
 import type { JsonObject, KubernetesObject } from './machinery/object';
 import { encodeJson } from './machinery/json';
@@ -10,7 +10,7 @@ import type { ListRequest, Storage, StoredList, StoredObject } from './storage';
 /** Components that keelson does not have; its controllers run in its API servers. */
 const ABSENT = ['controller-manager', 'scheduler'];
 
-/** Reads only; `storeProblem` says what is wrong with the store, or nothing. */
+/** A read-only storage. `storeProblem` returns the store's error, or undefined if it is healthy. */
 export class ComponentStatuses implements Storage {
   readonly resource = { group: '', resource: 'componentstatuses' };
   readonly #storeProblem: () => Promise<string | undefined>;

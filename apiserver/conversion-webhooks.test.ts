@@ -76,22 +76,30 @@ t.test('every write is validated in its own version and stored converted', async
   t.same(names(await api.get(v1)), []);
 });
 
-t.test('the result is pruned, and keeps its metadata but for labels and annotations', async (t) => {
-  const { v1, v2, widget, respond } = await install({ reviewVersions: ['v9', 'v1beta1'] });
-  const { json } = await api.post(v1, widget('v1', 'a'));
-  const annotations = { a: 'b' };
-  respond(
-    withObjects((each) => ({
-      ...each,
-      metadata: { ...objectAt(each, 'metadata'), annotations, finalizers: ['a/b'], generation: 7 },
-      spec: { unknown: 1, paint: null, replicas: 1 },
-    })),
-  );
-  const { spec, metadata } = (await api.get(`${v2}/a`)).json;
-  t.strictSame(spec, { replicas: 1 });
-  t.same(metadata, { ...json.metadata, annotations, labels: { converted: 'yes' } });
-  t.equal(textAt(server.requests[0]?.json, 'apiVersion'), 'apiextensions.k8s.io/v1beta1');
-});
+t.test(
+  'the result is pruned, and only labels and annotations of its metadata may change',
+  async (t) => {
+    const { v1, v2, widget, respond } = await install({ reviewVersions: ['v9', 'v1beta1'] });
+    const { json } = await api.post(v1, widget('v1', 'a'));
+    const annotations = { a: 'b' };
+    respond(
+      withObjects((each) => ({
+        ...each,
+        metadata: {
+          ...objectAt(each, 'metadata'),
+          annotations,
+          finalizers: ['a/b'],
+          generation: 7,
+        },
+        spec: { unknown: 1, paint: null, replicas: 1 },
+      })),
+    );
+    const { spec, metadata } = (await api.get(`${v2}/a`)).json;
+    t.strictSame(spec, { replicas: 1 });
+    t.same(metadata, { ...json.metadata, annotations, labels: { converted: 'yes' } });
+    t.equal(textAt(server.requests[0]?.json, 'apiVersion'), 'apiextensions.k8s.io/v1beta1');
+  },
+);
 
 t.test('managers of different versions own the same fields', async (t) => {
   const { v1, v2, widget, respond } = await install();

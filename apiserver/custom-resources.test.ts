@@ -27,7 +27,7 @@ const SCHEMA = {
 
 const V1 = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: SCHEMA } };
 
-/** The definition of widgets in these versions. */
+/** The CRD of widgets in these versions. */
 function widgets(versions: readonly object[] = [V1], names: object = {}): TestBody {
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
@@ -48,7 +48,7 @@ function widget(name: string, spec: object = {}, more: object = {}): TestBody {
 
 type Test = Parameters<typeof startTestApi>[0];
 
-/** A server that has a definition and serves it. */
+/** Starts a server and waits until it serves the CRD. */
 async function startWith(t: Test, definition: TestBody = widgets()): Promise<TestApi> {
   const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   await define(api, definition);
@@ -69,7 +69,7 @@ function isTrue({ status }: TestDocument, type: string): boolean {
   return conditions?.some((each) => each.type === type && each.status === 'True') ?? false;
 }
 
-/** Changes the definition to these versions and waits until `isSo`. */
+/** Changes the CRD to these versions and waits until `isSo` holds. */
 async function redefine(
   api: TestApi,
   versions: readonly object[],
@@ -123,7 +123,7 @@ t.test('an established custom resource is served and described (K57, K60, K89, T
   t.match((await api.get(await urlOf())).text, /Changed\./);
 });
 
-t.test('bodies of custom resources are judged as Kubernetes does (K30, K50, K89)', async (t) => {
+t.test('bodies of custom resources are validated as in Kubernetes (K30, K50, K89)', async (t) => {
   const api = await startWith(t);
   const bad = await api.post(WIDGETS, widget('b', { n: 0 }));
   t.equal(
@@ -228,7 +228,7 @@ t.test('status and scale of a custom resource (K46, T17)', async (t) => {
   t.match(discovered, /"widgets\/scale".*"group":"autoscaling"/);
 });
 
-t.test('versions come and go beside open watches (K78, K89)', async (t) => {
+t.test('versions are added and removed while watches are open (K78, K89)', async (t) => {
   const api = await startWith(t);
   await api.post(WIDGETS, widget('a', { n: 1 }));
   const watch = await api.watch(`${WIDGETS}?watch=true`);
@@ -275,7 +275,7 @@ t.test('versions come and go beside open watches (K78, K89)', async (t) => {
   t.equal((await api.get(`${inV2}/a`)).status, 200);
 });
 
-t.test('a name is given once, and is free again afterwards (K89)', async (t) => {
+t.test('only one CRD gets a name, which is released when it is deleted (K89)', async (t) => {
   const api = await startWith(t);
   const other = { ...widgets([V1], { plural: 'gadgets', singular: 'gadget' }) };
   const gadgets = { ...other, metadata: { name: 'gadgets.example.com' } };
@@ -293,7 +293,7 @@ t.test('a name is given once, and is free again afterwards (K89)', async (t) => 
   t.equal((await api.get(gadgetsUrl)).status, 200);
 });
 
-t.test('a definition goes after its objects, and takes them along (K87, K89)', async (t) => {
+t.test('deleting a CRD deletes its objects first (K87, K89)', async (t) => {
   const api = await startWith(t);
   const held = { ...widget('a'), metadata: { name: 'a', finalizers: ['example.com/hold'] } };
   await api.post(WIDGETS, held);
@@ -310,7 +310,7 @@ t.test('a definition goes after its objects, and takes them along (K87, K89)', a
   t.strictSame((await api.get(WIDGETS)).json.items, [], 'none came back');
 });
 
-t.test('a definition that serves no version takes its objects along too (K87)', async (t) => {
+t.test('deleting a CRD that serves no version also deletes its objects (K87)', async (t) => {
   const api = await startWith(t);
   await api.post(WIDGETS, widget('a'));
   await redefine(api, [{ ...V1, served: false }], async () => {
@@ -322,7 +322,7 @@ t.test('a definition that serves no version takes its objects along too (K87)', 
   t.strictSame((await api.get(WIDGETS)).json.items, [], 'none came back');
 });
 
-t.test('custom resources go with their owners and namespaces (K84, K85)', async (t) => {
+t.test('custom resources are deleted with their owners and namespaces (K84, K85)', async (t) => {
   const api = await startWith(t);
   const owner = (await api.post(WIDGETS, widget('owner'))).json.metadata;
   const ownerReferences = [
@@ -370,7 +370,7 @@ t.test('declared fields can be selected (K24)', async (t) => {
   t.match(other.json, { code: 400, message: 'field label not supported: spec.n' });
 });
 
-t.test('every API server serves a definition once one of them does (K25, K89)', async (t) => {
+t.test('every API server serves a CRD once one of them does (K25, K89)', async (t) => {
   const api = await startWith(t);
   const other = new TestApi({ kv: api.kv, clock: api.clock, name: 'other' });
   t.teardown(() => other.close());
@@ -388,7 +388,7 @@ t.test('every API server serves a definition once one of them does (K25, K89)', 
     kind: 'Gadget',
   });
   t.equal(made.status, 201, 'without a wait');
-  // The request has shown it to this server, so all its documents have it too.
+  // The request made this server load the CRD, so all its documents list it too.
   const aggregated = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
   t.match((await other.get('/apis', { accept: aggregated })).text, /"resource":"gadgets"/);
   t.match((await other.get('/apis/example.com/v1')).text, /"name":"gadgets"/);

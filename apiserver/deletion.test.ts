@@ -1,4 +1,4 @@
-/** Deletion through `handle`, by rule: preconditions, finalizers, grace, collections, namespaces. */
+/** Deletion through `handle`: preconditions, finalizers, grace periods, collections, namespaces. */
 import t from 'tap';
 import { storeError } from '../store/errors';
 import { CONTROLLER_NAMES } from './controllers';
@@ -11,25 +11,28 @@ const configMap = (name: string, metadata: TestBody = {}): TestBody => ({
   metadata: { name, ...metadata },
 });
 
-t.test('what nothing holds is gone at once, with a Status that names the uid (K47)', async (t) => {
-  const api = await startTestApi(t);
-  const { json } = await api.post(CM, configMap('a'));
-  const deleted = await api.delete(`${CM}/a`, { propagationPolicy: 'Background' });
-  t.equal(deleted.status, 200);
-  t.same(deleted.json, {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Success',
-    details: { name: 'a', kind: 'configmaps', uid: json.metadata.uid },
-  });
-  t.equal((await api.delete(`${CM}/a`)).status, 404);
-  const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'i' }] } };
-  await api.post(PODS, pod);
-  t.match((await api.delete(`${PODS}/p`)).json, { kind: 'Pod', metadata: { name: 'p' } });
-});
+t.test(
+  'an object without finalizers is removed at once, and the Status has its uid (K47)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const { json } = await api.post(CM, configMap('a'));
+    const deleted = await api.delete(`${CM}/a`, { propagationPolicy: 'Background' });
+    t.equal(deleted.status, 200);
+    t.same(deleted.json, {
+      kind: 'Status',
+      apiVersion: 'v1',
+      metadata: {},
+      status: 'Success',
+      details: { name: 'a', kind: 'configmaps', uid: json.metadata.uid },
+    });
+    t.equal((await api.delete(`${CM}/a`)).status, 404);
+    const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'i' }] } };
+    await api.post(PODS, pod);
+    t.match((await api.delete(`${PODS}/p`)).json, { kind: 'Pod', metadata: { name: 'p' } });
+  },
+);
 
-t.test('preconditions and options are judged (K39, K47)', async (t) => {
+t.test('preconditions are enforced and options are validated (K39, K47)', async (t) => {
   const api = await startTestApi(t);
   const { json } = await api.post(CM, configMap('a'));
   const { uid, resourceVersion } = json.metadata;
@@ -73,7 +76,7 @@ t.test('a body that is not DeleteOptions deletes nothing (K47)', async (t) => {
     code: 400,
     message: /must be of type DeleteOptions/,
   });
-  // Where each digit may end the number, this takes hours.
+  // A pattern that backtracks at every digit would take hours on this.
   const apiVersion = `v${'1'.repeat(1_000_000)}!`;
   t.match((await api.delete(`${CM}/a`, { apiVersion })).json, { code: 400 });
   t.match((await api.delete(`${CM}/a?gracePeriodSeconds=abc`)).json, {
@@ -133,17 +136,20 @@ t.test('marking counts as a new generation, where generations are counted (K45)'
   t.match((await api.delete(`${url}/d`)).json.metadata, { generation: 2 });
 });
 
-t.test('a pod on a node has its grace; only grace 0 removes it (K48)', async (t) => {
-  const api = await startTestApi(t);
-  const spec = { nodeName: 'n', containers: [{ name: 'c', image: 'i' }] };
-  await api.post(PODS, { metadata: { name: 'p' }, spec });
-  const marked = await api.delete(`${PODS}/p`);
-  t.match(marked.json.metadata, { deletionGracePeriodSeconds: 30, generation: 2 });
-  const shorter = await api.delete(`${PODS}/p`, { gracePeriodSeconds: 5 });
-  t.match(shorter.json.metadata, { deletionGracePeriodSeconds: 5 });
-  t.equal((await api.delete(`${PODS}/p?gracePeriodSeconds=0`)).status, 200);
-  t.equal((await api.get(`${PODS}/p`)).status, 404);
-});
+t.test(
+  'a scheduled pod gets a grace period, and only a period of 0 removes it (K48)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const spec = { nodeName: 'n', containers: [{ name: 'c', image: 'i' }] };
+    await api.post(PODS, { metadata: { name: 'p' }, spec });
+    const marked = await api.delete(`${PODS}/p`);
+    t.match(marked.json.metadata, { deletionGracePeriodSeconds: 30, generation: 2 });
+    const shorter = await api.delete(`${PODS}/p`, { gracePeriodSeconds: 5 });
+    t.match(shorter.json.metadata, { deletionGracePeriodSeconds: 5 });
+    t.equal((await api.delete(`${PODS}/p?gracePeriodSeconds=0`)).status, 200);
+    t.equal((await api.get(`${PODS}/p`)).status, 404);
+  },
+);
 
 t.test('deletecollection deletes what is selected and lists it (K49)', async (t) => {
   const api = await startTestApi(t, { limits: { deleteCollectionPageSize: 2 } });
@@ -165,7 +171,7 @@ t.test('deletecollection deletes what is selected and lists it (K49)', async (t)
   );
 });
 
-t.test('deletecollection with a limit says where to go on (K49)', async (t) => {
+t.test('deletecollection with a limit returns a continue token (K49)', async (t) => {
   const api = await startTestApi(t);
   for (const name of ['a', 'b', 'c']) await api.post(CM, configMap(name));
   const { metadata, items } = (await api.delete(`${CM}?limit=2`)).json;
@@ -176,7 +182,7 @@ t.test('deletecollection with a limit says where to go on (K49)', async (t) => {
   t.notOk('continue' in last.json.metadata);
 });
 
-t.test('a namespace is born with label, finalizer and phase (K87)', async (t) => {
+t.test('a new namespace gets its label, finalizer and phase (K87)', async (t) => {
   const api = await startTestApi(t);
   const { json } = await api.post('/api/v1/namespaces', { metadata: { name: 'n' } });
   t.match(json, {
@@ -194,7 +200,7 @@ t.test('a namespace is born with label, finalizer and phase (K87)', async (t) =>
   });
 });
 
-t.test('deleting a namespace deletes what is in it, and ends (K87, T15)', async (t) => {
+t.test('deleting a namespace deletes its content and then the namespace (K87, T15)', async (t) => {
   const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   await api.post('/api/v1/namespaces', { metadata: { name: 'n' } });
   for (const [path, body] of [
@@ -217,7 +223,7 @@ t.test('deleting a namespace deletes what is in it, and ends (K87, T15)', async 
   t.equal((await api.get(`${CM}/elsewhere`)).status, 200);
 });
 
-t.test('a namespace waits for finalizers of its content, says so, and then ends', async (t) => {
+t.test("a namespace reports and waits for its content's finalizers, then is removed", async (t) => {
   const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   await api.post('/api/v1/namespaces', { metadata: { name: 'n' } });
   const url = '/api/v1/namespaces/n/configmaps';
@@ -246,7 +252,7 @@ t.test('a namespace waits for finalizers of its content, says so, and then ends'
   await api.untilGone('/api/v1/namespaces/n');
 });
 
-t.test('a server that starts finds a namespace that another one left half deleted', async (t) => {
+t.test('a new server finishes a namespace deletion that another one began', async (t) => {
   const first = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   await first.post('/api/v1/namespaces', { metadata: { name: 'n' } });
   const url = '/api/v1/namespaces/n/configmaps';
@@ -261,29 +267,32 @@ t.test('a server that starts finds a namespace that another one left half delete
   await t.resolves(second.untilGone('/api/v1/namespaces/n'));
 });
 
-t.test('an event expires after an hour, and watchers see it go (K18, K80, T4)', async (t) => {
-  const api = await startTestApi(t);
-  const url = '/api/v1/namespaces/default/events';
-  const involvedObject = { kind: 'Pod', namespace: 'default', name: 'p' };
-  await api.post(url, { metadata: { name: 'e' }, involvedObject, reason: 'Started' });
-  const { next } = await api.watch(`${url}?watch=1&resourceVersion=0&timeoutSeconds=9999`);
-  const added = await next();
-  for (let minute = 1; minute < 60; minute++) {
-    api.clock.advance(60_000);
-    // Each cache has asked the store how far it is, which a real one answers in its own time.
-    await api.kv.currentRevision();
-  }
-  api.clock.advance(59_000);
-  t.equal((await api.get(`${url}/e`)).status, 200);
-  api.clock.advance(200_000);
-  const deleted = await next();
-  t.match(deleted, { type: 'DELETED', object: { reason: 'Started', involvedObject } });
-  const versions = [deleted, added].map(({ object }) => Number(object.metadata.resourceVersion));
-  t.ok((versions[0] ?? 0) > (versions[1] ?? 0), 'with the revision of its end');
-  t.equal((await api.get(`${url}/e`)).status, 404);
-});
+t.test(
+  'an Event expires after an hour, and watchers see its deletion (K18, K80, T4)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const url = '/api/v1/namespaces/default/events';
+    const involvedObject = { kind: 'Pod', namespace: 'default', name: 'p' };
+    await api.post(url, { metadata: { name: 'e' }, involvedObject, reason: 'Started' });
+    const { next } = await api.watch(`${url}?watch=1&resourceVersion=0&timeoutSeconds=9999`);
+    const added = await next();
+    for (let minute = 1; minute < 60; minute++) {
+      api.clock.advance(60_000);
+      // Each cache has requested the store's progress, and a real store responds in real time.
+      await api.kv.currentRevision();
+    }
+    api.clock.advance(59_000);
+    t.equal((await api.get(`${url}/e`)).status, 200);
+    api.clock.advance(200_000);
+    const deleted = await next();
+    t.match(deleted, { type: 'DELETED', object: { reason: 'Started', involvedObject } });
+    const versions = [deleted, added].map(({ object }) => Number(object.metadata.resourceVersion));
+    t.ok((versions[0] ?? 0) > (versions[1] ?? 0), 'with the revision of its end');
+    t.equal((await api.get(`${url}/e`)).status, 404);
+  },
+);
 
-t.test('in a full store a deletion works, or says what to do (S27)', async (t) => {
+t.test('in a full store a deletion succeeds, or its error gives the remedy (S27)', async (t) => {
   const api = await startTestApi(t);
   const containers = [{ name: 'c', image: 'i' }];
   await api.post(PODS, { metadata: { name: 'pending' }, spec: { containers } });

@@ -1,4 +1,4 @@
-/** Encryption at rest (K78, K81): the bytes in the store, keys that change, values nobody can read. */
+/** Encryption at rest (K78, K81): stored bytes, key rotation and undecryptable values. */
 import { createDecipheriv } from 'node:crypto';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
@@ -30,7 +30,7 @@ async function storedValue(api: TestApi, key: string): Promise<Uint8Array> {
 
 const prefixOf = (value: Uint8Array): string => Buffer.from(value).toString('latin1').slice(0, 22);
 
-t.test('values are stored in Kubernetes’ bytes, bound to their key (K78)', async (t) => {
+t.test('values are stored in Kubernetes’ format, bound to their key (K78)', async (t) => {
   const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
   const api = await startTestApi(t, { encryption });
   const secret = { metadata: { name: 's' }, stringData: {}, data: { a: 'aGVsbG8=' } };
@@ -102,7 +102,7 @@ for (const { provider, resource, data, stored } of FOREIGN_VALUES) {
   });
 }
 
-t.test('keys are rotated while the server runs; an update stores anew (K78)', async (t) => {
+t.test('keys are rotated while the server runs, and an update re-encrypts (K78)', async (t) => {
   const encryption = new Encryption(ciphers, parseEncryptionConfig(config('identity')));
   const api = await startTestApi(t, { encryption });
   const key = '/registry/secrets/default/s';
@@ -127,29 +127,26 @@ t.test('keys are rotated while the server runs; an update stores anew (K78)', as
   t.equal(json.kind, 'Secret');
 });
 
-t.test(
-  'a value that cannot be decrypted fails by its key, and the server says so (K81)',
-  async (t) => {
-    const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
-    const api = await startTestApi(t, { encryption });
-    await api.post(SECRETS, { metadata: { name: 's' } });
-    encryption.use(parseEncryptionConfig(config('new', 'identity')));
-    const message =
-      'Internal error occurred: unable to decode the stored value of key /registry/secrets/default/s';
-    t.equal((await api.get(`${SECRETS}/s`)).status, 200, 'who has read it once still knows it');
-    const other = await startTestApi(t, { encryption, kv: api.kv });
-    const failure = { code: 500, reason: 'InternalError', message };
-    t.match((await other.get(`${SECRETS}/s`)).json, failure);
-    t.match((await other.get(SECRETS)).json, { code: 500, message });
-    t.match((await other.get('/readyz')).text, '[-]informer-sync failed');
-    t.equal((await other.get('/api/v1/namespaces/default/configmaps')).status, 200);
-    encryption.use(parseEncryptionConfig(config('new', 'old')));
-    t.equal((await other.get(`${SECRETS}/s`)).status, 200, 'one object is read anew at once');
-    await other.until(async () => (await other.get('/readyz')).status === 200);
-    const names = (await other.get(SECRETS)).json.items.map(({ metadata }) => metadata.name);
-    t.same(names, ['s'], 'with the key back, all is as before');
-  },
-);
+t.test('a value that cannot be decrypted fails with its key, and is reported (K81)', async (t) => {
+  const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
+  const api = await startTestApi(t, { encryption });
+  await api.post(SECRETS, { metadata: { name: 's' } });
+  encryption.use(parseEncryptionConfig(config('new', 'identity')));
+  const message =
+    'Internal error occurred: unable to decode the stored value of key /registry/secrets/default/s';
+  t.equal((await api.get(`${SECRETS}/s`)).status, 200, 'who has read it once still knows it');
+  const other = await startTestApi(t, { encryption, kv: api.kv });
+  const failure = { code: 500, reason: 'InternalError', message };
+  t.match((await other.get(`${SECRETS}/s`)).json, failure);
+  t.match((await other.get(SECRETS)).json, { code: 500, message });
+  t.match((await other.get('/readyz')).text, '[-]informer-sync failed');
+  t.equal((await other.get('/api/v1/namespaces/default/configmaps')).status, 200);
+  encryption.use(parseEncryptionConfig(config('new', 'old')));
+  t.equal((await other.get(`${SECRETS}/s`)).status, 200, 'one object is read anew at once');
+  await other.until(async () => (await other.get('/readyz')).status === 200);
+  const names = (await other.get(SECRETS)).json.items.map(({ metadata }) => metadata.name);
+  t.same(names, ['s'], 'with the key back, all is as before');
+});
 
 t.test('undecodable objects fail a start before it writes, unless allowed (K81)', async (t) => {
   const all = config('old').replace('secrets', '*.*');
@@ -181,7 +178,7 @@ t.test('undecodable objects fail a start before it writes, unless allowed (K81)'
   t.equal(await kv.currentRevision(), revision, 'no encrypted default is overwritten');
 });
 
-t.test('keys are exchanged on two servers, one after the other, unseen (K78)', async (t) => {
+t.test('keys are rotated on two servers in turn without failing requests (K78)', async (t) => {
   const open = async (options = {}): Promise<{ api: TestApi; encryption: Encryption }> => {
     const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
     return { api: await startTestApi(t, { encryption, ...options }), encryption };
@@ -199,7 +196,7 @@ t.test('keys are exchanged on two servers, one after the other, unseen (K78)', a
   let turn = 0;
   const steps = [['old', 'new'], ['new', 'old'], ['new']] as const;
   for (const forms of steps) {
-    // Before the old key goes, everything that lies under it is written anew.
+    // Before the old key is removed, rewrite everything that is encrypted with it.
     for (const name of forms.length === 1 ? ['b', 'c'] : []) {
       const url = `${SECRETS}/${name}`;
       t.equal((await first.api.put(url, (await first.api.get(url)).json)).status, 200);
@@ -224,7 +221,7 @@ t.test('keys are exchanged on two servers, one after the other, unseen (K78)', a
   for (const { api } of servers) t.equal((await api.get('/readyz')).status, 200);
 });
 
-t.test('a configuration that is wrong is refused by field, without its secrets', (t) => {
+t.test('an invalid configuration is rejected by field, without revealing its secrets', (t) => {
   const provider = (text: string): string =>
     'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n' +
     `resources: [{resources: [secrets], providers: [${text}]}]`;
@@ -261,7 +258,7 @@ function escaped(text: string): string {
   return text.replace(/[[\](){}.*+?^$|\\]/g, '\\$&');
 }
 
-t.test('a value that is no object is reported, and a missing key is fatal (K81)', async (t) => {
+t.test('a value that is not an object is reported, and a missing key is fatal (K81)', async (t) => {
   const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));
   const { kv, clock } = await startTestApi(t, { encryption });
   const keys = ['/registry/namespaces/kube-public', '/registry/secrets/default/a b'];

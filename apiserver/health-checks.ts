@@ -1,4 +1,4 @@
-/** What `/healthz`, `/livez` and `/readyz` ask (K64). */
+/** The checks behind `/healthz`, `/livez` and `/readyz` (K64). */
 import { delay, type Clock } from '../base/ports/clock';
 import { utf8 } from '../base/encoding/bytes';
 import type { Kv } from '../store/index';
@@ -8,7 +8,7 @@ import type { Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
 import { isTolerated, undecodableWarning } from './undecodable';
 
-/** What is asked. */
+/** The components that the checks inspect. */
 export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
   readonly kv: Kv;
   readonly clock: Clock;
@@ -28,7 +28,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
   return [
     { name: 'ping', paths: everywhere, check: fine },
     { name: 'log', paths: everywhere, check: fine },
-    // Not of livez: a server without its store is not mended by starting it again.
+    // Not in livez: restarting a server does not restore its store.
     { name: 'etcd', paths: ['healthz', 'readyz'], check: () => storeProblem(parts) },
     {
       name: 'informer-sync',
@@ -56,7 +56,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
   ];
 }
 
-/** Why the store does not answer; undefined if it does. */
+/** Probes the store. Returns the error message, or undefined if it responds. */
 export async function storeProblem({
   kv,
   clock,
@@ -72,7 +72,7 @@ export async function storeProblem({
   return problem;
 }
 
-/** K21, K81: every cache is filled and holds no undecodable value that is not tolerated. */
+/** Checks that every cache is filled and has no undecodable value, unless tolerated (K21, K81). */
 function cacheProblem({ storages, undecodable }: HealthParts): string | undefined {
   for (const storage of storages.all()) {
     if (!storage.isReady()) return `the cache of ${storage.resource.resource} is not ready`;

@@ -1,6 +1,6 @@
 /**
- * Who somebody is, on a whole server: tokens of service accounts, what is said of them to others,
- * and acting as somebody else (K63, K67 to K70).
+ * Authentication on a whole server: service account tokens, token reviews, issuer discovery and
+ * impersonation (K63, K67 to K70).
  */
 import t from 'tap';
 import {
@@ -16,7 +16,7 @@ import {
 } from './testing/guarded-api';
 import { MASTER, type TestAnswer, type TestApi } from './testing/test-api';
 
-/** A new account, with a token of it. */
+/** Creates a service account and a token for it. */
 async function newToken(
   api: TestApi,
   name: string,
@@ -33,7 +33,7 @@ const whoIs = (api: TestApi, token: string): Promise<TestAnswer> =>
     headers: { authorization: `Bearer ${token}` },
   });
 
-t.test('a service account gets a token and is its user (K68)', async (t) => {
+t.test("a service account's token authenticates as that account (K68)", async (t) => {
   const api = await startGuarded(t);
   const { token, answer } = await newToken(api, 'robot');
   t.equal(answer.status, 201);
@@ -67,29 +67,32 @@ t.test('a service account gets a token and is its user (K68)', async (t) => {
   t.equal((await whoIs(api, forged)).status, 401, 'a changed signature');
 });
 
-t.test('a token ends with its time, its account and what it is bound to (K68)', async (t) => {
-  const api = await startGuarded(t);
-  const secrets = '/api/v1/namespaces/default/secrets';
-  await make(api, secrets, { metadata: { name: 'anchor' } });
-  const { token: short } = await newToken(api, 'short', { expirationSeconds: 600 });
-  const { token: gone } = await newToken(api, 'gone');
-  const boundObjectRef = { kind: 'Secret', apiVersion: 'v1', name: 'anchor' };
-  const { token: bound } = await newToken(api, 'bound', { boundObjectRef });
-  for (const token of [short, gone, bound]) t.equal((await whoIs(api, token)).status, 201);
+t.test(
+  'a token is invalid once it expires, or its account or bound object is gone (K68)',
+  async (t) => {
+    const api = await startGuarded(t);
+    const secrets = '/api/v1/namespaces/default/secrets';
+    await make(api, secrets, { metadata: { name: 'anchor' } });
+    const { token: short } = await newToken(api, 'short', { expirationSeconds: 600 });
+    const { token: gone } = await newToken(api, 'gone');
+    const boundObjectRef = { kind: 'Secret', apiVersion: 'v1', name: 'anchor' };
+    const { token: bound } = await newToken(api, 'bound', { boundObjectRef });
+    for (const token of [short, gone, bound]) t.equal((await whoIs(api, token)).status, 201);
 
-  await as(api, MASTER, ['DELETE', `${ACCOUNTS}/gone`]);
-  await make(api, ACCOUNTS, { metadata: { name: 'gone' } });
-  t.ok(
-    await eventually(async () => (await whoIs(api, gone)).status === 401),
-    'an account of the same name is another one',
-  );
-  await as(api, MASTER, ['DELETE', `${secrets}/anchor`]);
-  t.ok(await eventually(async () => (await whoIs(api, bound)).status === 401));
-  api.clock.advance(661_000);
-  t.equal((await whoIs(api, short)).status, 401, 'ten minutes and the leeway are over');
-});
+    await as(api, MASTER, ['DELETE', `${ACCOUNTS}/gone`]);
+    await make(api, ACCOUNTS, { metadata: { name: 'gone' } });
+    t.ok(
+      await eventually(async () => (await whoIs(api, gone)).status === 401),
+      'an account of the same name is another one',
+    );
+    await as(api, MASTER, ['DELETE', `${secrets}/anchor`]);
+    t.ok(await eventually(async () => (await whoIs(api, bound)).status === 401));
+    api.clock.advance(661_000);
+    t.equal((await whoIs(api, short)).status, 401, 'ten minutes and the leeway are over');
+  },
+);
 
-t.test('token requests that cannot be are refused as in Kubernetes (K68)', async (t) => {
+t.test('invalid token requests are rejected as in Kubernetes (K68)', async (t) => {
   const api = await startGuarded(t);
   await make(api, ACCOUNTS, { metadata: { name: 'a' } });
   const ask = (name: string, spec: object, metadata = {}): Promise<TestAnswer> =>
@@ -155,7 +158,7 @@ t.test('metadata and references in reviews and token requests (K68, K70)', async
   t.notMatch(text, 'node-uid');
 });
 
-t.test('TokenReview tells whose token it is and for whom (K68, K70)', async (t) => {
+t.test("TokenReview returns a token's user and audiences (K68, K70)", async (t) => {
   const api = await startGuarded(t);
   const { token } = await newToken(api, 'robot', { audiences: ['vault'] });
   t.equal((await whoIs(api, token)).status, 401, 'a token for others is none for this API');
@@ -203,7 +206,7 @@ t.test('the issuer publishes what others need to verify its tokens (K63, K68)', 
   t.equal((await api.get('/openid/v1/jwks')).status, 403);
 });
 
-t.test('impersonation: each thing asked for needs its right (K69)', async (t) => {
+t.test('impersonation needs a permission for each impersonated attribute (K69)', async (t) => {
   const api = await startGuarded(t);
   const whoami = (user: string, headers: Record<string, string>): Promise<TestAnswer> =>
     as(api, user, ['POST', `${AUTHENTICATION}/selfsubjectreviews`], { body: {}, headers });

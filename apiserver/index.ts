@@ -1,4 +1,4 @@
-/** The Kubernetes API server (layer 8): assemble it, and put it on a socket. */
+/** The Kubernetes API server (layer 8), and the HTTP server that exposes it. */
 export { standardPlugins, type PluginSelection } from './admission';
 export {
   createApiServer,

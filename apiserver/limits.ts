@@ -1,6 +1,6 @@
 /**
- * Every bound of the API server's outer floors, with its unit. Nothing above the store waits or
- * grows without one of these; a test may pass smaller ones.
+ * The limits of the API server's outer layers, with their units. Every wait and buffer above the
+ * store is bounded by one of these; a test may pass smaller ones.
  */
 
 /** The limits of one API server. */
@@ -11,15 +11,15 @@ export interface ApiServerLimits {
   readonly readRequestsInFlightMax: number;
   /** Writes served at once (K71). */
   readonly writeRequestsInFlightMax: number;
-  /** Requests of one user that wait for their turn, readers and writers apart (K71). */
+  /** Queued requests of one user, counted separately for reads and writes (K71). */
   readonly requestsQueuedPerUserMax: number;
-  /** Requests of all users that wait. */
+  /** Queued requests of all users. */
   readonly requestsQueuedMax: number;
-  /** How long a request waits for its turn. */
+  /** How long a request may wait in the queue. */
   readonly requestQueueWaitMsMax: number;
   /** How long a request that is not long-running may take; `timeout=` may ask for less (K41). */
   readonly requestTimeoutMs: number;
-  /** … and how long if the store answers nobody. */
+  /** How long a request waits while the store responds to no request at all. */
   readonly storeSilenceMsMax: number;
   /** How long a client may take for a handshake, and for the headers of a request. */
   readonly requestHeadersMsMax: number;
@@ -31,29 +31,29 @@ export interface ApiServerLimits {
   readonly jsonPatchOperationsMax: number;
   /** @deprecated Has no effect: as in Kubernetes, a patch is retried until it times out. */
   readonly patchAttemptsMax: number;
-  /** How often `generateName` draws another suffix (K42). */
+  /** How many random suffixes `generateName` tries (K42). */
   readonly generateNameAttemptsMax: number;
   /** Objects read at a time by deletecollection (K49). */
   readonly deleteCollectionPageSize: number;
-  /** Bytes of all `Warning` headers of an answer together (K38). */
+  /** Total bytes of a response's `Warning` headers (K38). */
   readonly warningBytesMax: number;
   /** Watches end within this time after shutdown began, spread evenly (K41). */
   readonly shutdownWatchSpreadMs: number;
   /**
-   * How long shutdown waits for requests in flight, and then once more for clients to take their
-   * answers. With the watches that is 11 s; `keelson up` kills a process after 12.
+   * How long shutdown waits for requests in flight, and then again for clients to read their
+   * responses. With the watches that is 11 s; `keelson up` kills a process after 12.
    */
   readonly shutdownGraceMs: number;
   /** Open streams of one HTTP/2 connection (K40: at least 250). */
   readonly http2StreamsMax: number;
 }
 
-/** The limits of Kubernetes, where it has them. */
+/** The defaults, which match Kubernetes' limits where it has them. */
 export const DEFAULT_API_SERVER_LIMITS: ApiServerLimits = {
   requestBodyBytesMax: 3 * 1024 * 1024,
   readRequestsInFlightMax: 400,
   writeRequestsInFlightMax: 200,
-  // k8s: a flow is dealt 6 queues of 50 requests, and waits a quarter of the request timeout.
+  // k8s: a flow gets 6 queues of 50 requests, and waits a quarter of the request timeout.
   requestsQueuedPerUserMax: 300,
   requestsQueuedMax: 3_000,
   requestQueueWaitMsMax: 15_000,

@@ -1,4 +1,4 @@
-/** For how long the store has answered nobody, by which requests that wait in vain end (K41). */
+/** Measuring how long the store has been silent, which times out stalled requests (K41). */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
 import { MetricsRegistry } from '../base/metrics';
@@ -9,14 +9,14 @@ import { ModelKv } from './storage/testing/model-kv';
 
 const KEY = utf8('/registry/pods/ns/a');
 
-/** A store that leaves point reads without an answer. */
+/** A store that never responds to point reads. */
 class SilentKv extends ModelKv {
   override get(): Promise<GetResult> {
     return new Promise(() => undefined);
   }
 }
 
-t.test('the store is silent while somebody waits and nobody is answered', async (t) => {
+t.test('silence is the time without a store response while requests are pending', async (t) => {
   const clock = new ManualClock();
   const parts = { clock, metrics: new MetricsRegistry(), keyPrefix: '/registry' };
   const kv = new MeteredKv(new SilentKv({ clock }), parts);

@@ -1,6 +1,6 @@
 /**
- * Counts and times the calls of the store under the name that dashboards know (K65). By it one
- * sees what a request really cost: a list by label that the watch cache answers adds no `list`.
+ * Counts and times store calls under the metric name that dashboards use (K65). This shows a
+ * request's real cost: a list by label that the watch cache serves adds no `list`.
  */
 import type { Clock } from '../base/ports/clock';
 import type { Histogram, MetricsRegistry } from '../base/metrics';
@@ -8,7 +8,7 @@ import type { Kv, KvWatch } from '../store/index';
 
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** A `Kv` that passes every call on. */
+/** A `Kv` that forwards every call and records its duration. */
 export class MeteredKv implements Kv {
   readonly #kv: Kv;
   readonly #clock: Clock;
@@ -55,8 +55,8 @@ export class MeteredKv implements Kv {
     this.#timed('delete', key, () => this.#kv.optimisticDelete(key, expected));
 
   /**
-   * Reads that have to be fresh ask a watch for its progress (K7): whoever gets it was answered.
-   * It does not count as waiting, since that may be for the reader of the watch.
+   * Consistent reads request a watch's progress (K7), and a reply counts as a store response. The
+   * request does not count as pending, since it may be waiting for the watch's reader.
    */
   watch(...[range, options]: Parameters<Kv['watch']>): KvWatch {
     const watch = this.#kv.watch(range, options);
@@ -80,7 +80,7 @@ export class MeteredKv implements Kv {
   readonly currentRevision: Kv['currentRevision'] = () =>
     this.#timed('currentRevision', undefined, () => this.#kv.currentRevision());
 
-  /** For how long nobody was answered, in milliseconds; 0 if nobody waits. */
+  /** Milliseconds without a store response while requests are pending; 0 if none are. */
   get silentMs(): number {
     return this.#waiting === 0 ? 0 : this.#clock.monotonicMs() - this.#answeredMs;
   }

@@ -28,86 +28,92 @@ const deployment = (spec: TestBody, container: TestBody): TestBody => ({
   },
 });
 
-t.test('plain writes are owned by whom they name, or by their program (K54)', async (t) => {
-  const api = await startTestApi(t);
-  const headers = { 'user-agent': 'kubectl/v1.36.0 (linux/amd64)' };
-  const body = deployment({ replicas: 2 }, { ports: [{ containerPort: 80 }] });
-  const created = await api.call('POST', DEPLOYMENTS, { body, headers });
-  const [entry = {}] = created.json.metadata.managedFields ?? [];
-  t.match(entry, { manager: 'kubectl', operation: 'Update', apiVersion: 'apps/v1' });
-  t.match(entry, { fieldsType: 'FieldsV1', time: /Z$/ });
-  t.match(entry['fieldsV1'], {
-    'f:spec': {
-      'f:replicas': {},
-      'f:strategy': { 'f:rollingUpdate': { '.': {}, 'f:maxSurge': {} }, 'f:type': {} },
-      'f:template': {
-        'f:spec': {
-          'f:containers': {
-            'k:{"name":"c"}': {
-              '.': {},
-              'f:ports': { '.': {}, 'k:{"containerPort":80,"protocol":"TCP"}': { '.': {} } },
+t.test(
+  'plain writes are owned by their fieldManager, or else their user agent (K54)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const headers = { 'user-agent': 'kubectl/v1.36.0 (linux/amd64)' };
+    const body = deployment({ replicas: 2 }, { ports: [{ containerPort: 80 }] });
+    const created = await api.call('POST', DEPLOYMENTS, { body, headers });
+    const [entry = {}] = created.json.metadata.managedFields ?? [];
+    t.match(entry, { manager: 'kubectl', operation: 'Update', apiVersion: 'apps/v1' });
+    t.match(entry, { fieldsType: 'FieldsV1', time: /Z$/ });
+    t.match(entry['fieldsV1'], {
+      'f:spec': {
+        'f:replicas': {},
+        'f:strategy': { 'f:rollingUpdate': { '.': {}, 'f:maxSurge': {} }, 'f:type': {} },
+        'f:template': {
+          'f:spec': {
+            'f:containers': {
+              'k:{"name":"c"}': {
+                '.': {},
+                'f:ports': { '.': {}, 'k:{"containerPort":80,"protocol":"TCP"}': { '.': {} } },
+              },
             },
           },
         },
       },
-    },
-  });
-  const scale = { spec: { replicas: 5 } };
-  await api.patch(`${DEPLOYMENTS}/d/scale?fieldManager=hpa`, 'merge', scale);
-  await api.patch(`${DEPLOYMENTS}/d/status?fieldManager=ctl`, 'merge', {
-    spec: { paused: true },
-    status: { replicas: 5 },
-  });
-  const { json } = await api.get(`${DEPLOYMENTS}/d`);
-  t.match(json.metadata.managedFields, [
-    { manager: 'hpa', subresource: 'scale', fieldsV1: { 'f:spec': { 'f:replicas': {} } } },
-    { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': {} } } },
-    { manager: 'kubectl' },
-  ]);
-  t.equal(json.metadata.managedFields?.[0]?.['time'], undefined);
-  t.notMatch(json.metadata.managedFields?.[1]?.['fieldsV1'], { 'f:spec': {} });
-  t.notMatch(json.metadata.managedFields?.[2], { fieldsV1: { 'f:spec': { 'f:replicas': {} } } });
-});
+    });
+    const scale = { spec: { replicas: 5 } };
+    await api.patch(`${DEPLOYMENTS}/d/scale?fieldManager=hpa`, 'merge', scale);
+    await api.patch(`${DEPLOYMENTS}/d/status?fieldManager=ctl`, 'merge', {
+      spec: { paused: true },
+      status: { replicas: 5 },
+    });
+    const { json } = await api.get(`${DEPLOYMENTS}/d`);
+    t.match(json.metadata.managedFields, [
+      { manager: 'hpa', subresource: 'scale', fieldsV1: { 'f:spec': { 'f:replicas': {} } } },
+      { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': {} } } },
+      { manager: 'kubectl' },
+    ]);
+    t.equal(json.metadata.managedFields?.[0]?.['time'], undefined);
+    t.notMatch(json.metadata.managedFields?.[1]?.['fieldsV1'], { 'f:spec': {} });
+    t.notMatch(json.metadata.managedFields?.[2], { fieldsV1: { 'f:spec': { 'f:replicas': {} } } });
+  },
+);
 
-t.test('apply creates, writes nothing twice, and conflicts with causes (K44, K55)', async (t) => {
-  const api = await startTestApi(t);
-  const body = deployment({ replicas: 1 }, { ports: [{ containerPort: 80 }] });
-  const created = await api.apply(`${DEPLOYMENTS}/d`, 'one', body);
-  t.equal(created.status, 201);
-  api.clock.advance(5000);
-  const again = await api.apply(`${DEPLOYMENTS}/d`, 'one', body);
-  t.same([again.status, again.json], [200, created.json], 'not even a time changes');
-  const other = { ...deployment({ replicas: 2 }, { image: 'j' }) };
-  const refused = await api.apply(`${DEPLOYMENTS}/d`, 'two', other);
-  t.match(refused.json, {
-    code: 409,
-    reason: 'Conflict',
-    message:
-      'Apply failed with 2 conflicts: conflicts with "one":\n' +
-      '- .spec.replicas\n- .spec.template.spec.containers[name="c"].image',
-    details: {
-      causes: [
-        {
-          reason: 'FieldManagerConflict',
-          message: 'conflict with "one"',
-          field: '.spec.replicas',
-        },
-        {},
-      ],
-    },
-  });
-  const forced = await api.apply(`${DEPLOYMENTS}/d`, 'two&force=true', other);
-  t.match(forced.json, { spec: { replicas: 2 }, metadata: { generation: 2 } });
-  const yaml = 'kind: ConfigMap\napiVersion: v1\nmetadata: {name: a}\ndata: {k: v}\n';
-  t.equal((await api.apply(`${CM}/a`, 'y&dryRun=All', yaml)).status, 201);
-  t.equal((await api.get(`${CM}/a`)).status, 404);
-  const scale = { kind: 'Scale', apiVersion: 'autoscaling/v1', metadata: { name: 'd' } };
-  const scaled = { ...scale, spec: { replicas: 7 } };
-  t.match((await api.apply(`${DEPLOYMENTS}/d/scale`, 'hpa', scaled)).json, {
-    message: 'Apply failed with 1 conflict: conflict with "two": .spec.replicas',
-  });
-  t.match((await api.apply(`${DEPLOYMENTS}/d/scale`, 'hpa&force=1', scaled)).json, scaled);
-});
+t.test(
+  'apply creates, skips no-op writes, and reports conflicts with causes (K44, K55)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const body = deployment({ replicas: 1 }, { ports: [{ containerPort: 80 }] });
+    const created = await api.apply(`${DEPLOYMENTS}/d`, 'one', body);
+    t.equal(created.status, 201);
+    api.clock.advance(5000);
+    const again = await api.apply(`${DEPLOYMENTS}/d`, 'one', body);
+    t.same([again.status, again.json], [200, created.json], 'not even a time changes');
+    const other = { ...deployment({ replicas: 2 }, { image: 'j' }) };
+    const refused = await api.apply(`${DEPLOYMENTS}/d`, 'two', other);
+    t.match(refused.json, {
+      code: 409,
+      reason: 'Conflict',
+      message:
+        'Apply failed with 2 conflicts: conflicts with "one":\n' +
+        '- .spec.replicas\n- .spec.template.spec.containers[name="c"].image',
+      details: {
+        causes: [
+          {
+            reason: 'FieldManagerConflict',
+            message: 'conflict with "one"',
+            field: '.spec.replicas',
+          },
+          {},
+        ],
+      },
+    });
+    const forced = await api.apply(`${DEPLOYMENTS}/d`, 'two&force=true', other);
+    t.match(forced.json, { spec: { replicas: 2 }, metadata: { generation: 2 } });
+    const yaml = 'kind: ConfigMap\napiVersion: v1\nmetadata: {name: a}\ndata: {k: v}\n';
+    t.equal((await api.apply(`${CM}/a`, 'y&dryRun=All', yaml)).status, 201);
+    t.equal((await api.get(`${CM}/a`)).status, 404);
+    const scale = { kind: 'Scale', apiVersion: 'autoscaling/v1', metadata: { name: 'd' } };
+    const scaled = { ...scale, spec: { replicas: 7 } };
+    t.match((await api.apply(`${DEPLOYMENTS}/d/scale`, 'hpa', scaled)).json, {
+      message: 'Apply failed with 1 conflict: conflict with "two": .spec.replicas',
+    });
+    t.match((await api.apply(`${DEPLOYMENTS}/d/scale`, 'hpa&force=1', scaled)).json, scaled);
+  },
+);
 
 t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) => {
   const api = await startTestApi(t);
@@ -134,7 +140,7 @@ t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) 
   t.notOk('labels' in (await api.get(url)).json.metadata);
 });
 
-t.test('an apply with empty fields takes nothing from others (K55)', async (t) => {
+t.test('an apply with empty fields takes none from other managers (K55)', async (t) => {
   const api = await startTestApi(t);
   const theirs = { annotations: { by: 'them' }, finalizers: ['example.com/theirs'] };
   await api.call('POST', CM, { body: configMap({ k: 'v' }, theirs) });
@@ -146,7 +152,7 @@ t.test('an apply with empty fields takes nothing from others (K55)', async (t) =
   t.match(scaled, { status: 409, json: { details: { causes: [{ field: '.spec.replicas' }] } } });
 });
 
-t.test('a configuration that cannot be applied is refused as Kubernetes does (K55)', async (t) => {
+t.test('a configuration that cannot be applied is rejected as in Kubernetes (K55)', async (t) => {
   const api = await startTestApi(t);
   const good = configMap({ k: 'v' });
   const cases: readonly [query: string, body: unknown, code: number, message: RegExp][] = [
@@ -170,7 +176,7 @@ t.test('a configuration that cannot be applied is refused as Kubernetes does (K5
   t.equal((await api.get(`${CM}/a`)).status, 404, 'nothing was written');
 });
 
-t.test('what is served in two forms is owned in each (K55)', async (t) => {
+t.test('a kind that is served in two versions has field ownership in both (K55)', async (t) => {
   const api = await startTestApi(t);
   const spec = {
     scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' },
@@ -197,7 +203,7 @@ t.test('what is served in two forms is owned in each (K55)', async (t) => {
   t.match((await api.get(url)).json.spec, { metrics: [fallback] }, 'gone with its one owner');
 });
 
-t.test('who may not create gets no object by PUT or apply (K72)', async (t) => {
+t.test('PUT and apply cannot create an object without the create permission (K72)', async (t) => {
   const api = await startTestApi(t, {
     authorizer: () => ({
       authorize: ({ verb, user }) =>
@@ -219,7 +225,7 @@ t.test('who may not create gets no object by PUT or apply (K72)', async (t) => {
   t.equal(put.json.code, 403);
 });
 
-t.test('a part of an object that is not there cannot be applied (K46, K55)', async (t) => {
+t.test('an apply to a subresource of a missing object fails (K46, K55)', async (t) => {
   const api = await startTestApi(t);
   const path = '/apis/apps/v1/namespaces/default/deployments/a';
   const status = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'a' } };
@@ -230,7 +236,7 @@ t.test('a part of an object that is not there cannot be applied (K46, K55)', asy
   }
 });
 
-t.test('owners that cannot be read hold up nothing but an apply (K54, K55)', async (t) => {
+t.test('unreadable managedFields block only an apply (K54, K55)', async (t) => {
   const api = await startTestApi(t);
   const bad = { operation: 'Update', apiVersion: 'v1', fieldsType: 'FieldsV1' };
   const lists = [[{ ...bad, fieldsV1: { 'f:a': 1 } }], [{ ...bad, operation: 'x' }]];
@@ -249,7 +255,7 @@ t.test('owners that cannot be read hold up nothing but an apply (K54, K55)', asy
   }
 });
 
-t.test('an owner that is named twice is one, and its writer is told (K38, K54)', async (t) => {
+t.test('a duplicate ownerReference is dropped with a warning (K38, K54)', async (t) => {
   const api = await startTestApi(t);
   const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' };
   const other = { ...owner, name: 'q', uid: 'v' };

@@ -30,7 +30,7 @@ const deployment = (name: string): TestBody => ({
   },
 });
 
-t.test('patches: merge, JSON, their faults, and what is refused (K52)', async (t) => {
+t.test('merge and JSON patches, their errors, and rejected patches (K52)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   const merged = await api.patch(`${CM}/a`, 'merge', {
@@ -68,7 +68,7 @@ t.test('patches: merge, JSON, their faults, and what is refused (K52)', async (t
   );
 });
 
-t.test('copies in a JSON patch cannot grow without end (K52)', async (t) => {
+t.test('copies in a JSON patch cannot grow an object without bound (K52)', async (t) => {
   const api = await startTestApi(t);
   const path = '/apis/apps/v1/namespaces/default/controllerrevisions';
   await api.post(path, { metadata: { name: 'r' }, revision: 1, data: { a: 'x' } });
@@ -78,13 +78,13 @@ t.test('copies in a JSON patch cannot grow without end (K52)', async (t) => {
     code: 422,
     message: 'the server rejected our request due to an error in our request',
   });
-  // A few are made; what comes of them is refused because revisions never change.
+  // A few copies are allowed; the result is rejected because revisions are immutable.
   t.match((await api.patch(`${path}/r`, 'json', copies(5))).json, {
     message: /^ControllerRevision.apps "r" is invalid: data: .*: field is immutable$/,
   });
 });
 
-t.test('the longest patches do not hold up the server (K52)', async (t) => {
+t.test('the longest patches do not block the server (K52)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   const each = <T>(make: (i: number) => T): T[] =>
@@ -94,7 +94,7 @@ t.test('the longest patches do not hold up the server (K52)', async (t) => {
   const filled = await api.patch(`${CM}/a`, 'json', [first, ...operations.slice(1)]);
   t.equal(Object.keys(filled.json.data).length, 9_999);
   const finalizers = each((i) => `a.b/${String(i)}`);
-  // Where each item is looked for among all others, this takes a minute.
+  // A quadratic search for each item would take a minute.
   for (const metadata of [{ finalizers }, { '$deleteFromPrimitiveList/finalizers': finalizers }]) {
     const { status, json } = await api.patch(`${CM}/a`, 'strategic', { metadata });
     t.equal(status, 200);
@@ -103,7 +103,7 @@ t.test('the longest patches do not hold up the server (K52)', async (t) => {
   }
 });
 
-t.test('a patch is of the kind it is sent to, and force is for apply', async (t) => {
+t.test('a patch cannot change the kind, and force is only for apply', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   t.match((await api.patch(`${CM}/a`, 'merge', { kind: 'Pod' })).json, {
@@ -116,7 +116,7 @@ t.test('a patch is of the kind it is sent to, and force is for apply', async (t)
   });
 });
 
-t.test('a patch moves no object: other names and namespaces are 400 (K43)', async (t) => {
+t.test('a patch that changes the name or namespace is 400 (K43)', async (t) => {
   const api = await startTestApi(t);
   await api.post(DEPLOYMENTS, deployment('d'));
   const cases: readonly [TestBody, string][] = [
@@ -155,7 +155,7 @@ t.test('a strategic merge patch merges lists by their key (K53)', async (t) => {
   t.match(after, { spec: { template: { spec: { containers: [{ name: 'c' }] } } } });
 });
 
-t.test('a patch goes over other writers unless it names a resourceVersion (K52)', async (t) => {
+t.test('a patch conflicts with other writers only if it has a resourceVersion (K52)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a', { data: {} }));
   const patches = Array.from({ length: 12 }, (_, i) =>

@@ -1,4 +1,4 @@
-/** The stages of the pipeline through `handle`, in K66's order, and the paths beside the API. */
+/** The pipeline's stages through `handle`, in order (K66), and the non-resource paths. */
 import t from 'tap';
 import { fromUtf8 } from '../base/encoding/bytes';
 import type { Logger } from '../base/ports/logger';
@@ -10,10 +10,10 @@ import { MASTER, startTestApi, TestApi, type TestDocument } from './testing/test
 
 const CM = '/api/v1/namespaces/default/configmaps';
 
-/** Resolves when all promises that can go on have gone on. */
+/** Resolves once all pending promise callbacks have run. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-t.test('a wrong credential is 401, none is anonymous unless that is off (K67)', async (t) => {
+t.test('a wrong credential is 401; a missing one is anonymous unless disabled (K67)', async (t) => {
   const seen: string[] = [];
   const authorizer: Authorizer = {
     authorize: ({ user }) => {
@@ -39,7 +39,7 @@ t.test('a wrong credential is 401, none is anonymous unless that is off (K67)', 
   t.equal((await closed.get(CM, { 'x-user': 'anonymous' })).status, 401);
 });
 
-t.test('a refusal names user, verb, resource and place, escaped (K39, K72)', async (t) => {
+t.test('a denial names the user, verb, resource and scope, escaped (K39, K72)', async (t) => {
   const refusing: Authorizer = {
     authorize: ({ user }) =>
       Promise.resolve({ isAllowed: user.name === 'system:apiserver', reason: '' }),
@@ -69,88 +69,88 @@ t.test('a refusal names user, verb, resource and place, escaped (K39, K72)', asy
   t.match((await message('POST', CM)).code, 403, 'before the body is read');
 });
 
-t.test('readers and writers are limited apart; watches are never refused (K71, T30)', async (t) => {
-  const waiting: (() => void)[] = [];
-  let isHolding = false;
-  const holding: Authorizer = {
-    authorize: async ({ user }) => {
-      if (isHolding && user.name === 'slow')
-        await new Promise<void>((resolve) => waiting.push(resolve));
-      return { isAllowed: true, reason: '' };
-    },
-  };
-  const limits = {
-    readRequestsInFlightMax: 2,
-    writeRequestsInFlightMax: 1,
-    requestsQueuedPerUserMax: 0,
-  };
-  const api = await startTestApi(t, { authorizer: () => holding, limits });
-  isHolding = true;
-  const slow = { 'x-user': 'slow' };
-  const held = [api.get(CM, slow), api.get(CM, slow)];
-  await settle();
-  const refused = await api.get(CM);
-  t.equal(refused.status, 429);
-  t.equal(refused.text, 'Too many requests, please try again later.');
-  t.equal(refused.headers['retry-after'], '1');
-  t.equal(
-    (await api.post(CM, { metadata: { name: 'a' } })).status,
-    201,
-    'writers have their own places',
-  );
-  t.equal((await api.get(CM, { 'x-user': MASTER })).status, 200);
-  const { answer, close } = await api.watch(`${CM}?watch=1`);
-  t.equal(answer.status, 200);
-  await close();
-  const metrics = (await api.get('/metrics', { 'x-user': MASTER })).text;
-  t.match(metrics, /^apiserver_longrunning_requests\{verb="WATCH",.*\} 0$/m);
-  t.match(metrics, 'apiserver_current_inflight_requests{request_kind="readOnly"} 2\n');
-  for (const release of waiting) release();
-  for (const { status } of await Promise.all(held)) t.equal(status, 200);
-  t.equal((await api.get(CM)).status, 200, 'the places are free again');
-});
-
 t.test(
-  'a request that takes too long is 504, a shorter timeout may be asked for (K41)',
+  'reads and writes have separate limits; watches are never rejected (K71, T30)',
   async (t) => {
+    const waiting: (() => void)[] = [];
     let isHolding = false;
     const holding: Authorizer = {
-      authorize: async () => {
-        if (isHolding) await new Promise<void>(() => undefined);
+      authorize: async ({ user }) => {
+        if (isHolding && user.name === 'slow')
+          await new Promise<void>((resolve) => waiting.push(resolve));
         return { isAllowed: true, reason: '' };
       },
     };
-    const api = await startTestApi(t, { authorizer: () => holding });
+    const limits = {
+      readRequestsInFlightMax: 2,
+      writeRequestsInFlightMax: 1,
+      requestsQueuedPerUserMax: 0,
+    };
+    const api = await startTestApi(t, { authorizer: () => holding, limits });
     isHolding = true;
-    for (const [query, ms] of [
-      ['', 60_000],
-      ['?timeout=32s', 32_000],
-      ['?timeout=2h', 60_000],
-      ['?timeout=1m', 60_000],
-    ] as const) {
-      const request = api.get(`${CM}${query}`);
-      await settle();
-      api.clock.advance(ms - 1);
-      let isDone = false;
-      void request.then(() => (isDone = true));
-      await settle();
-      t.notOk(isDone, `${query} waits ${ms} ms`);
-      api.clock.advance(1);
-      t.match((await request).json, {
-        code: 504,
-        reason: 'Timeout',
-        message: 'Timeout: request did not complete within the allotted timeout',
-      });
-    }
-    t.match((await api.get(`${CM}?timeout=soon`)).json, {
-      code: 400,
-      message: 'invalid timeout specified in the request URL',
-    });
-    isHolding = false;
+    const slow = { 'x-user': 'slow' };
+    const held = [api.get(CM, slow), api.get(CM, slow)];
+    await settle();
+    const refused = await api.get(CM);
+    t.equal(refused.status, 429);
+    t.equal(refused.text, 'Too many requests, please try again later.');
+    t.equal(refused.headers['retry-after'], '1');
+    t.equal(
+      (await api.post(CM, { metadata: { name: 'a' } })).status,
+      201,
+      'writers have their own places',
+    );
+    t.equal((await api.get(CM, { 'x-user': MASTER })).status, 200);
+    const { answer, close } = await api.watch(`${CM}?watch=1`);
+    t.equal(answer.status, 200);
+    await close();
+    const metrics = (await api.get('/metrics', { 'x-user': MASTER })).text;
+    t.match(metrics, /^apiserver_longrunning_requests\{verb="WATCH",.*\} 0$/m);
+    t.match(metrics, 'apiserver_current_inflight_requests{request_kind="readOnly"} 2\n');
+    for (const release of waiting) release();
+    for (const { status } of await Promise.all(held)) t.equal(status, 200);
+    t.equal((await api.get(CM)).status, 200, 'the places are free again');
   },
 );
 
-/** A log that keeps its errors alone. */
+t.test('a slow request is 504, and a client may ask for a shorter timeout (K41)', async (t) => {
+  let isHolding = false;
+  const holding: Authorizer = {
+    authorize: async () => {
+      if (isHolding) await new Promise<void>(() => undefined);
+      return { isAllowed: true, reason: '' };
+    },
+  };
+  const api = await startTestApi(t, { authorizer: () => holding });
+  isHolding = true;
+  for (const [query, ms] of [
+    ['', 60_000],
+    ['?timeout=32s', 32_000],
+    ['?timeout=2h', 60_000],
+    ['?timeout=1m', 60_000],
+  ] as const) {
+    const request = api.get(`${CM}${query}`);
+    await settle();
+    api.clock.advance(ms - 1);
+    let isDone = false;
+    void request.then(() => (isDone = true));
+    await settle();
+    t.notOk(isDone, `${query} waits ${ms} ms`);
+    api.clock.advance(1);
+    t.match((await request).json, {
+      code: 504,
+      reason: 'Timeout',
+      message: 'Timeout: request did not complete within the allotted timeout',
+    });
+  }
+  t.match((await api.get(`${CM}?timeout=soon`)).json, {
+    code: 400,
+    message: 'invalid timeout specified in the request URL',
+  });
+  isHolding = false;
+});
+
+/** A logger that records only errors. */
 function errorLog(): { readonly logger: Logger; readonly errors: string[] } {
   const errors: string[] = [];
   const logger: Logger = {
@@ -181,7 +181,7 @@ t.test('a bug in one request is a 500 without a stack (K66)', async (t) => {
   t.same(errors, ['a request failed unexpectedly']);
 });
 
-t.test('a client that goes away while it waits is no failure of the server', async (t) => {
+t.test('a client that disconnects while waiting is not a server error', async (t) => {
   const { logger, errors } = errorLog();
   const client = new AbortController();
   const aborted = new Promise<never>((_resolve, reject) => {
@@ -200,7 +200,7 @@ t.test('a client that goes away while it waits is no failure of the server', asy
   t.same(errors, []);
 });
 
-t.test('every answer has an audit id and is not cached (K38)', async (t) => {
+t.test('every response has an audit id and is not cached (K38)', async (t) => {
   const api = await startTestApi(t);
   t.match((await api.get(CM)).headers, {
     'audit-id': /^[0-9a-f-]{36}$/,
@@ -228,7 +228,7 @@ t.test('health: single checks, verbose, exclude, readable when failing (K64)', a
   t.match((await api.get('/readyz?verbose&exclude=etcd')).text, '[+]etcd excluded: ok');
 });
 
-t.test('version, root, discovery and OpenAPI are answered (K57 to K63)', async (t) => {
+t.test('version, root, discovery and OpenAPI are served (K57 to K63)', async (t) => {
   const api = await startTestApi(t);
   t.match((await api.get('/version')).json, {
     major: /^\d+$/,
@@ -240,7 +240,7 @@ t.test('version, root, discovery and OpenAPI are answered (K57 to K63)', async (
   t.equal((await api.post('/version', {})).status, 405);
 });
 
-t.test('requests are counted under names that clients cannot multiply (K65)', async (t) => {
+t.test('clients cannot inflate the label values of request metrics (K65)', async (t) => {
   const holding: Authorizer = {
     authorize: async ({ target }) => {
       if (target.kind === 'resource' && target.name === 'held')
@@ -279,7 +279,7 @@ t.test('requests are counted under names that clients cannot multiply (K65)', as
 });
 
 t.test(
-  'shutdown: nothing new, watches end, what is in flight is finished (K41, T22)',
+  'shutdown rejects new requests, ends watches and finishes those in flight (K41, T22)',
   async (t) => {
     const waiting: (() => void)[] = [];
     let isHolding = false;
@@ -314,7 +314,7 @@ t.test(
   },
 );
 
-t.test('a server starts beside a store that takes no writes yet', async (t) => {
+t.test('a server starts while its store does not yet accept writes', async (t) => {
   const clock = new ManualClock();
   const kv = new ModelKv({ clock });
   const api = new TestApi({}, clock, kv);
@@ -328,7 +328,7 @@ t.test('a server starts beside a store that takes no writes yet', async (t) => {
   t.equal((await api.get('/api/v1/namespaces/kube-system')).status, 200);
 });
 
-t.test('a store is waited for as long as it answers others, else for 7 s (K41)', async (t) => {
+t.test('a request waits while the store responds to others, otherwise for 7 s (K41)', async (t) => {
   const clock = new ManualClock();
   const kv = new ModelKv({ clock });
   const put = kv.optimisticPut.bind(kv);
@@ -342,7 +342,7 @@ t.test('a store is waited for as long as it answers others, else for 7 s (K41)',
   let isStarted = false;
   void api.server.start().then(() => (isStarted = true));
   await api.until(() => Promise.resolve(isStarted));
-  /** Whether it is answered after each second. */
+  /** Checks after each second whether the request has a response. */
   const create = async (seconds: number, beside: (second: number) => Promise<unknown>) => {
     let status = 0;
     void api.post(CM, { metadata: { name: 'lost' } }).then((answer) => (status = answer.status));

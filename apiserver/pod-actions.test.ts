@@ -1,4 +1,4 @@
-/** What is done to pods through their subresources (K46), through `handle`. */
+/** The subresources of pods (K46), through `handle`. */
 import t from 'tap';
 import { startTestApi, type TestAnswer, type TestApi, type TestBody } from './testing/test-api';
 
@@ -21,7 +21,7 @@ function evict(api: TestApi, name: string, more: TestBody = {}): Promise<TestAns
   return api.post(`${PODS}/${name}/eviction`, body);
 }
 
-t.test('an eviction is a deletion that asks the budget first (K46)', async (t) => {
+t.test('an eviction checks the disruption budget before it deletes (K46)', async (t) => {
   const api = await startTestApi(t);
   for (const name of ['a', 'b', 'c']) await run(api, name);
   await run(api, 'unready', false);
@@ -64,7 +64,7 @@ t.test('an eviction is a deletion that asks the budget first (K46)', async (t) =
   t.equal((await api.get(`${PODS}/b/eviction`)).status, 405);
 });
 
-t.test('a namespace that is being deleted deletes its pods itself (K46)', async (t) => {
+t.test('a terminating namespace rejects evictions but allows deletions (K46)', async (t) => {
   const api = await startTestApi(t);
   const url = '/api/v1/namespaces/going';
   await api.post('/api/v1/namespaces', { metadata: { name: 'going' } });
@@ -73,7 +73,7 @@ t.test('a namespace that is being deleted deletes its pods itself (K46)', async 
   await api.delete(url);
   t.match((await api.post(`${url}/pods/a/eviction`, { metadata: { name: 'a' } })).json, {
     code: 403,
-    // By this `kubectl drain` knows that it only has to wait.
+    // This cause tells `kubectl drain` that it only has to wait.
     details: { causes: [{ reason: 'NamespaceTerminating' }] },
   });
   t.equal((await api.delete(`${url}/pods/a`)).status, 200);

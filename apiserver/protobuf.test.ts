@@ -39,7 +39,7 @@ async function firstChunks({ body }: ApiResponse, count: number) {
   return chunks;
 }
 
-t.test('a client that accepts only protobuf gets what JSON would say', async (t) => {
+t.test('a client that accepts only protobuf gets the same content as in JSON', async (t) => {
   const api = await started;
   const body = { metadata: { name: 'a' }, data: { k: 'v' } };
   t.match(parse((await api.send('POST', CONFIG_MAPS, { body, headers })).body), body);

@@ -76,7 +76,7 @@ t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K3
   t.match((await api.get(`${CM}/a?pretty=true`)).text, /^\{\n {2}"kind": "ConfigMap",\n/);
 });
 
-t.test('a long list is written in pieces and says the same (K38)', async (t) => {
+t.test('a long list is written in chunks with the same content (K38)', async (t) => {
   const api = await startTestApi(t);
   for (let i = 0; i < 30; i++)
     await api.post(CM, configMap(`n${i + 10}`, { data: { k: 'x'.repeat(9_000) } }));
@@ -88,29 +88,32 @@ t.test('a long list is written in pieces and says the same (K38)', async (t) => 
   t.equal((await api.get(CM)).json.items.length, 30);
 });
 
-t.test('large answers to GET and LIST are compressed for those who take gzip (K38)', async (t) => {
-  const api = await startTestApi(t);
-  const headers = { 'accept-encoding': 'deflate, gzip' };
-  const read = async (url: string): Promise<{ encoding: unknown; bytes: Buffer }> => {
-    const { headers: answered, body } = await api.send('GET', url, { headers });
-    const chunks: Uint8Array[] = [];
-    if (body instanceof Uint8Array) chunks.push(body);
-    else for await (const chunk of body) chunks.push(chunk);
-    return { encoding: answered['content-encoding'], bytes: Buffer.concat(chunks) };
-  };
-  await api.post(CM, configMap('small'));
-  t.equal((await read(CM)).encoding, undefined, 'a short list is sent as it is');
-  for (const name of ['a', 'b', 'c']) {
-    await api.post(CM, configMap(name, { data: { a: name.repeat(140_000) } }));
-  }
-  for (const url of [CM, `${CM}/a`]) {
-    const { encoding, bytes } = await read(url);
-    t.equal(encoding, 'gzip');
-    t.ok(bytes.length < 10_000);
-    t.equal(gunzipSync(bytes).toString(), (await api.get(url)).text);
-  }
-  t.notMatch((await api.get(CM)).headers, { 'content-encoding': /./ });
-});
+t.test(
+  'large GET and LIST responses are compressed if the client accepts gzip (K38)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const headers = { 'accept-encoding': 'deflate, gzip' };
+    const read = async (url: string): Promise<{ encoding: unknown; bytes: Buffer }> => {
+      const { headers: answered, body } = await api.send('GET', url, { headers });
+      const chunks: Uint8Array[] = [];
+      if (body instanceof Uint8Array) chunks.push(body);
+      else for await (const chunk of body) chunks.push(chunk);
+      return { encoding: answered['content-encoding'], bytes: Buffer.concat(chunks) };
+    };
+    await api.post(CM, configMap('small'));
+    t.equal((await read(CM)).encoding, undefined, 'a short list is sent as it is');
+    for (const name of ['a', 'b', 'c']) {
+      await api.post(CM, configMap(name, { data: { a: name.repeat(140_000) } }));
+    }
+    for (const url of [CM, `${CM}/a`]) {
+      const { encoding, bytes } = await read(url);
+      t.equal(encoding, 'gzip');
+      t.ok(bytes.length < 10_000);
+      t.equal(gunzipSync(bytes).toString(), (await api.get(url)).text);
+    }
+    t.notMatch((await api.get(CM)).headers, { 'content-encoding': /./ });
+  },
+);
 
 t.test('a list by label reads no range of the store; the counter shows it (K23)', async (t) => {
   const api = await startTestApi(t);
@@ -125,38 +128,32 @@ t.test('a list by label reads no range of the store; the counter shows it (K23)'
   t.equal(api.kv.calls.list, calls);
 });
 
-t.test(
-  'a watch tells changes in frames of one line and ends cleanly (K6, K17, K33, K34)',
-  async (t) => {
-    const api = await startTestApi(t);
-    const { json: first } = await api.post(
-      CM,
-      configMap('a', { metadata: { labels: { x: '1' } } }),
-    );
-    const { answer, next, ended } = await api.watch(
-      `${CM}?watch=1&labelSelector=x%3D1&resourceVersion=${first.metadata.resourceVersion}&timeoutSeconds=30`,
-    );
-    t.equal(answer.status, 200);
-    t.equal(answer.headers['content-type'], 'application/json');
-    await api.patch(`${CM}/a`, 'merge', { data: { a: 'c' } });
-    await api.patch(`${CM}/a`, 'merge', { metadata: { labels: { x: '2' } } });
-    const modified = await next();
-    t.match(modified, {
-      type: 'MODIFIED',
-      object: { kind: 'ConfigMap', apiVersion: 'v1', data: { a: 'c' } },
-    });
-    const left = await next();
-    t.match(
-      left,
-      { type: 'DELETED', object: { metadata: { labels: { x: '1' } } } },
-      'it left the selection',
-    );
-    t.not(left.object.metadata.resourceVersion, modified.object.metadata.resourceVersion);
-    const end = ended();
-    api.clock.advance(30_000);
-    t.ok(await end);
-  },
-);
+t.test('a watch sends one line for each change and ends cleanly (K6, K17, K33, K34)', async (t) => {
+  const api = await startTestApi(t);
+  const { json: first } = await api.post(CM, configMap('a', { metadata: { labels: { x: '1' } } }));
+  const { answer, next, ended } = await api.watch(
+    `${CM}?watch=1&labelSelector=x%3D1&resourceVersion=${first.metadata.resourceVersion}&timeoutSeconds=30`,
+  );
+  t.equal(answer.status, 200);
+  t.equal(answer.headers['content-type'], 'application/json');
+  await api.patch(`${CM}/a`, 'merge', { data: { a: 'c' } });
+  await api.patch(`${CM}/a`, 'merge', { metadata: { labels: { x: '2' } } });
+  const modified = await next();
+  t.match(modified, {
+    type: 'MODIFIED',
+    object: { kind: 'ConfigMap', apiVersion: 'v1', data: { a: 'c' } },
+  });
+  const left = await next();
+  t.match(
+    left,
+    { type: 'DELETED', object: { metadata: { labels: { x: '1' } } } },
+    'it left the selection',
+  );
+  t.not(left.object.metadata.resourceVersion, modified.object.metadata.resourceVersion);
+  const end = ended();
+  api.clock.advance(30_000);
+  t.ok(await end);
+});
 
 t.test(
   'initial events end with the annotated bookmark, also when there are none (K15, T1)',
@@ -202,7 +199,7 @@ t.test('a watch as Table: columns come with the first event only (K36)', async (
   await close();
 });
 
-t.test('an event is written once for all watchers of the same form (K20)', async (t) => {
+t.test('an event is encoded once for all watchers of the same format (K20)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   const partial = 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io';
@@ -219,18 +216,18 @@ t.test('an event is written once for all watchers of the same form (K20)', async
     await api.patch(`${CM}/a`, 'merge', { data: { accept: String(accept.length) } });
     const [first, ...others] = await frames();
     t.match(Buffer.from(first ?? []).toString(), '"name":"a"');
-    // The very same bytes, not equal ones: nobody wrote them again.
+    // The same buffer, not an equal one, proves that it was encoded only once.
     for (const frame of others) t.ok(frame === first, accept);
   }
 });
 
 t.test(
-  'a watch from a forgotten revision is one ERROR event and a clean end (K10, K14)',
+  'a watch from an expired revision is one ERROR event and a clean end (K10, K14)',
   async (t) => {
     const first = await startTestApi(t);
     await first.post(CM, configMap('a'));
     await first.post(CM, configMap('b'));
-    // A server that comes later has no history of what was before it.
+    // A server that starts later has no history from before its start.
     const api = await startTestApi(t, { kv: first.kv });
     const { answer, next, ended } = await api.watch(`${CM}?watch=1&resourceVersion=2`);
     t.equal(answer.status, 200);
@@ -242,7 +239,7 @@ t.test(
   },
 );
 
-t.test('a client that goes away ends its watch, and nothing is left of it (K41)', async (t) => {
+t.test("a client's disconnect ends its watch and releases it (K41)", async (t) => {
   const api = await startTestApi(t);
   const client = new AbortController();
   const timers = api.clock.pending;
@@ -266,7 +263,7 @@ t.test('names with colons and percent-encoding, HEAD, trailing slash (K26, T24)'
   }
 });
 
-t.test('unknown things and wrong methods (K28)', async (t) => {
+t.test('unknown paths and wrong methods (K28)', async (t) => {
   const api = await startTestApi(t);
   for (const url of ['/nothing', '/apis/no.group/v1/things', '/api/v9/pods']) {
     const { status, text, headers } = await api.get(url);
@@ -296,7 +293,7 @@ t.test('unknown things and wrong methods (K28)', async (t) => {
   }
 });
 
-t.test('old kinds are served, and say that they are old (K38)', async (t) => {
+t.test('deprecated kinds are served with a warning (K38)', async (t) => {
   const api = await startTestApi(t);
   const components = await api.get('/api/v1/componentstatuses');
   t.equal(

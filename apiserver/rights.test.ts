@@ -1,6 +1,6 @@
 /**
- * What somebody may do, on a whole server: access reviews, the default roles, that nobody grants
- * what they do not have, and what admission makes of new objects (K70, K72 to K74).
+ * Authorization on a whole server: access reviews, the default roles, escalation prevention, and
+ * admission of new objects (K70, K72 to K74).
  */
 import t from 'tap';
 import { createAuthority } from '../base/node';
@@ -18,7 +18,7 @@ import {
 } from './testing/guarded-api';
 import { MASTER, startTestApi, type TestAnswer } from './testing/test-api';
 
-t.test('access reviews answer what the request itself would get (K70)', async (t) => {
+t.test('access reviews return the decision that the request itself would get (K70)', async (t) => {
   const api = await startGuarded(t);
   await grant(api, 'jane', {
     rules: [{ verbs: ['get'], apiGroups: [''], resources: ['pods'] }],
@@ -61,7 +61,7 @@ t.test('access reviews answer what the request itself would get (K70)', async (t
   t.match(text, new RegExp(`^apiserver_authorization_decisions_total\\{${decided}\\} [1-9]`, 'm'));
 });
 
-t.test('T23: the default roles exist, and auth can-i --list answers (K70, K73)', async (t) => {
+t.test('T23: the default roles exist, and auth can-i --list works (K70, K73)', async (t) => {
   const api = await startGuarded(t);
   const { json } = await as(api, MASTER, ['GET', `${RBAC}/clusterroles`]);
   const names = new Set(json.items.map(({ metadata }) => metadata.name));
@@ -90,7 +90,7 @@ t.test('T23: the default roles exist, and auth can-i --list answers (K70, K73)',
 });
 
 t.test(
-  'all rights in one namespace reach no other, and not the namespaces (K26, K72)',
+  'full permissions in a namespace cover no other, nor the namespaces (K26, K72)',
   async (t) => {
     const api = await startGuarded(t);
     for (const name of ['own', 'other']) {
@@ -118,59 +118,65 @@ t.test(
   },
 );
 
-t.test('nobody grants what they do not have, unless they may (K72)', async (t) => {
-  const api = await startGuarded(t);
-  const write = { apiGroups: ['rbac.authorization.k8s.io'], verbs: ['create', 'update', 'patch'] };
-  const own = { verbs: ['get', 'list'], apiGroups: [''], resources: ['pods'] };
-  const rights = { ...write, resources: ['roles', 'rolebindings'] };
-  await grant(api, 'lead', { rules: [own, rights], namespace: 'default' });
-  const roles = `${RBAC}/namespaces/default/roles`;
-  const bindings = `${RBAC}/namespaces/default/rolebindings`;
-  const post = (url: string, body: object): Promise<TestAnswer> =>
-    as(api, 'lead', ['POST', url], { body });
-  t.equal((await post(roles, { metadata: { name: 'fine' }, rules: [own] })).status, 201);
-  const more = { verbs: ['list', 'delete', 'create'], apiGroups: [''], resources: ['pods'] };
-  t.match((await post(roles, { metadata: { name: 'more' }, rules: [more] })).json, {
-    code: 403,
-    message:
-      'roles.rbac.authorization.k8s.io "more" is forbidden: user "lead" ' +
-      '(groups=["system:authenticated"]) is attempting to grant RBAC permissions not currently ' +
-      'held:\n{APIGroups:[""], Resources:["pods"], Verbs:["delete" "create"]}',
-  });
-  const bind = (name: string, role: string): Promise<TestAnswer> =>
-    post(bindings, {
-      metadata: { name },
-      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
-      subjects: [],
+t.test(
+  'users cannot grant permissions they lack, unless they may escalate or bind (K72)',
+  async (t) => {
+    const api = await startGuarded(t);
+    const write = {
+      apiGroups: ['rbac.authorization.k8s.io'],
+      verbs: ['create', 'update', 'patch'],
+    };
+    const own = { verbs: ['get', 'list'], apiGroups: [''], resources: ['pods'] };
+    const rights = { ...write, resources: ['roles', 'rolebindings'] };
+    await grant(api, 'lead', { rules: [own, rights], namespace: 'default' });
+    const roles = `${RBAC}/namespaces/default/roles`;
+    const bindings = `${RBAC}/namespaces/default/rolebindings`;
+    const post = (url: string, body: object): Promise<TestAnswer> =>
+      as(api, 'lead', ['POST', url], { body });
+    t.equal((await post(roles, { metadata: { name: 'fine' }, rules: [own] })).status, 201);
+    const more = { verbs: ['list', 'delete', 'create'], apiGroups: [''], resources: ['pods'] };
+    t.match((await post(roles, { metadata: { name: 'more' }, rules: [more] })).json, {
+      code: 403,
+      message:
+        'roles.rbac.authorization.k8s.io "more" is forbidden: user "lead" ' +
+        '(groups=["system:authenticated"]) is attempting to grant RBAC permissions not currently ' +
+        'held:\n{APIGroups:[""], Resources:["pods"], Verbs:["delete" "create"]}',
     });
-  t.match((await bind('root', 'cluster-admin')).json, {
-    code: 403,
-    message: /not currently held:\n\{APIGroups:\["\*"\], Resources:\["\*"\], Verbs:\["\*"\]\}\n/,
-  });
-  t.match((await bind('none', 'nothing')).json, {
-    code: 404,
-    message: 'clusterroles.rbac.authorization.k8s.io "nothing" not found',
-  });
-  const updated = await as(api, 'lead', ['PUT', `${roles}/fine`], {
-    body: { metadata: { name: 'fine' }, rules: [more] },
-  });
-  t.equal(updated.status, 403, 'an update is looked at too');
+    const bind = (name: string, role: string): Promise<TestAnswer> =>
+      post(bindings, {
+        metadata: { name },
+        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
+        subjects: [],
+      });
+    t.match((await bind('root', 'cluster-admin')).json, {
+      code: 403,
+      message: /not currently held:\n\{APIGroups:\["\*"\], Resources:\["\*"\], Verbs:\["\*"\]\}\n/,
+    });
+    t.match((await bind('none', 'nothing')).json, {
+      code: 404,
+      message: 'clusterroles.rbac.authorization.k8s.io "nothing" not found',
+    });
+    const updated = await as(api, 'lead', ['PUT', `${roles}/fine`], {
+      body: { metadata: { name: 'fine' }, rules: [more] },
+    });
+    t.equal(updated.status, 403, 'an update is looked at too');
 
-  const mayBind = { verbs: ['bind'], resources: ['clusterroles'], resourceNames: ['view'] };
-  const mayEscalate = { verbs: ['escalate', 'create'], resources: ['clusterroles'] };
-  const { apiGroups } = write;
-  await grant(api, 'chief', {
-    rules: [rights, { ...mayBind, apiGroups }, { ...mayEscalate, apiGroups }],
-  });
-  const chief = (url: string, body: object): Promise<TestAnswer> =>
-    as(api, 'chief', ['POST', url], { body });
-  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
-  t.equal((await chief(bindings, { metadata: { name: 'v' }, roleRef })).status, 201);
-  const gathering = { metadata: { name: 'g' }, aggregationRule: { clusterRoleSelectors: [{}] } };
-  t.equal((await chief(`${RBAC}/clusterroles`, gathering)).status, 201);
-});
+    const mayBind = { verbs: ['bind'], resources: ['clusterroles'], resourceNames: ['view'] };
+    const mayEscalate = { verbs: ['escalate', 'create'], resources: ['clusterroles'] };
+    const { apiGroups } = write;
+    await grant(api, 'chief', {
+      rules: [rights, { ...mayBind, apiGroups }, { ...mayEscalate, apiGroups }],
+    });
+    const chief = (url: string, body: object): Promise<TestAnswer> =>
+      as(api, 'chief', ['POST', url], { body });
+    const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
+    t.equal((await chief(bindings, { metadata: { name: 'v' }, roleRef })).status, 201);
+    const gathering = { metadata: { name: 'g' }, aggregationRule: { clusterRoleSelectors: [{}] } };
+    t.equal((await chief(`${RBAC}/clusterroles`, gathering)).status, 201);
+  },
+);
 
-t.test('who only changes what a garbage collector needs grants nothing (K72)', async (t) => {
+t.test('a change to garbage collection fields alone is not an escalation (K72)', async (t) => {
   const api = await startGuarded(t);
   const apiGroups = ['rbac.authorization.k8s.io'];
   const rule = { apiGroups, resources: ['rolebindings'], verbs: ['patch'] };
@@ -188,7 +194,7 @@ t.test('who only changes what a garbage collector needs grants nothing (K72)', a
   t.equal(await patch({ metadata: { labels: { a: 'b' } } }), 403);
 });
 
-t.test('an aggregated role can be written by whoever may do everything alone (K72)', async (t) => {
+t.test('writing an aggregated role requires all permissions (K72)', async (t) => {
   const api = await startGuarded(t);
   const apiGroups = ['rbac.authorization.k8s.io'];
   await grant(api, 'jane', {
@@ -201,7 +207,7 @@ t.test('an aggregated role can be written by whoever may do everything alone (K7
   });
 });
 
-t.test('default roles get back what they lack, unless told otherwise (K73)', async (t) => {
+t.test('default roles regain missing rules, unless autoupdate is off (K73)', async (t) => {
   const first = await startGuarded(t);
   const patch = async (name: string, body: object): Promise<void> => {
     const headers = { 'content-type': 'application/merge-patch+json' };
@@ -231,7 +237,7 @@ t.test('default roles get back what they lack, unless told otherwise (K73)', asy
   });
 });
 
-t.test('a pod runs as an account that exists, and is completed (K74)', async (t) => {
+t.test('a pod needs an existing service account, and gets its defaults (K74)', async (t) => {
   const api = await startGuarded(t);
   const pods = '/api/v1/namespaces/default/pods';
   const pod = (name: string, spec = {}): object => ({
@@ -245,7 +251,7 @@ t.test('a pod runs as an account that exists, and is completed (K74)', async (t)
       'pods "a" is forbidden: error looking up service account default/robot: ' +
       'serviceaccount "robot" not found',
   });
-  // No controller runs here, so a new namespace is without its account until the test makes it.
+  // No controller runs here, so a new namespace has no account until the test creates it.
   await make(api, '/api/v1/namespaces', { metadata: { name: 'new' } });
   const inNew = '/api/v1/namespaces/new';
   const waiting = as(api, MASTER, ['POST', `${inNew}/pods`], { body: pod('early') });
@@ -293,74 +299,62 @@ t.test('a pod runs as an account that exists, and is completed (K74)', async (t)
   t.ok(isFilled);
 });
 
-t.test(
-  'a request for a certificate is approved and signed by those who may (K46, K74)',
-  async (t) => {
-    const api = await startGuarded(t);
-    const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
-    const pem = (type: string): string => btoa(`-----BEGIN ${type}-----`);
-    const request = pemRequest(STAFF_REQUEST);
-    const spec = { request, signerName: 'a.io/b', usages: ['any'] };
-    for (const name of ['a', 'b']) await make(api, requests, { metadata: { name }, spec });
-    const write = { verbs: ['patch'], apiGroups: ['certificates.k8s.io'] };
-    const signers = { apiGroups: ['certificates.k8s.io'], resources: ['signers'] };
-    const parts = ['certificatesigningrequests/approval', 'certificatesigningrequests/status'];
-    const all = { ...write, resources: parts };
-    await grant(api, 'clerk', { rules: [all] });
-    const approver = { ...signers, verbs: ['approve'], resourceNames: ['a.io/*'] };
-    await grant(api, 'approver', { rules: [all, approver] });
-    await grant(api, 'signer', { rules: [all, { ...signers, verbs: ['sign'] }] });
-    const patch = async (
-      user: string,
-      path: string,
-      status: object,
-    ): Promise<TestAnswer['json']> => {
-      const headers = { 'content-type': 'application/merge-patch+json' };
-      const body = { status, spec: { signerName: 'other.io/x' } };
-      return (await as(api, user, ['PATCH', `${requests}/${path}`], { headers, body })).json;
-    };
-    const decided = (type: string): object => ({ conditions: [{ type, status: 'True' }] });
-    const nowMs = Date.UTC(2026, 0);
-    const authority = await createAuthority({ commonName: 'ca', validDays: 1, nowMs });
-    const certificate = btoa(authority.certificate);
-    t.match(await patch('clerk', 'a/approval', decided('Approved')), {
-      code: 403,
-      message:
-        'certificatesigningrequests.certificates.k8s.io "a" is forbidden: ' +
-        'user not permitted to approve requests with signerName "a.io/b"',
-    });
-    t.match(await patch('approver', 'a/approval', { ...decided('Approved'), certificate }), {
-      spec: { signerName: 'a.io/b' },
-      status: {
-        certificate: undefined,
-        conditions: [{ type: 'Approved', lastUpdateTime: /Z$/, lastTransitionTime: /Z$/ }],
-      },
-    });
-    t.match(await patch('approver', 'a/status', { certificate }), {
-      code: 403,
-      message: /user not permitted to sign requests with signerName "a.io\/b"/,
-    });
-    const signed = await patch('signer', 'a/status', { certificate });
-    t.match(signed.status, { certificate, conditions: [{ type: 'Approved' }] });
-    const refusals: readonly (readonly [user: string, path: string, status: object, RegExp])[] = [
-      [
-        'approver',
-        'a/approval',
-        decided('Denied'),
-        /may not remove a condition of type "Approved"/,
-      ],
-      [
-        'approver',
-        'b/approval',
-        { conditions: [{ type: 'Denied', status: 'False' }] },
-        /Unsupported/,
-      ],
-      ['signer', 'a/status', { certificate: pem('X') }, /may not modify existing certificate/],
-      ['signer', 'b/status', { certificate: pem('X') }, /only CERTIFICATE PEM blocks are allowed/],
-      ['signer', 'b/status', decided('Approved'), /may not add a condition of type "Approved"/],
-    ];
-    for (const [user, path, status, message] of refusals) {
-      t.match(await patch(user, path, status), { code: 422, message });
-    }
-  },
-);
+t.test('approving and signing a certificate request need permissions (K46, K74)', async (t) => {
+  const api = await startGuarded(t);
+  const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
+  const pem = (type: string): string => btoa(`-----BEGIN ${type}-----`);
+  const request = pemRequest(STAFF_REQUEST);
+  const spec = { request, signerName: 'a.io/b', usages: ['any'] };
+  for (const name of ['a', 'b']) await make(api, requests, { metadata: { name }, spec });
+  const write = { verbs: ['patch'], apiGroups: ['certificates.k8s.io'] };
+  const signers = { apiGroups: ['certificates.k8s.io'], resources: ['signers'] };
+  const parts = ['certificatesigningrequests/approval', 'certificatesigningrequests/status'];
+  const all = { ...write, resources: parts };
+  await grant(api, 'clerk', { rules: [all] });
+  const approver = { ...signers, verbs: ['approve'], resourceNames: ['a.io/*'] };
+  await grant(api, 'approver', { rules: [all, approver] });
+  await grant(api, 'signer', { rules: [all, { ...signers, verbs: ['sign'] }] });
+  const patch = async (user: string, path: string, status: object): Promise<TestAnswer['json']> => {
+    const headers = { 'content-type': 'application/merge-patch+json' };
+    const body = { status, spec: { signerName: 'other.io/x' } };
+    return (await as(api, user, ['PATCH', `${requests}/${path}`], { headers, body })).json;
+  };
+  const decided = (type: string): object => ({ conditions: [{ type, status: 'True' }] });
+  const nowMs = Date.UTC(2026, 0);
+  const authority = await createAuthority({ commonName: 'ca', validDays: 1, nowMs });
+  const certificate = btoa(authority.certificate);
+  t.match(await patch('clerk', 'a/approval', decided('Approved')), {
+    code: 403,
+    message:
+      'certificatesigningrequests.certificates.k8s.io "a" is forbidden: ' +
+      'user not permitted to approve requests with signerName "a.io/b"',
+  });
+  t.match(await patch('approver', 'a/approval', { ...decided('Approved'), certificate }), {
+    spec: { signerName: 'a.io/b' },
+    status: {
+      certificate: undefined,
+      conditions: [{ type: 'Approved', lastUpdateTime: /Z$/, lastTransitionTime: /Z$/ }],
+    },
+  });
+  t.match(await patch('approver', 'a/status', { certificate }), {
+    code: 403,
+    message: /user not permitted to sign requests with signerName "a.io\/b"/,
+  });
+  const signed = await patch('signer', 'a/status', { certificate });
+  t.match(signed.status, { certificate, conditions: [{ type: 'Approved' }] });
+  const refusals: readonly (readonly [user: string, path: string, status: object, RegExp])[] = [
+    ['approver', 'a/approval', decided('Denied'), /may not remove a condition of type "Approved"/],
+    [
+      'approver',
+      'b/approval',
+      { conditions: [{ type: 'Denied', status: 'False' }] },
+      /Unsupported/,
+    ],
+    ['signer', 'a/status', { certificate: pem('X') }, /may not modify existing certificate/],
+    ['signer', 'b/status', { certificate: pem('X') }, /only CERTIFICATE PEM blocks are allowed/],
+    ['signer', 'b/status', decided('Approved'), /may not add a condition of type "Approved"/],
+  ];
+  for (const [user, path, status, message] of refusals) {
+    t.match(await patch(user, path, status), { code: 422, message });
+  }
+});

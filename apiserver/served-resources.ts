@@ -38,7 +38,7 @@ import {
   type StorageMetrics,
 } from './storage';
 
-/** What storages are made of. */
+/** The dependencies and settings that all storages share. */
 export interface StoragesOptions {
   readonly kv: Kv;
   readonly clock: Clock;
@@ -67,7 +67,7 @@ export class Storages {
   readonly #cachers: Cacher[] = [];
   /** The latest cache of each key segment; weak, so that a deleted CRD's cache is freed. */
   readonly #opened = new Map<string, WeakRef<Cacher>>();
-  /** The claims on node ports, which are no resource of the API (k8s keeps a bitmap there). */
+  /** The claims on node ports, which are not an API resource (k8s keeps a bitmap instead). */
   readonly nodePorts: Storage;
 
   constructor(definitions: readonly ResourceDefinition[], options: StoragesOptions) {
@@ -104,7 +104,7 @@ export class Storages {
     return storage;
   }
 
-  /** All of them, each once. */
+  /** The storages of all built-in resources, each once. */
   all(): readonly Storage[] {
     return [...this.#bySegment.values()];
   }
@@ -127,7 +127,7 @@ export class Storages {
 
   /** Keeps all caches current until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    // One signal with a listener for each cache would look like a leak, to node and to readers.
+    // A signal per cache: one signal with that many listeners would look like a leak.
     const own = this.#cachers.map(() => new AbortController());
     const stop = (): void => own.forEach((each) => each.abort());
     signal.addEventListener('abort', stop, { once: true });
@@ -142,7 +142,7 @@ export class Storages {
     return this.#opened.get(keySegment)?.deref();
   }
 
-  /** Opens the storage of a resource; who asks for it runs its cache. */
+  /** Opens the storage of a resource. The caller must run its cache. */
   open(definition: ResourceDefinition, selectable: readonly SelectableField[]): Cacher | KvStorage {
     const { resource, keySegment } = definition;
     const { clock, logger, withoutCache, cacheLimits: limits } = this.#options;
@@ -190,7 +190,7 @@ function selectableOf(definition: ResourceDefinition): readonly SelectableField[
   return selectableFieldsOf(definition, { isNamespaced, declared: custom?.selectableFields });
 }
 
-/** What stores of resources share. */
+/** The dependencies that the registry stores of all resources share. */
 export interface StoreOptions {
   readonly admission: AdmissionChain;
   readonly clock: Clock;
@@ -198,11 +198,11 @@ export interface StoreOptions {
   readonly limits: ApiServerLimits;
   readonly types: BuiltinTypes;
   readonly conversionCache: ConversionCache;
-  /** What ownership of fields takes the objects of a resource for (K54). */
+  /** The type by which a resource's fields are merged and owned (K54). */
   readonly typeOf: (definition: ResourceDefinition) => MergeType;
 }
 
-/** The built-in resources as the router serves them; `computed` are those that nobody writes. */
+/** The built-in resources as the router serves them; `computed` are read-only and not stored. */
 export function routedResources(
   definitions: readonly ResourceDefinition[],
   storages: Storages,

@@ -1,4 +1,4 @@
-/** The addresses and node ports of services: given, kept, unique and given back. */
+/** Allocation and release of the cluster IPs and node ports of Services. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
 import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
@@ -12,7 +12,7 @@ const service = (name: string, spec: object = {}): object => ({
   spec: { ports: [port], ...spec },
 });
 
-/** The services that hold an address, but for `kubernetes`, which each cluster begins with. */
+/** The Services that hold an address, except the bootstrap Service `kubernetes`. */
 const claimed = async (api: TestApi): Promise<readonly unknown[]> => {
   const { items } = (await api.get(addresses)).json;
   const names = items.map(({ spec }) => (spec['parentRef'] as { name: string }).name);
@@ -22,7 +22,7 @@ const claimed = async (api: TestApi): Promise<readonly unknown[]> => {
 const nodePortOf = ({ json }: TestAnswer): unknown =>
   (json.spec['ports'] as readonly { nodePort?: number }[])[0]?.nodePort;
 
-t.test('a service gets an address of its own and gives it back when deleted', async (t) => {
+t.test('a Service gets a unique address, which is released when it is deleted', async (t) => {
   const api = await startTestApi(t);
   const { json } = await api.post(path, service('a'));
   const clusterIP = json.spec['clusterIP'] as string;
@@ -49,7 +49,7 @@ t.test('a service gets an address of its own and gives it back when deleted', as
   t.equal((await api.post(path, service('b', { clusterIP }))).status, 201);
 });
 
-t.test('addresses of other networks and for names alone are not given', async (t) => {
+t.test('addresses outside the range are rejected, and name-only Services get none', async (t) => {
   const api = await startTestApi(t);
   t.match((await api.post(path, service('a', { clusterIP: '10.0.0.1' }))).json, {
     message:
@@ -65,7 +65,7 @@ t.test('addresses of other networks and for names alone are not given', async (t
   t.strictSame(await claimed(api), []);
 });
 
-t.test('node ports are unique, kept, and free again with another type', async (t) => {
+t.test('node ports are unique, kept on update, and released when the type changes', async (t) => {
   const api = await startTestApi(t);
   const first = await api.post(path, service('a', { type: 'NodePort' }));
   const nodePort = nodePortOf(first) as number;
@@ -117,19 +117,16 @@ t.test('a claim that was left behind is taken over after a minute', async (t) =>
   t.equal((await api.post(path, wanted)).status, 201);
 });
 
-t.test(
-  'of those who create the same service at once, one does, and keeps its address',
-  async (t) => {
-    const api = await startTestApi(t);
-    const wanted = service('a', { clusterIP: '10.96.0.9' });
-    const answers = await Promise.all([1, 2, 3].map(() => api.post(path, wanted)));
-    t.strictSame(answers.map(({ status }) => status).sort(), [201, 409, 409]);
-    t.strictSame(await claimed(api), ['a']);
-    t.equal((await api.post(path, service('b', { clusterIP: '10.96.0.9' }))).status, 422);
-  },
-);
+t.test('one of several concurrent creates of a Service wins, and keeps its address', async (t) => {
+  const api = await startTestApi(t);
+  const wanted = service('a', { clusterIP: '10.96.0.9' });
+  const answers = await Promise.all([1, 2, 3].map(() => api.post(path, wanted)));
+  t.strictSame(answers.map(({ status }) => status).sort(), [201, 409, 409]);
+  t.strictSame(await claimed(api), ['a']);
+  t.equal((await api.post(path, service('b', { clusterIP: '10.96.0.9' }))).status, 422);
+});
 
-t.test('a service whose creation was cut off can be created again at once', async (t) => {
+t.test('a Service whose creation was interrupted can be created again at once', async (t) => {
   const api = await startTestApi(t);
   const parentRef = { name: 'a', namespace: 'default', resource: 'services' };
   await api.post(addresses, { metadata: { name: '10.96.0.9' }, spec: { parentRef } });

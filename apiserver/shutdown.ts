@@ -1,7 +1,7 @@
 /**
- * The orderly end of an API server (K41): nothing new is taken, watches end one after the other
- * over a short time so that their clients do not all come back at once, and what is in flight is
- * waited for, within a grace.
+ * Graceful shutdown of an API server (K41). New requests are rejected, watches end in turn over a
+ * short time so that their clients do not all reconnect at once, and requests in flight get a grace
+ * period to finish.
  */
 import { delay, type Clock } from '../base/ports/clock';
 import type { OpenWatches } from './http';
@@ -9,7 +9,7 @@ import type { ApiServerLimits } from './limits';
 import type { ApiResponse } from './machinery/api-handler';
 import type { WebhookClient } from './webhook';
 
-/** Counts what is in flight, and ends it. */
+/** Counts the requests in flight, and drains them. */
 export class Shutdown {
   readonly #clock: Clock;
   readonly #limits: ApiServerLimits;
@@ -26,7 +26,7 @@ export class Shutdown {
     return this.#hasBegun;
   }
 
-  /** Runs a request, which counts as in flight until it has its answer. */
+  /** Runs a request, which counts as in flight until it has a response. */
   async during(run: () => Promise<ApiResponse>): Promise<ApiResponse> {
     this.#inFlight += 1;
     try {
@@ -37,7 +37,7 @@ export class Shutdown {
     }
   }
 
-  /** Resolves when all watches are ended and nothing is in flight, or the grace is over. */
+  /** Resolves when all watches have ended and no request is in flight, or the grace period ends. */
   async run(watches: OpenWatches, webhooks: WebhookClient): Promise<void> {
     this.#hasBegun = true;
     const ends = watches.snapshot();
@@ -47,9 +47,9 @@ export class Shutdown {
       await delay(this.#clock, pauseMs);
     }
     await this.#idleOrLate();
-    // A request that still waits for one would hold its connection through a second grace period.
+    // A request that still waits for a webhook would hold its connection for a second grace period.
     webhooks.close();
-    // A watch that was on its way when shutdown began has opened meanwhile.
+    // A watch that was being set up when shutdown began may have opened since.
     for (const end of watches.snapshot()) end();
   }
 

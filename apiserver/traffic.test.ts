@@ -1,4 +1,4 @@
-/** Who is served when many ask at once, and what the server writes down about it (K65, K71). */
+/** Fair queuing under load, and the audit log, request log and metrics (K65, K71). */
 import t from 'tap';
 import { nullLogger, type LogFields, type Logger } from '../base/ports/logger';
 import { parseAuditPolicy } from './audit';
@@ -11,7 +11,7 @@ import { startTestApi, type TestAnswer } from './testing/test-api';
 const CM = '/api/v1/namespaces/default/configmaps';
 const NEVER = new AbortController().signal;
 
-/** Resolves when all promises that can go on have gone on. */
+/** Resolves once all pending promise callbacks have run. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const QUEUES = { waitingPerFlowMax: 10, waitingMax: 1_000, waitMsMax: 15_000 };
@@ -46,31 +46,34 @@ t.test('a free seat goes to the user who holds the fewest (K71)', async (t) => {
   }
 });
 
-t.test('a queue is bounded in length and time, and left by who goes away (K71)', async (t) => {
-  const clock = new ManualClock();
-  const seats = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingPerFlowMax: 2 });
-  const first = await seats.take('a', NEVER);
-  const client = new AbortController();
-  const gone = seats.take('a', client.signal);
-  const late = seats.take('a', NEVER);
-  t.same(await seats.take('a', NEVER), { kind: 'refused', reason: 'queue-full' });
-  client.abort();
-  t.same(await gone, { kind: 'refused', reason: 'cancelled' });
-  t.same(await seats.take('b', client.signal), { kind: 'refused', reason: 'cancelled' });
-  clock.advance(14_999);
-  t.equal(seats.waiting, 1);
-  clock.advance(1);
-  t.same(await late, { kind: 'refused', reason: 'time-out' });
-  t.equal(clock.pending, 0);
-  const next = seats.take('b', NEVER);
-  (first as Seating & { release: () => void }).release();
-  t.equal((await next).kind, 'seated');
+t.test(
+  'a queue is bounded in length and time, and a cancelled request leaves it (K71)',
+  async (t) => {
+    const clock = new ManualClock();
+    const seats = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingPerFlowMax: 2 });
+    const first = await seats.take('a', NEVER);
+    const client = new AbortController();
+    const gone = seats.take('a', client.signal);
+    const late = seats.take('a', NEVER);
+    t.same(await seats.take('a', NEVER), { kind: 'refused', reason: 'queue-full' });
+    client.abort();
+    t.same(await gone, { kind: 'refused', reason: 'cancelled' });
+    t.same(await seats.take('b', client.signal), { kind: 'refused', reason: 'cancelled' });
+    clock.advance(14_999);
+    t.equal(seats.waiting, 1);
+    clock.advance(1);
+    t.same(await late, { kind: 'refused', reason: 'time-out' });
+    t.equal(clock.pending, 0);
+    const next = seats.take('b', NEVER);
+    (first as Seating & { release: () => void }).release();
+    t.equal((await next).kind, 'seated');
 
-  const small = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingMax: 1 });
-  await small.take('a', NEVER);
-  void small.take('b', NEVER);
-  t.same(await small.take('c', NEVER), { kind: 'refused', reason: 'queue-full' }, 'of all users');
-});
+    const small = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingMax: 1 });
+    await small.take('a', NEVER);
+    void small.take('b', NEVER);
+    t.same(await small.take('c', NEVER), { kind: 'refused', reason: 'queue-full' }, 'of all users');
+  },
+);
 
 t.test('a quiet client is served next while another floods the server (K71)', async (t) => {
   const working: (() => void)[] = [];
@@ -84,7 +87,7 @@ t.test('a quiet client is served next while another floods the server (K71)', as
   };
   const limits = { readRequestsInFlightMax: 4, requestsQueuedPerUserMax: 100 };
   const api = await startTestApi(t, { authorizer: () => authorizer, limits });
-  // From the cache: what is counted are turns of this process, not of the store.
+  // Read from the cache, so that the count of event loop turns does not depend on the store.
   const url = `${CM}?resourceVersion=0`;
   const get = (user: string): Promise<TestAnswer> =>
     api.call('GET', url, { headers: { 'x-user': user }, signal: new AbortController().signal });
@@ -132,7 +135,7 @@ t.test('a quiet client is served next while another floods the server (K71)', as
   t.match(text, 'apiserver_current_inqueue_requests{request_kind="readOnly"} 0\n');
 });
 
-/** What the tests look at of an Event. */
+/** The fields of an audit Event that the tests check. */
 interface AuditLine {
   readonly level: string;
   readonly stage: string;
@@ -142,7 +145,7 @@ interface AuditLine {
   readonly requestObject?: unknown;
 }
 
-/** A log of lines, as documents, by a policy. */
+/** An audit log with this policy, and its lines, parsed. */
 function auditLogOf(policy: string): { readonly log: AuditLog; readonly lines: AuditLine[] } {
   const lines: AuditLine[] = [];
   const write = (line: string): boolean => {
@@ -154,7 +157,7 @@ function auditLogOf(policy: string): { readonly log: AuditLog; readonly lines: A
   return { log: { policy: parseAuditPolicy(`${head}${policy}`), write }, lines };
 }
 
-t.test('the first rule of an audit policy that fits decides', (t) => {
+t.test('the first matching rule of an audit policy decides', (t) => {
   const user = { name: 'jane', uid: '', groups: ['dev'], extra: {} };
   const attributes = (text: string): AuthorizationAttributes => {
     const [verb = '', path = ''] = text.split(' ');
@@ -214,7 +217,7 @@ function messageOf(run: () => unknown): string {
   return '';
 }
 
-t.test('requests are written down as the policy says, as audit.k8s.io/v1 Events', async (t) => {
+t.test('requests are audited according to the policy, as audit.k8s.io/v1 Events', async (t) => {
   const { log, lines } = auditLogOf(`
 omitStages: [RequestReceived]
 rules:
@@ -309,7 +312,7 @@ rules: [{level: None, users: [system:apiserver]}, {level: Request}]`);
   }
 });
 
-t.test('each request is a line of the log with its id; failures are warnings (K38)', async (t) => {
+t.test('each request is logged with its id; failures are warnings (K38)', async (t) => {
   const lines: [string, LogFields | undefined][] = [];
   const logger: Logger = {
     ...nullLogger,
@@ -330,7 +333,7 @@ t.test('each request is a line of the log with its id; failures are warnings (K3
   ]);
 });
 
-t.test('metrics have the names that dashboards know (K65)', async (t) => {
+t.test('metrics have the names that dashboards use (K65)', async (t) => {
   const { log } = auditLogOf('rules: [{level: Metadata}]');
   const api = await startTestApi(t, { auditLog: log });
   await api.post(CM, { metadata: { name: 'a' } });

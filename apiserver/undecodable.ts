@@ -1,4 +1,4 @@
-/** What stored objects that cannot be decoded mean for the start and the health (K81). */
+/** How stored objects that cannot be decoded affect startup and health checks (K81). */
 import type { Logger } from '../base/ports/logger';
 import { groupResourceName } from './machinery/object';
 import type { Storages } from './served-resources';

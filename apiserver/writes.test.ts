@@ -34,39 +34,42 @@ const deployment = (name: string): TestBody => ({
   },
 });
 
-t.test('create sets what the server owns and drops what the client claims (K42)', async (t) => {
-  const api = await startTestApi(t);
-  const metadata = {
-    name: 'a',
-    uid: 'mine',
-    creationTimestamp: null,
-    deletionTimestamp: '2020-01-01T00:00:00Z',
-    generation: 9,
-    managedFields: [{}],
-  };
-  const { status, json } = await api.post(CM, { ...configMap('a'), metadata });
-  t.equal(status, 201);
-  t.match(json.metadata, { name: 'a', namespace: 'default', resourceVersion: /^\d+$/ });
-  t.match(json.metadata.uid, /^[0-9a-f-]{36}$/);
-  t.match(json.metadata.creationTimestamp, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/);
-  t.same(
-    Object.keys(json.metadata).sort(),
-    [
-      'creationTimestamp',
-      'generation',
-      'managedFields',
-      'name',
-      'namespace',
-      'resourceVersion',
-      'uid',
-    ],
-    'a kind that counts no generations keeps the one sent; no deletionTimestamp',
-  );
-  t.equal((await api.post(DEPLOYMENTS, deployment('d'))).json.metadata.generation, 1);
-  t.same((await api.get(`${CM}/a`)).json, json, 'a read returns what the write returned');
-});
+t.test(
+  "create sets server-owned fields and drops the client's values for them (K42)",
+  async (t) => {
+    const api = await startTestApi(t);
+    const metadata = {
+      name: 'a',
+      uid: 'mine',
+      creationTimestamp: null,
+      deletionTimestamp: '2020-01-01T00:00:00Z',
+      generation: 9,
+      managedFields: [{}],
+    };
+    const { status, json } = await api.post(CM, { ...configMap('a'), metadata });
+    t.equal(status, 201);
+    t.match(json.metadata, { name: 'a', namespace: 'default', resourceVersion: /^\d+$/ });
+    t.match(json.metadata.uid, /^[0-9a-f-]{36}$/);
+    t.match(json.metadata.creationTimestamp, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/);
+    t.same(
+      Object.keys(json.metadata).sort(),
+      [
+        'creationTimestamp',
+        'generation',
+        'managedFields',
+        'name',
+        'namespace',
+        'resourceVersion',
+        'uid',
+      ],
+      'a kind that counts no generations keeps the one sent; no deletionTimestamp',
+    );
+    t.equal((await api.post(DEPLOYMENTS, deployment('d'))).json.metadata.generation, 1);
+    t.same((await api.get(`${CM}/a`)).json, json, 'a read returns what the write returned');
+  },
+);
 
-t.test('create refuses in the words of Kubernetes (K39, K42)', async (t) => {
+t.test('create rejects with the messages of Kubernetes (K39, K42)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a'));
   const cases: readonly [string, string, TestBody, TestBody][] = [
@@ -148,7 +151,7 @@ t.test('create refuses in the words of Kubernetes (K39, K42)', async (t) => {
 });
 
 t.test(
-  'generateName draws a name, also in a dry run without a resourceVersion (K42, K51)',
+  'generateName yields a name, also in a dry run without a resourceVersion (K42, K51)',
   async (t) => {
     const api = await startTestApi(t);
     const generated = { ...configMap(''), metadata: { generateName: 'web-' } };
@@ -167,7 +170,7 @@ t.test(
   },
 );
 
-t.test('update replaces, with the stored identity (K43)', async (t) => {
+t.test('update replaces the object and keeps its stored identity (K43)', async (t) => {
   const api = await startTestApi(t);
   const { json: first } = await api.post(CM, configMap('a'));
   const second = await api.put(`${CM}/a`, configMap('a', { data: { a: 'c' } }));
@@ -225,7 +228,7 @@ t.test('update replaces, with the stored identity (K43)', async (t) => {
   });
 });
 
-t.test('a write that may create minds the uid of what is gone (K43)', async (t) => {
+t.test('a create-on-update fails if it has the uid of a deleted object (K43)', async (t) => {
   const api = await startTestApi(t);
   const url = '/api/v1/namespaces/default/limitranges/a';
   const named = (metadata: TestBody): TestBody => ({ metadata: { name: 'a', ...metadata } });
@@ -245,7 +248,7 @@ t.test('a write that may create minds the uid of what is gone (K43)', async (t) 
   }
 });
 
-t.test('whatever a write says of the creation, its time stays (K43)', async (t) => {
+t.test('no write changes the creationTimestamp (K43)', async (t) => {
   const api = await startTestApi(t);
   const { json } = await api.post(DEPLOYMENTS, deployment('d'));
   const { creationTimestamp } = json.metadata;
@@ -262,7 +265,7 @@ t.test('whatever a write says of the creation, its time stays (K43)', async (t) 
   }
 });
 
-t.test('an update names its object: an empty body empties nothing (K43)', async (t) => {
+t.test('an update must name its object, so an empty body erases nothing (K43)', async (t) => {
   const api = await startTestApi(t);
   const created = await api.post(CM, configMap('a'));
   t.match((await api.put(`${CM}/a`, {})).json, {
@@ -287,7 +290,7 @@ t.test('identical content is not written: same resourceVersion, no event (K44, T
 });
 
 t.test(
-  'status and spec are written apart, and status leaves generation (K45, K46, T17)',
+  'status and spec are written separately, and status keeps the generation (K45, K46, T17)',
   async (t) => {
     const api = await startTestApi(t);
     await api.post(DEPLOYMENTS, { ...deployment('d'), status: { replicas: 9 } });

@@ -1,7 +1,7 @@
 /**
- * Access to the generated tables of built-in types (K92). The files are made at build time by
- * `tools/generate-api`; whoever starts an API server reads and parses them and gives them to
- * {@link loadBuiltinTypes}. Nothing here touches a disk.
+ * Access to the generated tables of built-in types (K92). `tools/generate-api` writes the files at
+ * build time; the caller reads and parses them and passes them to {@link loadBuiltinTypes}. This
+ * module does no I/O.
  */
 import { assert } from '../../base/assert';
 import type { GroupVersionKind } from '../machinery/object';
@@ -74,14 +74,14 @@ export interface TypeMeta {
   readonly kind: string;
 }
 
-/** The parsed files; all but `resources` are asked for once, when they are needed first. */
+/** The parsed files. All but `resources` are loaded lazily, once. */
 export interface BuiltinTypesSource {
   readonly resources: unknown;
   readonly schemas: () => unknown;
   readonly messages: () => unknown;
 }
 
-/** What is known of the built-in types. */
+/** The resources, schemas and Go types of the built-in kinds. */
 export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
@@ -100,7 +100,7 @@ export interface BuiltinTypes {
 /** Format number that generator and server must agree on. */
 export const builtinTypesFormat = 2;
 
-/** Makes the tables usable; throws if the files are not of this version's generator. */
+/** Indexes the tables. Throws if the files come from another version of the generator. */
 export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
   const file = source.resources as BuiltinResourcesFile;
   assert(file.format === builtinTypesFormat, 'resources.json has the format of this build', {

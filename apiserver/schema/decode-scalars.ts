@@ -1,4 +1,4 @@
-/** The leaves of decoding: each scalar type's check and canonical form (K32). */
+/** Decoding of scalars: each type's validation and canonical form (K32). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { numberOf } from '../machinery/json-parser';
 import { JsonNumber, type Json } from '../machinery/object';
@@ -67,7 +67,7 @@ function decodeBase64(text: string): string {
   throw new InvalidValue(`illegal base64 data at input byte ${at}`);
 }
 
-/** `YQ==` of `YR==`: valid base64 as an encoder writes it. */
+/** Clears the spare bits of valid base64, as an encoder would: `YR==` becomes `YQ==`. */
 export function withoutSpareBits(base64: string): string {
   const end = Buffer.from(base64.slice(-4), 'base64').toString('base64');
   return base64.endsWith(end) ? base64 : base64.slice(0, -4) + end;

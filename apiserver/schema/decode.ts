@@ -13,13 +13,13 @@ import { decodeScalar, InvalidValue } from './decode-scalars';
 import type { GoType, StructType, UnionType } from './go-types';
 import { addZeroFields, isOmitted, zeroValue } from './zero-values';
 
-/** What decoding gave. */
+/** A decoded object, or the reason why the body is invalid. */
 export type DecodeResult =
   | {
       readonly kind: 'decoded';
       /** In normal form. */
       readonly object: JsonObject;
-      /** Texts of strict decoding without the duplicates: `unknown field "spec.zz"` (K50). */
+      /** Strict decoding errors other than duplicates: `unknown field "spec.zz"` (K50). */
       readonly unknownFields: readonly string[];
     }
   /** `message` is the whole text of the 400 (K30). */
@@ -29,8 +29,8 @@ export type DecodeResult =
 const unknownFieldsMax = 100;
 
 /**
- * Makes a typed object of a built-in kind out of parsed JSON. Kind and apiVersion of the result
- * are those of `kind`, whatever the body says: the caller has compared them.
+ * Decodes parsed JSON as a built-in kind. The result's kind and apiVersion are those of `kind`,
+ * whatever the body says: the caller has compared them.
  */
 export function decodeTyped(
   types: BuiltinTypes,
@@ -48,14 +48,14 @@ export function decodeTyped(
   return { kind: 'invalid', message: decodeErrorPrefix(kind) + result.message };
 }
 
-/** How the message of a body that cannot be decoded begins. */
+/** The prefix of the error message for a body that cannot be decoded. */
 export function decodeErrorPrefix({ kind, version }: GroupVersionKind): string {
   return `${kind} in version ${JSON.stringify(version)} cannot be handled as a ${kind}: `;
 }
 
 /**
- * Makes a typed value of one definition, for instance the metadata of a custom resource. `at` is
- * its place in the object, for what is unknown; `message` of a failure is Go's alone.
+ * Decodes a value of one definition, such as the metadata of a custom resource. `at` is its path in
+ * the object, for reporting unknown fields. A failure's `message` is Go's, without a prefix.
  */
 export function decodeDefinition(
   types: BuiltinTypes,
@@ -80,9 +80,9 @@ const READ_AS: Partial<Record<GoType['kind'], string>> = {
 };
 
 class Decoder {
-  /** Where the walk is, as strict errors show it: `spec.containers[0].name`. */
+  /** The current path, as strict errors show it: `spec.containers[0].name`. */
   readonly #path: (string | number)[];
-  /** The same as Go's type errors show it: fields alone, neither indices nor keys of maps. */
+  /** The current path as Go's type errors show it: only fields, no indices or map keys. */
   readonly #goPath: string[] = [];
   /** The innermost struct, for messages. */
   #owner: StructType | undefined;
@@ -182,7 +182,7 @@ function isDefaultedIfNil(type: StructType, name: string): boolean {
   return name === 'allocatable' && type.name.endsWith('.NodeStatus');
 }
 
-/** What Go's decoder calls a value. It shows the digits of a number that does not fit. */
+/** The name that Go's decoder gives a value. It shows the digits of a number that does not fit. */
 function describeValue(value: Json, expected: GoType): string {
   if (value instanceof JsonNumber || typeof value === 'number') {
     const text = value instanceof JsonNumber ? value.text : String(value);

@@ -1,11 +1,11 @@
 /**
- * The order of a merged list (K53). Items that the client knows come in the client's order, items
- * that only the server has keep their order, and where both kinds stood in the server's list their
- * relative places stay. k8s: strategicpatch, normalizeElementOrder and mergeSortedSlice.
+ * The order of a merged list (K53). Items in the patch follow the client's order, and server-only
+ * items keep theirs. Items of both groups that were in the server's list keep their relative
+ * positions. k8s: strategicpatch, normalizeElementOrder and mergeSortedSlice.
  */
 import type { Json } from '../machinery/object';
 
-/** What makes an item itself, as a text: its value, or that of its merge key. */
+/** An item's identity as a string: its value, or that of its merge key. */
 export type ItemIdentity = (item: Json) => string;
 
 /** `merged` in the order that `clientOrder` and `serverOrder` give. */
@@ -30,7 +30,7 @@ export function mergeInOrder(
   const result: Json[] = [];
   let next = 0;
   for (const { item, server = Infinity } of serverOnly) {
-    // A client's item goes first, unless it stood behind this one.
+    // A client's item goes first, unless it followed this one in the server's list.
     for (; next < known.length && !(server < (known[next]?.server ?? -1)); next++) {
       result.push(known[next]?.item ?? null);
     }

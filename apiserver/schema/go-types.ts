@@ -40,7 +40,7 @@ export interface ScalarType extends NamedType {
 
 type PrimitiveKind = 'string' | 'bool' | 'int32' | 'int64' | 'float64' | 'bytes';
 
-/** A slice. */
+/** A Go slice. `isWrapped` is set if protobuf wraps it in a message of its own. */
 export interface SliceType extends NamedType {
   readonly kind: 'slice';
   readonly item: GoType;
@@ -60,7 +60,7 @@ export interface UnionType extends NamedType {
   readonly other: GoType;
 }
 
-/** A struct. */
+/** A Go struct, with its fields indexed for JSON and for protobuf. */
 export interface StructType extends NamedType {
   readonly kind: 'struct';
   /** The fields of the JSON object, with those of embedded structs. */
@@ -81,7 +81,7 @@ export interface GoField {
   readonly omitsZero: boolean;
 }
 
-/** Any type. */
+/** A node of the linked type graph. */
 export type GoType = ScalarType | SliceType | StringMapType | UnionType | StructType;
 
 const PRIMITIVES: ReadonlyMap<string, PrimitiveKind> = new Map([

@@ -1,7 +1,7 @@
 /**
- * OpenAPI v3 documents, one for each group version (K60): of built-in kinds at build time, of
- * custom resources when they come. Paths are made from the table of resources: kubectl looks for
- * the kind of a resource, and for `fieldValidation` and `dryRun` on its PATCH.
+ * OpenAPI v3 documents, one for each group version (K60): generated at build time for built-in
+ * kinds, and at run time for custom resources. Paths are derived from the resource table: kubectl
+ * looks for the kind of a resource, and for `fieldValidation` and `dryRun` on its PATCH.
  */
 import type { JsonObject } from '../machinery/object';
 import type { BuiltinResource, BuiltinVerb } from './builtin-types';
@@ -26,7 +26,6 @@ export type DocumentedResource = Pick<
   'group' | 'isNamespaced' | 'kind' | 'resource' | 'subresources' | 'verbs' | 'version'
 >;
 
-/** What one operation needs to know. */
 interface OperationFacts {
   readonly verb: BuiltinVerb;
   readonly resource: DocumentedResource;
@@ -37,18 +36,18 @@ interface OperationFacts {
   readonly patchTypes: readonly string[];
 }
 
-/** Under which names a document has the schemas of a resource. */
+/** The names under which a document lists a resource's schemas. */
 export interface SchemaNames<R extends DocumentedResource> {
   kind(resource: R): string;
   list(resource: R): string | undefined;
   subresource(resource: R, subresource: string): string | undefined;
 }
 
-/** What a document is made of. */
+/** The resources and schemas from which a document is built. */
 export interface DocumentParts<R extends DocumentedResource> {
   readonly title: string;
   readonly resources: readonly R[];
-  /** In the words of version 3, by name. */
+  /** OpenAPI v3 schemas, by name. */
   readonly schemas: JsonObject;
   readonly names: SchemaNames<R>;
   /** Media types of a PATCH. */

@@ -8,7 +8,7 @@ import type { Json, JsonObject } from '../machinery/object';
 import { stringifyYaml } from '../machinery/yaml';
 import * as proto from './generated/openapi-v2';
 
-/** The bytes of a document as `openapiV2Document` makes it. */
+/** Encodes a document that `openapiV2Document` produced. */
 export function encodeOpenapiV2(document: JsonObject): Uint8Array {
   const { info, paths, definitions } = document;
   return proto.Document.encode({

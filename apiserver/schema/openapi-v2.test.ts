@@ -26,7 +26,7 @@ interface Extended {
   readonly vendorExtension?: readonly Named<{ readonly yaml: string }>[];
 }
 
-/** The parts of a decoded document that kubectl goes by. */
+/** The parts of a decoded document that kubectl uses. */
 interface Decoded {
   readonly paths: { readonly path: readonly Named<{ readonly patch?: Operation }>[] };
   readonly definitions: { readonly additionalProperties: readonly Named<Schema>[] };
@@ -119,28 +119,31 @@ t.test(
   },
 );
 
-t.test('others get JSON; who has the document is told so; the rest is 406 (K61)', async (t) => {
-  const api = await startTestApi(t);
-  const answer = await get(api, {});
-  t.equal(answer.headers['content-type'], 'application/json');
-  const text = Buffer.from(answer.body as Uint8Array).toString();
-  const { definitions } = JSON.parse(text) as { readonly definitions: object };
-  const names = new Set(Object.keys(definitions));
-  const references = [...text.matchAll(/"\$ref":"#\/definitions\/([^"]+)"/g)];
-  t.ok(references.length > 1000);
-  t.same(
-    references.filter(([, name = '']) => !names.has(name)),
-    [],
-    'every reference resolves',
-  );
-  t.notMatch(text, '#/components/');
-  const etag = answer.headers['etag'] as string;
-  t.equal((await get(api, { 'if-none-match': etag })).status, 304);
-  t.equal((await get(api, { 'if-none-match': etag, accept: kubectlAccept })).status, 200);
-  t.equal((await get(api, { accept: 'text/html' })).status, 406);
-});
+t.test(
+  'other clients get JSON, a matching ETag 304, and other media types 406 (K61)',
+  async (t) => {
+    const api = await startTestApi(t);
+    const answer = await get(api, {});
+    t.equal(answer.headers['content-type'], 'application/json');
+    const text = Buffer.from(answer.body as Uint8Array).toString();
+    const { definitions } = JSON.parse(text) as { readonly definitions: object };
+    const names = new Set(Object.keys(definitions));
+    const references = [...text.matchAll(/"\$ref":"#\/definitions\/([^"]+)"/g)];
+    t.ok(references.length > 1000);
+    t.same(
+      references.filter(([, name = '']) => !names.has(name)),
+      [],
+      'every reference resolves',
+    );
+    t.notMatch(text, '#/components/');
+    const etag = answer.headers['etag'] as string;
+    t.equal((await get(api, { 'if-none-match': etag })).status, 304);
+    t.equal((await get(api, { 'if-none-match': etag, accept: kubectlAccept })).status, 200);
+    t.equal((await get(api, { accept: 'text/html' })).status, 406);
+  },
+);
 
-t.test('what OpenAPI v2 has no words for is left out (K61)', (t) => {
+t.test('keywords that OpenAPI v2 lacks are omitted (K61)', (t) => {
   const ref = { $ref: '#/components/schemas/a' };
   const schema = {
     type: 'object',

@@ -1,6 +1,6 @@
 /**
- * One OpenAPI v2 document of all v3 documents (K61). What version 2 has no words for is left out:
- * alternatives, null, and bounds of values, which the server checks anyway.
+ * Merges all OpenAPI v3 documents into one v2 document (K61). It omits alternatives and null, which
+ * v2 cannot express, and value bounds, which the server checks anyway.
  */
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt, withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
@@ -9,7 +9,7 @@ import type { Json, JsonObject } from '../machinery/object';
 const componentsPrefix = '#/components/schemas/';
 const definitionsPrefix = '#/definitions/';
 
-/** The document; definitions that several of the given ones have are the same in each. */
+/** Builds the document. A definition that occurs in several inputs must be the same in each. */
 export function openapiV2Document(documents: readonly JsonObject[]): JsonObject {
   const paths: Record<string, Json> = {};
   const definitions: Record<string, Json> = {};
@@ -55,7 +55,7 @@ function bodyParameter(content: JsonObject): JsonObject {
   return { name: 'body', in: 'body', required: true, ...schemaOfContent(content) };
 }
 
-/** Every media type of a request or an answer has the same schema. */
+/** Every media type of a request or a response has the same schema. */
 function schemaOfContent(content: JsonObject): JsonObject {
   const [first] = Object.values(content);
   return first === undefined ? {} : { schema: schemaOf(objectAt(first, 'schema')) };
@@ -77,7 +77,7 @@ function schemaOf(schema: JsonObject): JsonObject {
   if (reference !== '') {
     return { ...result, $ref: definitionsPrefix + reference.slice(componentsPrefix.length) };
   }
-  // Without a type anything is allowed there: null, or what no schema knows.
+  // Omitting the type allows any value, including null and unknown fields.
   const isOpen = schema['x-kubernetes-preserve-unknown-fields'] === true;
   if (schema['nullable'] === true || isOpen) return withoutFields(result, 'type', 'format');
   if (textAt(schema, 'format') === 'int-or-string') return { ...result, type: 'string' };

@@ -1,4 +1,4 @@
-/** Strategic merge patches as nobody would write them: each is applied or refused (K53). */
+/** Arbitrary strategic merge patches: each is applied or rejected (K53). */
 import fc from 'fast-check';
 import t from 'tap';
 import { readApiFile } from '../../base/node';
@@ -39,7 +39,7 @@ function valueOf(names: readonly string[], words: fc.Arbitrary<Json>): fc.Arbitr
   return map;
 }
 
-t.test('every strategic merge patch is applied or refused, and changes no argument (K53)', (t) => {
+t.test('every strategic merge patch is applied or rejected, and changes no argument (K53)', (t) => {
   const document = valueOf(fields, scalar);
   const words = fc.oneof(scalar, fc.constantFrom('replace', 'delete', 'merge'));
   const patch = valueOf([...fields, ...fields, ...directives], words);

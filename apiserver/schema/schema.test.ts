@@ -44,7 +44,7 @@ function mistake(kind: KindName, text: string): string {
   return result.message.startsWith(head) ? result.message.slice(head.length) : result.message;
 }
 
-t.test('wrong types are told as Go tells them (K30)', (t) => {
+t.test('type mismatches get the error messages of Go (K30)', (t) => {
   const cases: readonly (readonly [KindName, string, string])[] = [
     [
       'Deployment',
@@ -174,7 +174,7 @@ t.test('OpenAPI has enums, defaults, merge keys and descriptions (K60)', (t) => 
   t.end();
 });
 
-t.test('a custom resource definition keeps any JSON where its schema says so', (t) => {
+t.test('a CRD keeps arbitrary JSON where its schema allows it', (t) => {
   const schema =
     '{"type":"object","properties":{"a":{"type":"array","items":{"type":"string","zz":1},' +
     '"default":{"x":null}},"b":{"additionalProperties":true,"zz":1}}}';
@@ -188,7 +188,7 @@ t.test('a custom resource definition keeps any JSON where its schema says so', (
   t.end();
 });
 
-t.test('a kind that is not served is no kind', (t) => {
+t.test('decoding fails for a kind that is not served', (t) => {
   const result = decodeTyped(types, { group: 'x', version: 'v1', kind: 'Y' }, {});
   t.strictSame(result, {
     kind: 'invalid',
@@ -294,7 +294,7 @@ t.test('strategic merge: lists by key, directives, order (K53)', (t) => {
   t.end();
 });
 
-t.test('strategic merge: lists of scalars merge or are deleted from; mistakes are told', (t) => {
+t.test('strategic merge: lists of scalars support merge and delete; errors are reported', (t) => {
   const pod = { metadata: { finalizers: ['a', 'b'] } };
   const finalizers = (patch: JsonObject): unknown => {
     const result = applyStrategicMergePatch(types, kinds.Pod, pod, { metadata: patch });

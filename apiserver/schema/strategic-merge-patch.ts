@@ -11,10 +11,10 @@ import type { BuiltinTypes } from './builtin-types';
 import { mergeInOrder, type ItemIdentity } from './element-order';
 import type { SchemaLookup, StructuralSchema } from './structural-schema';
 
-/** What applying gave. */
+/** The patched object, or the reason why the patch failed. */
 export type StrategicMergeResult =
   | { readonly kind: 'patched'; readonly object: JsonObject }
-  /** `message` says what is wrong with the patch, `code` which status k8s gives it. */
+  /** `message` describes the error in the patch; `code` is the HTTP status that k8s gives it. */
   | { readonly kind: 'failed'; readonly message: string; readonly code: 400 | 500 };
 
 const patchDirective = '$patch';
@@ -26,7 +26,7 @@ class PatchMistake extends Error {
   override readonly name = 'PatchMistake';
 }
 
-/** The one kind of mistake that k8s reports as the client's. */
+/** The only patch error that k8s reports as a client error. */
 class MalformedDirective extends PatchMistake {}
 
 /** The object of a built-in kind with a strategic merge patch applied; neither is changed. */
@@ -89,7 +89,7 @@ class Merger {
     return merged;
   }
 
-  /** A copy of the original, with `$retainKeys` only of the keys it names. */
+  /** A copy of the original, restricted to the keys in `$retainKeys` if the patch has that. */
   #retained(original: JsonObject, patch: JsonObject): Record<string, Json> {
     const kept: Record<string, Json> = {};
     const keys = patch[retainKeysDirective];
@@ -184,8 +184,8 @@ class Merger {
     const kept = maps.filter((item) => item[patchDirective] !== 'delete');
     const items = [...merged.values()].flat();
     if (change.order === undefined) return mergeInOrder(items, kept, original, identityOf);
-    // k8s: items are deleted and added in the old list itself, which then is the server's order:
-    // new ones stand at its end, as far as deleted ones made room.
+    // k8s deletes and appends items in the old list in place, and then uses it as the server's
+    // order. So new items appear at its end, up to the number of deleted ones.
     return mergeInOrder(items, change.order, items.slice(0, original.length), identityOf);
   }
 
@@ -205,7 +205,7 @@ class Merger {
     setField(merged, name, mergeInOrder(list, order, list, identityOf));
   }
 
-  /** What a patch says where there was nothing: without directives and nulls. */
+  /** The value of a patch with nothing to merge into: without directives and nulls. */
   #cleaned(patch: JsonObject, schema: StructuralSchema | undefined): JsonObject {
     return this.mergeMap({}, without(patch, patchDirective), schema);
   }
@@ -226,7 +226,7 @@ function byKey(key: string): ItemIdentity {
   return (item) => canonicalJson(isJsonObject(item) ? { key: item[key] ?? null } : item);
 }
 
-/** The items by what makes them themselves: nobody waits while long lists are merged. */
+/** Indexes items by identity, so that merging long lists does not block the event loop. */
 function groupedBy(items: readonly Json[], identityOf: ItemIdentity): Map<string, Json[]> {
   const groups = new Map<string, Json[]>();
   for (const item of items) {

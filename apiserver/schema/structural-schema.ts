@@ -1,6 +1,6 @@
 /**
- * Schemas as data, in OpenAPI's own words: of built-in types (generated, see `builtin-types.ts`)
- * and of custom resources. One form, so that one walker serves both.
+ * OpenAPI schemas as data, for built-in types (generated, see `builtin-types.ts`) and for custom
+ * resources. They share one form, so that one walker serves both.
  */
 import type { Json } from '../machinery/object';
 

@@ -27,7 +27,7 @@ const kinds = {
   },
 } as const;
 
-/** Messages with a form of their own: the bytes on the wire, and what JSON says. */
+/** Messages with a custom encoding: their wire bytes and their JSON. */
 const forms: Readonly<Record<string, readonly [hex: string, json: unknown]>> = {
   Quantity: ['0a05 313530306d', '1500m'],
   Time: ['08 c0dcd4bb06', '2025-01-01T12:00:00Z'],
@@ -91,7 +91,7 @@ interface Sample {
   readonly json: unknown;
 }
 
-/** A value of a type with every field set, but for types inside of themselves. */
+/** A value of a type with every field set, except where the type recurses. */
 function sampleOf(type: GoType, outer: readonly GoType[] = []): Sample {
   const [hex, json] = formOf(type) ?? [];
   if (hex !== undefined) return { wire: Buffer.from(hex.replaceAll(' ', ''), 'hex'), json };
@@ -166,7 +166,7 @@ t.test(
   },
 );
 
-t.test('the bytes of kubectl 1.36 say what its JSON says (K31, T2)', (t) => {
+t.test("kubectl 1.36's protobuf bodies decode to the same objects as its JSON (K31, T2)", (t) => {
   const bodies: readonly (readonly [string, JsonObject])[] = [
     [
       // kubectl create deployment web --image=nginx --replicas=2 --port=80
@@ -263,7 +263,7 @@ t.test('zero is kept where Go has a pointer or JSON no omitempty (K31)', (t) => 
   t.end();
 });
 
-t.test('numbers and texts arrive whole (K32, T18)', (t) => {
+t.test('numbers and strings are preserved exactly (K32, T18)', (t) => {
   const metadata = { generation: '-9007199254740993', name: '\ufeffa' };
   const written = encodeProtobuf(types, parsed(bodyOf(kinds.Pod, { metadata })));
   t.same(parsed(written)['metadata'], {
@@ -273,7 +273,7 @@ t.test('numbers and texts arrive whole (K32, T18)', (t) => {
   t.end();
 });
 
-t.test('a body that is none is named, never a crash (K30)', (t) => {
+t.test('a malformed body gets a specific error, never a crash (K30)', (t) => {
   const foo = { group: 'example.com', version: 'v1', kind: 'Foo' };
   const raw = { fieldsV1: Buffer.from('0a017b', 'hex') };
   const cases: readonly (readonly [Uint8Array, string | RegExp])[] = [

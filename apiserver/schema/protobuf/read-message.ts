@@ -7,7 +7,7 @@ import { addZeroFields, isOmitted, zeroValue } from '../zero-values';
 import { jsonInteger, readScalar } from './scalars';
 import { FieldReader } from './codec';
 
-/** Half of JSON's limit, because each message may stand in a list. */
+/** Half of JSON's limit, because each message may be nested in a list. */
 const MESSAGE_DEPTH_MAX = 500;
 
 /** Reads a message. Unknown fields are dropped, as in Kubernetes. Throws on malformed input. */
