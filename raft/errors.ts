@@ -31,7 +31,7 @@ export const RAFT_ERRORS = {
   RAFT_CONFIG_INVALID: { retriable: false, outcome: 'none' },
   /** The log belongs to another cluster or member. */
   RAFT_LOG_FOREIGN: { retriable: false, outcome: 'none' },
-  /** The log cannot be proven whole, so its member must not vote (R63, R66). */
+  /** The log may have lost data, so its member must not vote (R63, R66). */
   RAFT_LOG_DAMAGED: { retriable: false, outcome: 'none' },
   /** The log was written by a newer format. */
   RAFT_LOG_VERSION: { retriable: false, outcome: 'none' },

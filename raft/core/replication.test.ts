@@ -326,7 +326,7 @@ t.test('R34 after a burst of losses replication resumes within one heartbeat', (
   t.end();
 });
 
-t.test('a follower that needs released entries is reported, and gets no appends', (t) => {
+t.test('a follower that needs released entries is reported, and gets no entries', (t) => {
   const network = elected(3);
   network.isolate(THREE);
   for (let i = 0; i < 5; i++) network.propose(ONE, `value ${i}`);

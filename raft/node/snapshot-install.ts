@@ -1,12 +1,12 @@
 /**
- * Installs received snapshots (Raft §5, R43). The order is what makes a crash harmless at each
- * step:
+ * Installs received snapshots (Raft §5, R43). This order makes a crash at any step harmless:
  *
- *   received, checked, synced beside the state in use -> core: R41 -> Ready.snapshot -> nothing is
- *   applied any more, what waits is dropped -> stateMachine.install: the pointer switches ->
- *   wal.installSnapshot: the log's mark, after all that was written before -> core.storageInstalled
- *   -> stateMachine.installed: the old state goes -> the rest of that Ready, and of those that came
- *   meanwhile; with the response
+ *   received, verified, synced beside the current state -> core: R41 -> Ready.snapshot
+ *     -> apply pauses, queued entries are dropped
+ *     -> stateMachine.install: the pointer switches
+ *     -> wal.installSnapshot: the log's mark, after all earlier writes
+ *     -> core.storageInstalled -> stateMachine.installed: the old state is deleted
+ *     -> the rest of that Ready and of later ones, including the response
  *
  * A crash between the pointer switch and the mark is repaired at startup (R44). The loop keeps
  * ticking and reading messages meanwhile; only storage, and the messages that depend on it, wait.

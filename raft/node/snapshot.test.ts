@@ -57,32 +57,35 @@ async function withMarks(run: (count: (name: string) => number) => Promise<void>
   }
 }
 
-t.test('a member that was away gets a snapshot while writes go on, twice (R40, R43)', async (t) => {
-  await withMarks(async (marks) => {
-    const cluster = await startCluster('away');
-    const away = follower(cluster);
-    for (let round = 1; round <= 2; round++) {
-      cutOff(cluster, away);
-      await leaveBehind(cluster, away, `r${round}`);
-      cluster.network.heal();
-      const leader = cluster.leader()!;
-      for (let i = 0; i < 30; i++) {
-        void leader.node.propose(utf8(`r${round}-meanwhile-${i}`)).catch(() => undefined);
-        await cluster.simulator.runFor(10);
+t.test(
+  'a member that was away gets a snapshot while writes continue, twice (R40, R43)',
+  async (t) => {
+    await withMarks(async (marks) => {
+      const cluster = await startCluster('away');
+      const away = follower(cluster);
+      for (let round = 1; round <= 2; round++) {
+        cutOff(cluster, away);
+        await leaveBehind(cluster, away, `r${round}`);
+        cluster.network.heal();
+        const leader = cluster.leader()!;
+        for (let i = 0; i < 30; i++) {
+          void leader.node.propose(utf8(`r${round}-meanwhile-${i}`)).catch(() => undefined);
+          await cluster.simulator.runFor(10);
+        }
+        const items = await cluster.untilEqual();
+        t.ok(items.includes(`r${round}-meanwhile-29`));
+        t.equal(new Set(items).size, items.length, 'nothing twice');
+        t.equal(cluster.list(away).installs, round);
       }
-      const items = await cluster.untilEqual();
-      t.ok(items.includes(`r${round}-meanwhile-29`));
-      t.equal(new Set(items).size, items.length, 'nothing twice');
-      t.equal(cluster.list(away).installs, round);
-    }
-    t.ok(marks('two snapshots in a row') > 0);
-    cluster.powerCut(away);
-    await cluster.start(away);
-    await cluster.put(await cluster.untilLeader(), 'after');
-    t.ok((await cluster.untilEqual()).includes('after'), 'it starts from its own log and state');
-    t.equal(cluster.list(away).installs, 2);
-  });
-});
+      t.ok(marks('two snapshots in a row') > 0);
+      cluster.powerCut(away);
+      await cluster.start(away);
+      await cluster.put(await cluster.untilLeader(), 'after');
+      t.ok((await cluster.untilEqual()).includes('after'), 'it starts from its own log and state');
+      t.equal(cluster.list(away).installs, 2);
+    });
+  },
+);
 
 t.test(
   'the receiver may lose its power at any step of an installation (R43, R44, R46)',

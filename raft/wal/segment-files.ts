@@ -1,8 +1,10 @@
 /**
- * Creates and removes segment files. A segment begins as a file of zeros, synced in advance:
- * writing into it never changes its length, and what was never written reads as zeros. `spare.new`
- * -> zeros, sync -> `spare` -> header, sync -> `<sequence>-<nextIndex>.wal`; each name is made
- * durable by a sync of the directory (R62).
+ * Creates and removes segment files. A segment starts as a file of zeros, synced in advance:
+ * writing into it never changes its length, and what was never written reads as zeros.
+ *
+ *   `spare.new` -> zeros, sync -> `spare` -> header, sync -> `<sequence>-<nextIndex>.wal`
+ *
+ * Each name is made durable by a sync of the directory (R62).
  */
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
