@@ -1,7 +1,7 @@
 /**
- * When a watcher gets bookmarks (K15): about every minute, and once shortly before its own end.
- * Each one first asks the store for its present revision, so that the watch of an idle resource
- * moves on too and does not find its place compacted away later.
+ * Schedules a watcher's bookmarks (K15): about every minute, and once shortly before its timeout.
+ * Each one first fetches the store's current revision, so that the watch of an idle resource
+ * advances too and its position is not compacted away.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
@@ -22,7 +22,7 @@ export function startBookmarks(options: {
   let isOver = false;
   let cancelNext: Cancel = () => undefined;
   const send = (): void => {
-    // `refresh` never fails: a store that cannot be asked leaves the revision as it is.
+    // `refresh` never fails: if the store is unreachable, the revision stays unchanged.
     void refresh().then((revision) => {
       if (!isOver) watcher.bookmark(revision);
     });

@@ -1,6 +1,6 @@
 /**
- * One object in the watch cache: its bytes, and beside them the labels and fields that selectors
- * look at, so that filtering parses nothing. The parsed object is not kept.
+ * One object in the watch cache: its bytes, plus the labels and fields that selectors use, so that
+ * filtering needs no parsing. The parsed object is not kept.
  */
 import type { Revision } from '../../store/index';
 import type { KubernetesObject } from '../machinery/object';
@@ -14,7 +14,7 @@ import {
 
 const NO_LABELS: Readonly<Record<string, string>> = {};
 
-/** The fields of a resource that are not its path, by their place in an entry's values. */
+/** A resource's selectable fields outside `metadata`, and their indexes in an entry's values. */
 export class FieldSchema {
   readonly extra: readonly SelectableField[];
   readonly places: ReadonlyMap<string, number>;
@@ -49,7 +49,7 @@ export class CacheEntry implements ObjectAttributes {
     return this.object.revision;
   }
 
-  /** The entry is its own table of field values: one object less per cached object. */
+  /** The entry serves as its own field map, which saves one allocation per cached object. */
   get fields(): Pick<CacheEntry, 'get'> {
     return this;
   }

@@ -1,4 +1,4 @@
-/** Pages of a list out of the watch cache: the same pages and tokens as the store's (K11, K12). */
+/** Paginates lists from the watch cache, with the same pages and tokens as the store (K11, K12). */
 import type { Revision } from '../../store/index';
 import {
   continueAfter,
@@ -13,12 +13,12 @@ import {
 import type { CacheEntry } from './cache-entry';
 import type { PastView } from './past-view';
 
-/** What a list is cut from. */
+/** The entries from which a page is taken. */
 export interface ListSource {
   readonly request: ListRequest;
-  /** The revision of the state the entries are of. */
+  /** The revision of the entries' state. */
   readonly revision: Revision;
-  /** 0 for no limit; not the request's where the limit is ignored (K5). */
+  /** 0 for no limit. Differs from the request's limit where that is ignored (K5). */
   readonly limit: number;
   /** The selected objects from the page's start on, in key order: all, or `limit` at least. */
   readonly entries: readonly CacheEntry[];
@@ -37,7 +37,7 @@ export function startPathOf(
   return scopePrefix(request.scope) + start;
 }
 
-/** Cuts one page. */
+/** Builds one page, with its continue token and remaining count. */
 export function pageOf(source: ListSource): StoredList {
   const { request, revision, limit, entries } = source;
   const taken = limit === 0 ? entries : entries.slice(0, limit);

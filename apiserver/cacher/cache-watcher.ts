@@ -1,8 +1,8 @@
 /**
- * One client's watch on the cache: a selection, the revision from which it wants changes, and a
- * bounded queue. Dispatch puts shared events in and never waits. A watcher whose queue grows gets
- * a short grace to catch up, then its stream ends cleanly after what is queued (K20): the client
- * watches again from the last event it saw.
+ * One client's watch on the cache: a selection, a start revision and a bounded queue. Dispatch
+ * enqueues shared events and never blocks. A watcher whose queue grows gets a short grace period to
+ * catch up. Otherwise its stream ends cleanly after the queued events (K20), and the client resumes
+ * from the last event it saw.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { BoundedQueue } from '../../base/async/bounded-queue';
@@ -26,7 +26,7 @@ export class CacheWatcher {
   readonly queue: BoundedQueue<StorageWatchEvent>;
   /** The last dispatch that reached it, so that two index hits deliver once. */
   lastDispatch = 0;
-  /** What its paths begin with. */
+  /** The path prefix of its scope. */
   readonly #prefix: string;
   readonly #after: Revision;
   readonly #clock: Clock;
@@ -36,13 +36,13 @@ export class CacheWatcher {
 
   constructor(options: {
     readonly request: WatchRequest;
-    /** Changes up to here are not wanted. */
+    /** Changes up to this revision are skipped. */
     readonly after: Revision;
     readonly clock: Clock;
     readonly limits: CacherLimits;
-    /** Called once if the watcher is cut for being slow. */
+    /** Called once if the watcher is terminated for being slow. */
     readonly onSlow: () => void;
-    /** Called once when nobody takes events any more. */
+    /** Called once when the consumer stops reading. */
     readonly onReturn: () => void;
   }) {
     const { limits } = options;
@@ -52,7 +52,7 @@ export class CacheWatcher {
     this.#clock = options.clock;
     this.#limits = limits;
     this.#onSlow = options.onSlow;
-    // One weight keeps both bounds: no event weighs less than its share of the whole.
+    // A minimum weight per event makes the byte capacity enforce the count limit too.
     const share = Math.ceil(limits.watcherQueueBytesMax / limits.watcherQueueMax);
     this.queue = new BoundedQueue({
       capacity: limits.watcherQueueBytesMax,
@@ -69,7 +69,7 @@ export class CacheWatcher {
     return kind === undefined ? undefined : change.as(kind);
   }
 
-  /** Queues a change if the watcher sees it; says whether it did. */
+  /** Queues a change if it matches the watcher, and returns whether it did. */
   offer(change: ChangeEvent): boolean {
     const event = this.seen(change);
     if (event === undefined) return false;
@@ -82,7 +82,7 @@ export class CacheWatcher {
     // A watch of a future revision stays silent until that is passed (T29).
     if (revision < this.#after) return;
     const resourceVersion = resourceVersionOf(revision);
-    // A bookmark is a courtesy: it is not worth the last place in a queue.
+    // Bookmarks are optional, so they must not help fill a queue.
     if (this.queue.length >= this.#limits.watcherQueueSoft) return;
     this.queue.push({ kind: 'bookmark', resourceVersion, initialEventsEnd: false });
   }

@@ -1,4 +1,4 @@
-/** The watch cache on a model of the store: the suite of `Storage`, and what only a cache does. */
+/** Runs the `Storage` conformance suite against the watch cache, on a model of the store. */
 import t from 'tap';
 import { conformReads, conformWatches, conformWrites } from '../storage/conformance/index';
 import { makeSubject } from './testing/cached-subject';

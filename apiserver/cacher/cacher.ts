@@ -1,12 +1,11 @@
 /**
- * `Storage` out of memory (K5 to K7, K14 to K23): a watch cache of one resource in front of its
- * `KvStorage`. Writes go to the store, with the cached object as a first guess; what is read comes
- * from the cache, fresh by K7 and K8.
+ * An in-memory `Storage` (K5 to K7, K14 to K23): the watch cache of one resource in front of its
+ * `KvStorage`. Writes go to the store, with the cached object as a first guess. Reads come from the
+ * cache, with the freshness guarantees of K7 and K8.
  *
- * Every built-in resource has its cache filled at start, all of them at once: an empty resource
- * costs one list and one watch, which travel together on one connection, and K64 lets the server
- * say that it is ready only when all are. Filling on first use would save little and make a first
- * `kubectl get` wait, or be refused (K21).
+ * The caches of all built-in resources are filled concurrently at startup. An empty resource costs
+ * one list and one watch on a shared connection, and the server is ready only when all caches are
+ * (K64). Lazy filling would save little, and would delay or reject the first `kubectl get` (K21).
  */
 import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
@@ -44,7 +43,7 @@ import { Reflector } from './reflector';
 import { WatchCache, type DecodeFailure } from './watch-cache';
 import { WatchStreams } from './watch-streams';
 
-/** What a cacher is made of. */
+/** The backing storage and dependencies of a cacher. */
 export interface CacherOptions {
   /** The resource in the store; the cacher writes through it and falls back to it. */
   readonly storage: KvStorage;
@@ -207,9 +206,9 @@ export class Cacher implements Storage {
     return Promise.resolve(this.#streams.open(request));
   }
 
-  /** Whether the cache has the present state of an object, or soon has it. */
+  /** Whether the cache has the current state of an object, or gets it within a short wait. */
   async #isFresh(path: string): Promise<boolean> {
-    // What could not be decoded may be by now, if its key came back: the store is asked anew (K81).
+    // An undecodable value is read from the store, as its encryption key may be back (K81).
     return (await this.#freshness.consistentSoon()) && this.#cache.isDecodable(path);
   }
 
@@ -217,7 +216,7 @@ export class Cacher implements Storage {
     return this.isReady() ? this.#cache.guess(path) : undefined;
   }
 
-  /** A list of the state the cache has now. */
+  /** Lists the cache's current state. */
   #listPresent(
     request: ListRequest,
     position: ContinuePosition | undefined,
@@ -268,7 +267,7 @@ export class Cacher implements Storage {
     const { metrics } = this.#storage.parts;
     const labels = [this.resource.resource];
     const delivered = this.#streams.dispatch(processed);
-    // Only now: who waits for this revision finds all of it in the queues as well (K19).
+    // Advance after dispatch, so waiters for this revision find all its events queued (K19).
     this.#cache.advance(revision);
     metrics?.eventsReceived.increment(labels, processed.events.length);
     metrics?.eventsDispatched.increment(labels, delivered);

@@ -1,6 +1,6 @@
 /**
- * One change of one object, with what was before (K17). What watchers get of it is made once and
- * shared: the same event value for all who see the change the same way (K20).
+ * One change of one object, with its previous state (K17). Watch events are built once and shared
+ * by all watchers that see the change the same way (K20).
  */
 import { assert } from '../../base/assert';
 import type { Revision } from '../../store/index';
@@ -15,7 +15,7 @@ export class ChangeEvent {
   readonly current: CacheEntry | undefined;
   /** Undefined before a creation. */
   readonly previous: CacheEntry | undefined;
-  /** When it came, on the monotonic clock: the ring's size follows it (K14). */
+  /** Arrival time on the monotonic clock, used to size the ring (K14). */
   readonly atMs: number;
   #added: StorageWatchEvent | undefined;
   #modified: StorageWatchEvent | undefined;

@@ -1,4 +1,4 @@
-/** The parts of the cacher that need no cache: who answers, who asks for progress, who is ready. */
+/** The cacher's standalone parts: read delegation, progress requests and readiness. */
 import t from 'tap';
 import type { Revision } from '../../store/index';
 import { at, CONSISTENT, failureOf, settled } from '../storage/conformance/harness';
@@ -6,7 +6,7 @@ import { decideGet, decideList, type ListFacts } from './delegation';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
 
-t.test('K5, K21: who answers a list, row by row', (t) => {
+t.test('K5, K21: whether the cache or the store serves a list, row by row', (t) => {
   const facts = (more: Partial<ListFacts>): ListFacts => ({
     freshness: CONSISTENT,
     hasLimit: false,
@@ -50,27 +50,30 @@ t.test('K5, K21: who answers a list, row by row', (t) => {
   t.end();
 });
 
-t.test('progress: a caller never gets an answer that was asked for before it came', async (t) => {
-  const answers: ((revision: Revision) => void)[] = [];
-  const requester = new ProgressRequester(
-    () => new Promise<Revision>((resolve) => answers.push(resolve)),
-  );
-  const first = requester.current();
-  await settled();
-  const second = requester.current();
-  const third = requester.current();
-  await settled();
-  t.equal(answers.length, 1, 'one under way');
-  answers[0]?.(5 as Revision);
-  t.equal(await first, 5);
-  await settled();
-  t.equal(answers.length, 2, 'one for both who came later');
-  answers[1]?.(7 as Revision);
-  t.same(await Promise.all([second, third]), [7, 7]);
-  const broken = new ProgressRequester(() => Promise.reject(new Error('gone')));
-  t.match(await failureOf(broken.current()), { message: 'gone' });
-  t.match(await failureOf(broken.current()), { message: 'gone' }, 'a failure ends nothing');
-});
+t.test(
+  'progress: a caller never gets the result of a request that began before its call',
+  async (t) => {
+    const answers: ((revision: Revision) => void)[] = [];
+    const requester = new ProgressRequester(
+      () => new Promise<Revision>((resolve) => answers.push(resolve)),
+    );
+    const first = requester.current();
+    await settled();
+    const second = requester.current();
+    const third = requester.current();
+    await settled();
+    t.equal(answers.length, 1, 'one under way');
+    answers[0]?.(5 as Revision);
+    t.equal(await first, 5);
+    await settled();
+    t.equal(answers.length, 2, 'one for both who came later');
+    answers[1]?.(7 as Revision);
+    t.same(await Promise.all([second, third]), [7, 7]);
+    const broken = new ProgressRequester(() => Promise.reject(new Error('gone')));
+    t.match(await failureOf(broken.current()), { message: 'gone' });
+    t.match(await failureOf(broken.current()), { message: 'gone' }, 'a failure ends nothing');
+  },
+);
 
 t.test('readiness: pending, ready, pending again, stopped', async (t) => {
   const readiness = new Readiness();

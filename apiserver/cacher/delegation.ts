@@ -1,12 +1,12 @@
 /**
- * Who answers a read: the tables of K5 and K21 as pure functions, one row a line. The cache answers
- * whenever it can know enough; the store answers revisions older than the cache's history, and what
- * cannot wait for a cache that is not ready. Kubernetes asks the store for the present state of one
- * object (K5). From the cache it is as fresh, and costs a third.
+ * Decides whether the cache or the store serves a read: the tables of K5 and K21 as pure functions.
+ * The cache serves whatever it can. The store serves revisions older than the cache's history, and
+ * bounded reads while the cache is not ready. Kubernetes reads a single object's current state from
+ * the store (K5); here the cache serves it, equally fresh at a third of the cost.
  */
 import type { Freshness, ListRequest } from '../storage/index';
 
-/** How a list is answered. */
+/** Where a list is served from. */
 export type ListDecision =
   /** From the cache as it is; the limit is ignored. */
   | { readonly kind: 'cacheAny' }
@@ -20,7 +20,7 @@ export type ListDecision =
   /** 429: the cache is not ready (K21). */
   | { readonly kind: 'refuse' };
 
-/** The facts of a list that decide. `continueRevision`: -1 is the newest (K12). */
+/** The inputs of the decision. A `continueRevision` of -1 means the newest (K12). */
 export interface ListFacts {
   readonly freshness: Freshness;
   readonly hasLimit: boolean;
@@ -31,7 +31,7 @@ export interface ListFacts {
   readonly isReady: boolean;
 }
 
-/** The facts of a request. */
+/** Extracts the inputs of {@link decideList} from a request. */
 export function listFacts(
   request: ListRequest,
   known: { readonly continueRevision: number | undefined; readonly isReady: boolean },
@@ -45,7 +45,7 @@ export function listFacts(
   };
 }
 
-/** K5's LIST rows and K21. */
+/** Decides where a list is served from (K5, K21). */
 export function decideList(facts: ListFacts): ListDecision {
   const { freshness, isReady, isPoint, continueRevision } = facts;
   if (!isReady) {
@@ -69,7 +69,7 @@ export function decideList(facts: ListFacts): ListDecision {
   }
 }
 
-/** K5's GET row and K21. */
+/** Decides where a get is served from (K5, K21). */
 export function decideGet(
   freshness: Freshness,
   isReady: boolean,

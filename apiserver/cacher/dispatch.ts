@@ -1,8 +1,8 @@
 /**
- * Changes to the watchers that may see them (K19, K20, K23). Each watcher stands under its most
- * selective term: a name, an indexed field, a label, a namespace, or everything. A change looks
- * only under the terms of the object before and after it, so ten thousand watchers of one node's
- * pods each cost nothing to the changes of another node's.
+ * Dispatches changes to the watchers that may match them (K19, K20, K23). Each watcher is indexed
+ * by its most selective term: a name, an indexed field, a label, a namespace, or everything. A
+ * change looks up only the terms of the object's old and new states, so ten thousand watchers of
+ * one node's pods each add no cost to changes on other nodes.
  */
 import { namespaceOfPath, pointPath, scopePrefix, type SelectableField } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
@@ -64,7 +64,7 @@ export class Dispatcher {
     for (const value of place?.values ?? []) place?.index.remove(place.key, value, watcher);
   }
 
-  /** Offers each change to the watchers that may see it; returns how often one did. */
+  /** Offers each change to the candidate watchers, and returns the number of deliveries. */
   dispatch(changes: readonly ChangeEvent[]): number {
     let delivered = 0;
     for (const change of changes) {

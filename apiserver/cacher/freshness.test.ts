@@ -1,4 +1,4 @@
-/** How fresh the cache is, and what happens when it is not: K5, K7, K8, K21, K25, on its clock. */
+/** Cache freshness, and reads from a lagging cache, on a manual clock (K5, K7, K8, K21, K25). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { storeError, type Revision } from '../../store/index';
@@ -39,40 +39,43 @@ const TOO_LARGE = {
   code: 504,
 };
 
-t.test('T7, K8: N that does not come is a 504 after 3 s, in every form', async (t) => {
-  const subject = await makeCached();
-  const { storage, clock } = subject;
-  await createPods(storage, 'ns/a', 'ns/b');
-  const wanted = at('notOlderThan', '1003');
-  const exact = at('exact', '1003');
-  const forms: Readonly<Record<string, () => Promise<unknown>>> = {
-    GET: () => storage.get('ns/a', wanted),
-    LIST: () => storage.list(listing({ freshness: wanted })),
-    'LIST Exact': () => storage.list(listing({ freshness: exact })),
-    'LIST limit and N': () => storage.list(listing({ freshness: exact, limit: 1 })),
-    'LIST by label': () =>
-      storage.list(listing({ freshness: wanted, predicate: selecting('a=b') })),
-    'WATCH with initial state': async () => {
-      const start = { kind: 'initialState', freshness: wanted } as const;
-      await (await WatchReader.open(storage, { start })).next();
-    },
-  };
-  for (const [name, run] of Object.entries(forms)) {
-    let isSettled = false;
-    const failure = failureOf(run()).finally(() => (isSettled = true));
-    await settled();
-    clock.advance(2_999);
-    await settled();
-    t.notOk(isSettled, `${name} waits`);
-    clock.advance(1);
-    const error = await failure;
-    if (!isApiError(error)) throw error;
-    t.equal(JSON.stringify(error.status), JSON.stringify(TOO_LARGE), name);
-  }
-  await subject.close();
-});
+t.test(
+  'T7, K8: a revision that is not reached gives 504 after 3 s, for every kind of read',
+  async (t) => {
+    const subject = await makeCached();
+    const { storage, clock } = subject;
+    await createPods(storage, 'ns/a', 'ns/b');
+    const wanted = at('notOlderThan', '1003');
+    const exact = at('exact', '1003');
+    const forms: Readonly<Record<string, () => Promise<unknown>>> = {
+      GET: () => storage.get('ns/a', wanted),
+      LIST: () => storage.list(listing({ freshness: wanted })),
+      'LIST Exact': () => storage.list(listing({ freshness: exact })),
+      'LIST limit and N': () => storage.list(listing({ freshness: exact, limit: 1 })),
+      'LIST by label': () =>
+        storage.list(listing({ freshness: wanted, predicate: selecting('a=b') })),
+      'WATCH with initial state': async () => {
+        const start = { kind: 'initialState', freshness: wanted } as const;
+        await (await WatchReader.open(storage, { start })).next();
+      },
+    };
+    for (const [name, run] of Object.entries(forms)) {
+      let isSettled = false;
+      const failure = failureOf(run()).finally(() => (isSettled = true));
+      await settled();
+      clock.advance(2_999);
+      await settled();
+      t.notOk(isSettled, `${name} waits`);
+      clock.advance(1);
+      const error = await failure;
+      if (!isApiError(error)) throw error;
+      t.equal(JSON.stringify(error.status), JSON.stringify(TOO_LARGE), name);
+    }
+    await subject.close();
+  },
+);
 
-t.test('K8: N that comes within 3 s is answered', async (t) => {
+t.test('K8: a revision that is reached within 3 s is served', async (t) => {
   const subject = await makeCached();
   const { storage, kv, clock } = subject;
   kv.hold();
@@ -85,7 +88,7 @@ t.test('K8: N that comes within 3 s is answered', async (t) => {
   await subject.close();
 });
 
-t.test('T8: an idle resource reaches an N that others wrote', async (t) => {
+t.test('T8: an idle resource reaches a revision that another resource wrote', async (t) => {
   const subject = await makeCached();
   const { storage, clock } = subject;
   let revision = 0;
@@ -97,7 +100,7 @@ t.test('T8: an idle resource reaches an N that others wrote', async (t) => {
   await subject.close();
 });
 
-t.test('K7: while N is awaited, progress is asked for every 100 ms', async (t) => {
+t.test('K7: progress is requested every 100 ms while a read waits for a revision', async (t) => {
   const subject = await makeCached();
   const { storage, kv, clock } = subject;
   const list = storage.list(listing({ freshness: at('notOlderThan', '2') }));
@@ -175,56 +178,65 @@ t.test('K7: reads of single objects are consistent, and share round trips', asyn
   await subject.close();
 });
 
-t.test('K7: the store answers for a cache that is behind, at once when it is known', async (t) => {
-  const subject = await makeCached();
-  const { storage, kv, clock } = subject;
-  await createPods(storage, 'ns/a');
-  t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '2');
-  kv.hold();
-  await replacePod(storage, 'ns/a', { phase: 'Running' });
-  const { get } = kv.calls;
-  const first = storage.get('ns/a', CONSISTENT);
-  await settled();
-  t.equal(kv.calls.get, get, 'the cache may still get there');
-  clock.advance(500);
-  t.equal((await first)?.resourceVersion, '3');
-  t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '3', 'no time passes');
-  kv.release();
-  await settled();
-  const { get: before } = kv.calls;
-  t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '3');
-  t.equal(kv.calls.get, before, 'from the cache again');
-  await subject.close();
-});
+t.test(
+  'K7: reads go to the store if the cache lags, without waiting once that is known',
+  async (t) => {
+    const subject = await makeCached();
+    const { storage, kv, clock } = subject;
+    await createPods(storage, 'ns/a');
+    t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '2');
+    kv.hold();
+    await replacePod(storage, 'ns/a', { phase: 'Running' });
+    const { get } = kv.calls;
+    const first = storage.get('ns/a', CONSISTENT);
+    await settled();
+    t.equal(kv.calls.get, get, 'the cache may still get there');
+    clock.advance(500);
+    t.equal((await first)?.resourceVersion, '3');
+    t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '3', 'no time passes');
+    kv.release();
+    await settled();
+    const { get: before } = kv.calls;
+    t.equal((await storage.get('ns/a', CONSISTENT))?.resourceVersion, '3');
+    t.equal(kv.calls.get, before, 'from the cache again');
+    await subject.close();
+  },
+);
 
-t.test('K7 (c): a cache that does not get there in 3 s lets the store answer', async (t) => {
-  const subject = await makeCached();
-  const { storage, kv, clock, metrics } = subject;
-  kv.hold();
-  await createPods(storage, 'ns/a');
-  const before = kv.calls.list;
-  const list = storage.list(listing());
-  await settled();
-  clock.advance(3_000);
-  t.same(pathsOf(await list), ['ns/a']);
-  t.equal(kv.calls.list, before + 1);
-  t.equal(metrics.consistentReads.value(['pods', 'false', 'true']), 1);
-  const labelled = storage.list(listing({ predicate: selecting('!x') }));
-  await settled();
-  clock.advance(3_000);
-  t.same(pathsOf(await labelled), ['ns/a'], 'by label as well');
-  await subject.close();
-});
+t.test(
+  'K7 (c): a list falls back to the store if the cache does not catch up in 3 s',
+  async (t) => {
+    const subject = await makeCached();
+    const { storage, kv, clock, metrics } = subject;
+    kv.hold();
+    await createPods(storage, 'ns/a');
+    const before = kv.calls.list;
+    const list = storage.list(listing());
+    await settled();
+    clock.advance(3_000);
+    t.same(pathsOf(await list), ['ns/a']);
+    t.equal(kv.calls.list, before + 1);
+    t.equal(metrics.consistentReads.value(['pods', 'false', 'true']), 1);
+    const labelled = storage.list(listing({ predicate: selecting('!x') }));
+    await settled();
+    clock.advance(3_000);
+    t.same(pathsOf(await labelled), ['ns/a'], 'by label as well');
+    await subject.close();
+  },
+);
 
-t.test('K7: a store that cannot answer falls back at once, and its failure shows', async (t) => {
-  const subject = await makeCached();
-  const { storage, kv } = subject;
-  kv.failNext('progress', storeError('RAFT_NO_LEADER', 'Cannot read: no leader'));
-  kv.failNext('list', storeError('RAFT_NO_LEADER', 'Cannot read: no leader'));
-  const error = await failureOf(storage.list(listing()));
-  t.match(error, { code: 503, reason: 'ServiceUnavailable', retryAfterSeconds: 1 });
-  await subject.close();
-});
+t.test(
+  "K7: a failed progress request falls back at once, and the store's error is returned",
+  async (t) => {
+    const subject = await makeCached();
+    const { storage, kv } = subject;
+    kv.failNext('progress', storeError('RAFT_NO_LEADER', 'Cannot read: no leader'));
+    kv.failNext('list', storeError('RAFT_NO_LEADER', 'Cannot read: no leader'));
+    const error = await failureOf(storage.list(listing()));
+    t.match(error, { code: 503, reason: 'ServiceUnavailable', retryAfterSeconds: 1 });
+    await subject.close();
+  },
+);
 
 t.test('K6: a consistent watch of a cache that cannot follow fails after 3 s', async (t) => {
   const subject = await makeCached();
@@ -238,7 +250,7 @@ t.test('K6: a consistent watch of a cache that cannot follow fails after 3 s', a
   await subject.close();
 });
 
-t.test('K5 "0": the cache as it is, however old, and the limit does not count', async (t) => {
+t.test('K5 "0": serves the cache however stale, and ignores the limit', async (t) => {
   const subject = await makeCached();
   const { storage, kv, clock } = subject;
   await createPods(storage, 'ns/a', 'ns/b', 'ns/c');
@@ -303,7 +315,7 @@ t.test('T28: a client that moves between servers never sees the past again', asy
   await subject.close();
 });
 
-t.test('K21: a cache that is not ready lets the store answer what is bounded', async (t) => {
+t.test('K21: the store serves bounded reads while the cache is not ready', async (t) => {
   const subject = await makeCached({ start: false });
   const { storage } = subject;
   await createPods(storage, 'ns/a', 'ns/b');

@@ -1,8 +1,8 @@
 /**
- * Waiting until the cache knows enough for a read: the present revision of the store (K7), or N
- * (K8). The first needs no polling: a replica queues all events up to R on the watch before it
- * answers that the present revision is R. The second asks for progress every 100 ms while it
- * waits, since N may be a write that this resource's watch never sees.
+ * Waits until the cache is fresh enough for a read: at the store's current revision (K7), or at a
+ * given revision N (K8). The first needs no polling, because a replica queues all events up to R on
+ * the watch before it reports R as current. The second requests progress every 100 ms, because N
+ * may be a write that this resource's watch never sees.
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
@@ -18,10 +18,10 @@ export class FreshnessGate {
   readonly #progress: ProgressRequester;
   readonly #clock: Clock;
   readonly #limits: CacherLimits;
-  /** The request for progress that readers of single objects share, and what came of it. */
+  /** The progress request that single-object reads share, and its outcome. */
   #asked: Promise<Revision> | undefined;
   #hasReached = Promise.resolve(false);
-  /** The last of those requests came to nothing in time. */
+  /** Whether the last such request failed or timed out. */
   #isBehind = false;
   #waiting = 0;
   #isPolling = false;
@@ -38,15 +38,15 @@ export class FreshnessGate {
     this.#limits = options.limits;
   }
 
-  /** Whether the cache reached the store's present revision in time; false: ask the store. */
+  /** Whether the cache reached the store's current revision in time. If not, read the store. */
   consistent(signal?: AbortSignal): Promise<boolean> {
     return this.#reaches(this.#progress.current(), this.#limits.freshnessWaitMs, signal);
   }
 
   /**
-   * The same for a read of one object. All who share a request for progress wait as one: that is a
-   * third of what a read costs. They do not wait for long, since the store answers them as well,
-   * and not at all while the cache is known to be behind.
+   * Like `consistent`, for a single-object read. Reads that share a progress request also share the
+   * wait, which is a third of a read's cost. The wait is short, because the store can serve them
+   * too, and is skipped while the cache is known to lag.
    */
   consistentSoon(): Promise<boolean> {
     const asked = this.#progress.current();
@@ -57,7 +57,7 @@ export class FreshnessGate {
     return this.#isBehind ? Promise.resolve(false) : this.#hasReached;
   }
 
-  /** Waits for N; throws K8's failure when it does not come in time. */
+  /** Waits for a revision. Throws "Too large resource version" on timeout (K8). */
   async atLeast(resourceVersion: string, signal?: AbortSignal): Promise<void> {
     const revision = revisionOf(resourceVersion);
     if (this.#cache.revision >= revision) return;
@@ -72,13 +72,13 @@ export class FreshnessGate {
     }
   }
 
-  /** Brings the cache up to the store if that is possible; the revision it has then. */
+  /** Tries to catch up with the store, and returns the cache's revision. */
   async refresh(): Promise<Revision> {
     await this.consistent();
     return this.#cache.revision;
   }
 
-  /** Asks for progress while anyone waits. Never rejects. */
+  /** Requests progress while any read is waiting. Never rejects. */
   async #poll(): Promise<void> {
     this.#isPolling = true;
     while (this.#waiting > 0) {
@@ -94,7 +94,7 @@ export class FreshnessGate {
     return isFresh;
   }
 
-  /** Whether the answer and all events before it came within `waitMs`. */
+  /** Whether the response and all events before it arrived within `waitMs`. */
   async #reaches(
     request: Promise<Revision>,
     waitMs: number,

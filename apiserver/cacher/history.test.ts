@@ -1,6 +1,6 @@
 /**
- * The ring of events and its 410 (K14), exact reads from history (K22), undecodable values (K81),
- * first guesses of writes, and the cache's way back to the store.
+ * The event ring and its 410 (K14), exact reads from history (K22), undecodable values (K81),
+ * cached guesses for writes, and recovery from store failures.
  */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -62,7 +62,7 @@ t.test('K14: old events make room, and a quarter that spans 75 s halves the ring
   t.end();
 });
 
-t.test('K14: what the ring keeps of the past has a bound, however fresh it is', (t) => {
+t.test('K14: the ring is bounded in bytes, however recent its events are', (t) => {
   const past = entryOf('ns/a', 1);
   const historyBytesMax = 3 * past.object.jsonLength;
   const history = new WatchHistory({ ...LIMITS, historyBytesMax }, 1 as Revision);
@@ -75,7 +75,7 @@ t.test('K14: what the ring keeps of the past has a bound, however fresh it is', 
   t.end();
 });
 
-t.test('K14, K19: a revision cut apart by the ring cannot be delivered from below', (t) => {
+t.test('K14, K19: a partly evicted revision cannot be delivered', (t) => {
   const history = new WatchHistory({ ...LIMITS, historyEventsMax: 4 }, 1 as Revision);
   for (const [i, path] of ['a', 'b', 'c', 'd', 'e'].entries()) {
     history.append(changeAt(i < 3 ? 2 : 3, 0, `ns/${path}`));
@@ -157,7 +157,7 @@ t.test('K22: an exact read that would undo too much goes to the store', async (t
   await close();
 });
 
-t.test('K14: a watch of one name gets no other from history', async (t) => {
+t.test('K14: a watch of one name replays only that name from history', async (t) => {
   const { storage, close } = await makeCached();
   const since = await createPods(storage, 'ns/a', 'ns/b', 'other/a');
   for (const path of ['ns/b', 'ns/a', 'other/a']) await replacePod(storage, path, { phase: 'New' });
@@ -208,7 +208,7 @@ t.test('K22: any past state from history equals the one from the store', async (
 });
 
 t.test(
-  'K81: an undecodable value shows in the health and ends the watches it concerns',
+  'K81: an undecodable value shows in the health check and ends the affected watches',
   async (t) => {
     const { storage, kv, close } = await makeCached();
     await createPods(storage, 'ns/a');
@@ -236,7 +236,7 @@ t.test(
   },
 );
 
-t.test('K81: what becomes undecodable is not told as a deletion', async (t) => {
+t.test('K81: a value that becomes undecodable is not reported as a deletion', async (t) => {
   const { storage, kv, close } = await makeCached();
   await createPods(storage, 'ns/a', 'ns/b');
   const watch = await WatchReader.from(storage, '3');
@@ -253,28 +253,25 @@ t.test('K81: what becomes undecodable is not told as a deletion', async (t) => {
   await close();
 });
 
-t.test(
-  'a broken watch of the store goes on from the same revision, unseen by clients',
-  async (t) => {
-    const { storage, kv, clock, close } = await makeCached();
-    await createPods(storage, 'ns/a');
-    const watch = await WatchReader.from(storage, '2');
-    watch.start();
-    await settled();
-    kv.breakWatches(storeError('STORE_CONNECTION_LOST', 'Cannot read: gone'));
-    await settled();
-    await createPods(storage, 'ns/b');
-    t.ok(storage.isReady());
-    const lists = kv.calls.list;
-    clock.advance(5_000);
-    t.same(await watch.texts(1), ['added ns/b 3']);
-    t.equal(kv.calls.list, lists, 'no new list');
-    await watch.close();
-    await close();
-  },
-);
+t.test('a broken store watch resumes from the same revision, unnoticed by clients', async (t) => {
+  const { storage, kv, clock, close } = await makeCached();
+  await createPods(storage, 'ns/a');
+  const watch = await WatchReader.from(storage, '2');
+  watch.start();
+  await settled();
+  kv.breakWatches(storeError('STORE_CONNECTION_LOST', 'Cannot read: gone'));
+  await settled();
+  await createPods(storage, 'ns/b');
+  t.ok(storage.isReady());
+  const lists = kv.calls.list;
+  clock.advance(5_000);
+  t.same(await watch.texts(1), ['added ns/b 3']);
+  t.equal(kv.calls.list, lists, 'no new list');
+  await watch.close();
+  await close();
+});
 
-t.test('an idle cache keeps up: compaction does not cost its watchers their place', async (t) => {
+t.test('an idle cache keeps up, so compaction does not expire its watchers', async (t) => {
   const { storage, kv, clock, close } = await makeCached();
   await createPods(storage, 'ns/a');
   const watch = await WatchReader.from(storage, '2');
@@ -295,30 +292,33 @@ t.test('an idle cache keeps up: compaction does not cost its watchers their plac
   await close();
 });
 
-t.test('a cache that lost its place lists anew; its watches end and are 410 then', async (t) => {
-  const { storage, kv, clock, close } = await makeCached();
-  await createPods(storage, 'ns/a', 'ns/b');
-  const watch = await WatchReader.from(storage, '3');
-  watch.start();
-  await settled();
-  kv.breakWatches(storeError('STORE_CONNECTION_LOST', 'Cannot read: gone'));
-  await settled();
-  await replacePod(storage, 'ns/a', { phase: 'Running' });
-  await createPods(storage, 'ns/c');
-  await kv.compact(kv.revision);
-  clock.advance(100);
-  await settled();
-  t.notOk(storage.isReady(), 'K21');
-  t.same(await watch.texts(1), ['end'], 'a clean end');
-  clock.advance(5_000);
-  await storage.whenReady();
-  t.same(pathsOf(await storage.list(listing())), ['ns/a', 'ns/b', 'ns/c']);
-  const late = await WatchReader.from(storage, '3');
-  t.match(await failureOf(late.next()), { message: 'too old resource version: 3 (5)' });
-  await close();
-});
+t.test(
+  'a cache whose revision was compacted relists; its watches end, and resuming gets 410',
+  async (t) => {
+    const { storage, kv, clock, close } = await makeCached();
+    await createPods(storage, 'ns/a', 'ns/b');
+    const watch = await WatchReader.from(storage, '3');
+    watch.start();
+    await settled();
+    kv.breakWatches(storeError('STORE_CONNECTION_LOST', 'Cannot read: gone'));
+    await settled();
+    await replacePod(storage, 'ns/a', { phase: 'Running' });
+    await createPods(storage, 'ns/c');
+    await kv.compact(kv.revision);
+    clock.advance(100);
+    await settled();
+    t.notOk(storage.isReady(), 'K21');
+    t.same(await watch.texts(1), ['end'], 'a clean end');
+    clock.advance(5_000);
+    await storage.whenReady();
+    t.same(pathsOf(await storage.list(listing())), ['ns/a', 'ns/b', 'ns/c']);
+    const late = await WatchReader.from(storage, '3');
+    t.match(await failureOf(late.next()), { message: 'too old resource version: 3 (5)' });
+    await close();
+  },
+);
 
-t.test('a store that cannot be listed is tried again, ever more slowly', async (t) => {
+t.test('a failed list of the store is retried with backoff', async (t) => {
   const subject = await makeCached({ start: false });
   const { storage, kv, clock } = subject;
   for (let i = 0; i < 3; i++) kv.failNext('list', storeError('RAFT_NO_LEADER', 'Cannot list'));
@@ -351,7 +351,7 @@ t.test('an update begins with the cached object and saves a read', async (t) => 
   await close();
 });
 
-t.test('a stale guess is never the reason of a failure', async (t) => {
+t.test('a stale guess never causes a failure', async (t) => {
   const { storage, kv, clock, close } = await makeCached();
   await createPods(storage, 'ns/a');
   await settled();
@@ -368,7 +368,7 @@ t.test('a stale guess is never the reason of a failure', async (t) => {
     return Promise.resolve({ object: pod('ns/a', { uid: 'new', phase: 'New' }) });
   });
   t.equal(updated.resourceVersion, '4');
-  // What the cache has equals this, but not what is stored: it must be written.
+  // This equals the cached state but not the stored one, so it must be written.
   const back = await replacePod(storage, 'ns/a', {});
   t.equal(back.resourceVersion, '5', 'a needless write is believed of a fresh read only');
   await storage.delete('ns/a', { uid: 'uid-ns/a', resourceVersion: '5' }, () => Promise.resolve());

@@ -21,31 +21,34 @@ import { WatchStore } from './watch-store';
 
 const EVERYWHERE: Scope = { namespace: undefined, name: undefined };
 
-t.test('K20: a slow watcher is cut after a grace, the others are not delayed', async (t) => {
-  const limits = { watcherQueueSoft: 3, watcherQueueMax: 8, slowWatcherGraceMs: 1_000 };
-  const { storage, clock, metrics, close } = await makeCached({ limits });
-  const slow = await WatchReader.from(storage, '1');
-  const quick = await WatchReader.from(storage, '1');
-  slow.start();
-  quick.start();
-  await settled();
-  const paths = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `ns/${name}`);
-  for (const path of paths) {
-    await createPods(storage, path);
-    t.match((await quick.texts(1))[0], `added ${path}`);
-  }
-  t.equal(metrics.terminatedWatchers.value(['pods']), 0, 'within its grace');
-  clock.advance(1_000);
-  t.equal(metrics.terminatedWatchers.value(['pods']), 1);
-  t.match((await slow.texts(7)).at(-1), 'end', 'what was queued still comes, then a clean end');
-  for (const path of paths) await deletePod(storage, path);
-  t.equal((await quick.texts(6)).length, 6);
-  await slow.close();
-  await quick.close();
-  await close();
-});
+t.test(
+  'K20: a slow watcher is terminated after a grace period, without delaying others',
+  async (t) => {
+    const limits = { watcherQueueSoft: 3, watcherQueueMax: 8, slowWatcherGraceMs: 1_000 };
+    const { storage, clock, metrics, close } = await makeCached({ limits });
+    const slow = await WatchReader.from(storage, '1');
+    const quick = await WatchReader.from(storage, '1');
+    slow.start();
+    quick.start();
+    await settled();
+    const paths = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `ns/${name}`);
+    for (const path of paths) {
+      await createPods(storage, path);
+      t.match((await quick.texts(1))[0], `added ${path}`);
+    }
+    t.equal(metrics.terminatedWatchers.value(['pods']), 0, 'within its grace');
+    clock.advance(1_000);
+    t.equal(metrics.terminatedWatchers.value(['pods']), 1);
+    t.match((await slow.texts(7)).at(-1), 'end', 'what was queued still comes, then a clean end');
+    for (const path of paths) await deletePod(storage, path);
+    t.equal((await quick.texts(6)).length, 6);
+    await slow.close();
+    await quick.close();
+    await close();
+  },
+);
 
-t.test('K20: a watcher that catches up within its grace is not cut', async (t) => {
+t.test('K20: a watcher that catches up within its grace period is kept', async (t) => {
   const limits = { watcherQueueSoft: 2, watcherQueueMax: 100, slowWatcherGraceMs: 1_000 };
   const { storage, clock, metrics, close } = await makeCached({ limits });
   const watch = await WatchReader.from(storage, '1');
@@ -79,7 +82,7 @@ t.test('K20: a queue is full by bytes as well as by count', async (t) => {
   await close();
 });
 
-t.test('K20: a full queue cuts at once', async (t) => {
+t.test('K20: a full queue terminates its watcher at once', async (t) => {
   const limits = { watcherQueueSoft: 2, watcherQueueMax: 4 };
   const { storage, metrics, close } = await makeCached({ limits });
   const watch = await WatchReader.from(storage, '1');
@@ -107,7 +110,7 @@ t.test('K20: watchers that see a change alike get the same event and the same by
   await close();
 });
 
-t.test('K23: a list by label reads nothing of the store, and looks at few objects', async (t) => {
+t.test('K23: a list by label does not read the store, and examines few objects', async (t) => {
   const { storage, kv, metrics, registry, close } = await makeCached();
   for (let i = 0; i < 300; i++) {
     const path = `ns/p${String(i)}`;

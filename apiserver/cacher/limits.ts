@@ -5,35 +5,35 @@ export interface CacherLimits {
   /** The ring of events has room for at least and at most so many (K14). */
   readonly historyEventsMin: number;
   readonly historyEventsMax: number;
-  /** The past states that it keeps take at most this: the oldest go, whatever their age. */
+  /** Byte limit on past states. Above it, the oldest events are dropped whatever their age. */
   readonly historyBytesMax: number;
-  /** The ring doubles when it is full of events younger than this: bookmark period and 15 s. */
+  /** The ring doubles when full of events younger than this: the bookmark period plus 15 s. */
   readonly historyFreshMs: number;
   /** How long a read waits for the cache to reach a revision (K7, K8). */
   readonly freshnessWaitMs: number;
-  /** The same for one object, which the store is soon asked for instead. */
+  /** The same for a single-object read, which then falls back to the store. */
   readonly objectWaitMs: number;
-  /** While a read waits for N, the store is asked for progress this often (K7). */
+  /** Interval between progress requests while a read waits for a revision (K7). */
   readonly progressPeriodMs: number;
-  /** An exact read undoes at most so many events; beyond that the store answers (K22). */
+  /** The most events that an exact read undoes. Beyond that, the store serves it (K22). */
   readonly exactUndoEventsMax: number;
-  /** A watcher with more than this queued is slow and gets the grace … */
+  /** A watcher with more queued events is slow, and has a grace period to catch up. */
   readonly watcherQueueSoft: number;
-  /** … to get below it again; a watcher with this many is cut at once (K20). */
+  /** A watcher with this many queued events is terminated at once (K20). */
   readonly watcherQueueMax: number;
-  /** … and so is one whose queued objects take more than this. */
+  /** A watcher whose queued objects exceed this size is terminated at once. */
   readonly watcherQueueBytesMax: number;
   readonly slowWatcherGraceMs: number;
   readonly bookmarkPeriodMs: number;
-  /** A cache checks its freshness this often; well below what compaction keeps. */
+  /** Interval between freshness checks. Well below the history that compaction keeps. */
   readonly idleProgressMs: number;
   /** A cache whose check has not passed after this long reloads and fails readiness. */
   readonly staleAfterMs: number;
-  /** What could not be decoded is tried again this often: its key may be back (K81). */
+  /** Interval between retries of undecodable values, whose encryption key may be back (K81). */
   readonly decodeAgainMs: number;
   /** Pairs read at a time when the cache is filled. */
   readonly listPageSize: number;
-  /** Between attempts to reach a store that fails: doubles from the first to the second. */
+  /** Backoff after store failures: doubles from the minimum to the maximum. */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
 }

@@ -6,7 +6,7 @@
 import { comparePaths, isInScope, type Scope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 
-/** What the past is seen through. */
+/** The cache's current objects, on which a past view is based. */
 export interface PresentObjects {
   get(path: string): CacheEntry | undefined;
   entries(scope: Scope, startPath?: string): Iterable<CacheEntry>;
@@ -14,11 +14,11 @@ export interface PresentObjects {
   countAfter(scope: Scope, path: string): number;
 }
 
-/** One past state of one scope. Valid until the present changes. */
+/** One past state of one scope. Valid until the cache changes. */
 export class PastView {
   readonly #present: PresentObjects;
   readonly #scope: Scope;
-  /** What was different: the entry then, or undefined where there was none. */
+  /** For each path that has changed since: its past entry, or undefined if it had none. */
   readonly #then: ReadonlyMap<string, CacheEntry | undefined>;
 
   constructor(

@@ -1,11 +1,10 @@
 /**
- * Linearizable revisions for consistent reads (K7), shared: callers that come while a request is
- * under way wait for the next one, since only a request that began after them may answer them; all
- * of them together cost one round trip.
+ * Fetches linearizable revisions for consistent reads (K7). Callers that arrive during a request
+ * wait for the next one, because its result may predate them. They then share one round trip.
  */
 import type { Revision } from '../../store/index';
 
-/** Batches calls of `ask`: at most one under way, one to come. */
+/** Batches calls of `ask`: at most one in flight and one pending. */
 export class ProgressRequester {
   readonly #ask: () => Promise<Revision>;
   #running: Promise<Revision> | undefined;
@@ -25,7 +24,7 @@ export class ProgressRequester {
     try {
       await before;
     } catch {
-      // The callers of that request have been told; this one is another request.
+      // That request's own callers get its error. This is a separate request.
     }
     this.#running = this.#next;
     this.#next = undefined;

@@ -5,7 +5,7 @@
  *      └──────────stop──────────▶ stopped ◀──────┘ (also from ready)
  */
 
-/** A switch that callers can wait for. */
+/** A readiness state that callers can wait for. */
 export class Readiness {
   #state: 'pending' | 'ready' | 'stopped' = 'pending';
   #waiters = new Set<(error?: Error) => void>();

@@ -1,8 +1,8 @@
 /**
- * Keeps a watch cache equal to the store: one list at a revision R, then one watch from R + 1, for
- * as long as it runs. The store's watch survives changes of leader and replica by itself; if it
- * ends all the same, the reflector watches again from the last revision it knows. It lists again
- * if that is compacted or the watch stalls (the cache is not ready meanwhile, K21).
+ * Keeps a watch cache in sync with the store: one list at revision R, then one watch from R + 1.
+ * The store's watch survives leader and replica changes by itself. If it ends anyway, the reflector
+ * resumes from the last known revision. It relists if that revision is compacted or the watch
+ * stalls, and the cache is not ready in the meantime (K21).
  */
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
@@ -17,12 +17,12 @@ import type { CacherLimits } from './limits';
 import type { Processed, WatchCache } from './watch-cache';
 import { startWatchdog } from './watchdog';
 
-/** What the reflector tells its cacher. */
+/** The reflector's callbacks into its cacher. */
 export interface ReflectorTarget {
   readonly cache: WatchCache;
   /** The cache holds a complete state again. */
   filled(): void;
-  /** The cache lost its place; watchers must begin anew. */
+  /** The cache must be reloaded, so its watchers must restart. */
   lost(): void;
   /** Changes to send to watchers. `revision` is known completely once this returns. */
   changed(processed: Processed, revision: Revision): void;
@@ -30,7 +30,7 @@ export interface ReflectorTarget {
 
 const WHOLE = { namespace: undefined, name: undefined };
 
-/** What a reflector is made of. */
+/** The resource, target and dependencies of a reflector. */
 export interface ReflectorOptions {
   readonly resource: KvResource;
   readonly target: ReflectorTarget;
@@ -58,7 +58,7 @@ export class Reflector {
     return this.#isStale;
   }
 
-  /** The store's present revision, which then comes through the cache as well. */
+  /** Returns the store's current revision, which the watch then delivers to the cache. */
   async requestProgress(): Promise<Revision> {
     if (this.#watch === undefined) {
       throw storeError('STORE_UNREACHABLE', 'Cannot request progress: no watch is open');
@@ -167,7 +167,7 @@ export class Reflector {
         await faultPoint('cacheBeforeApply');
         if (isAborted(signal)) return;
         onProgress();
-        // K7: a progress of revision 0 says nothing.
+        // A progress notification with revision 0 carries no information (K7).
         if (batch.revision === 0) continue;
         const events = batch.kind === 'events' ? batch.events : [];
         target.changed(target.cache.process(events), batch.revision);
@@ -180,7 +180,7 @@ export class Reflector {
   }
 }
 
-/** Runs something again and again until it is cancelled. */
+/** Runs a function periodically until cancelled. */
 function every(clock: Clock, ms: number, run: () => void): Cancel {
   let cancel: Cancel = () => undefined;
   const arm = (): void => {
@@ -193,7 +193,7 @@ function every(clock: Clock, ms: number, run: () => void): Cancel {
   return () => cancel();
 }
 
-/** Keeps the compiler from believing that a signal never changes across an `await`. */
+/** A function, so that TypeScript does not narrow a value that changes across awaits. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }

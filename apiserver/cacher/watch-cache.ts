@@ -1,7 +1,7 @@
 /**
- * One resource in memory: the present objects, the recent changes, and the revision up to which
- * both are known. The reflector feeds it, watchers and lists read it. All of it is synchronous, so
- * that what a reader sees between two batches is one state of the store.
+ * One resource in memory: the current objects, the recent changes, and the revision up to which
+ * both are complete. The reflector writes to it; watchers and lists read it. Reads and writes are
+ * synchronous, so between two batches a reader sees one consistent state of the store.
  */
 import { assert } from '../../base/assert';
 import type { Cancel, Clock } from '../../base/ports/clock';
@@ -43,7 +43,7 @@ export interface DecodeFailure {
   readonly needsKey: boolean;
 }
 
-/** What became of a batch: changes for the watchers, and values that could not be decoded. */
+/** The result of a batch: changes for the watchers, and values that could not be decoded. */
 export interface Processed {
   readonly events: readonly ChangeEvent[];
   readonly failures: readonly { readonly path: string; readonly error: ApiError }[];
@@ -106,26 +106,26 @@ export class WatchCache {
     }));
   }
 
-  /** Whether something that could not be decoded could be now: the key it needs is back. */
+  /** Whether an undecodable value can now be decoded, because its encryption key is back. */
   hasBecomeDecodable(): boolean {
     return [...this.#undecodable.values()].some(
       ({ pair }) => this.#decode(pair) instanceof CacheEntry,
     );
   }
 
-  /** Whether the value of a path could be decoded when it came, if there is one. */
+  /** False if the path's value was undecodable when it arrived. */
   isDecodable(path: string): boolean {
     return !this.#undecodable.has(path);
   }
 
-  /** An object; throws K81's failure for an undecodable one. */
+  /** Returns an object. Throws a 500 if it is undecodable (K81). */
   get(path: string): CacheEntry | undefined {
     const failure = this.#undecodable.get(path);
     if (failure !== undefined) throw failure.error;
     return this.#store.get(path);
   }
 
-  /** The objects of a selection in key order; throws K81's failure if one is undecodable. */
+  /** The selected objects in key order. Throws a 500 if one in the scope is undecodable (K81). */
   select(scope: Scope, predicate: SelectionPredicate, startPath?: string, limit = 0): Found {
     this.checkDecodable(scope);
     return this.#store.select(scope, predicate, startPath, limit);
@@ -141,7 +141,7 @@ export class WatchCache {
     return this.#store.get(path)?.object;
   }
 
-  /** A scope as it was at a past revision; undefined if the history does not tell (K22). */
+  /** A scope at a past revision; undefined if the history cannot reconstruct it (K22). */
   past(scope: Scope, revision: Revision): PastView | undefined {
     this.checkDecodable(scope);
     const then = this.#history.undo(revision, this.#limits.exactUndoEventsMax);
@@ -154,14 +154,14 @@ export class WatchCache {
     this.#undecodable.clear();
   }
 
-  /** Takes one pair of a list. */
+  /** Adds one key-value pair from a list. */
   addListed(pair: KeyValue): void {
     const decoded = this.#decode(pair);
     if (decoded instanceof CacheEntry) this.#store.set(decoded);
     else this.#undecodable.set(this.#resource.keys.pathOf(pair.key), { pair, error: decoded });
   }
 
-  /** The list is complete; history begins behind it. */
+  /** Completes a list. History starts after its revision. */
   endReplace(revision: Revision): void {
     assert(revision >= this.#revision, 'the store never goes back', {
       revision,
@@ -171,7 +171,7 @@ export class WatchCache {
     this.#advance(revision);
   }
 
-  /** Takes all events of one or more whole revisions; the caller then dispatches the result. */
+  /** Applies the events of one or more whole revisions. The caller dispatches the result. */
   process(events: readonly KvEvent[]): Processed {
     const changes: ChangeEvent[] = [];
     const failures: { path: string; error: ApiError }[] = [];
@@ -189,7 +189,7 @@ export class WatchCache {
     return { events: changes, failures };
   }
 
-  /** Everything up to `revision` was processed and dispatched: wakes who waits for it. */
+  /** Records that everything up to `revision` was dispatched, and wakes its waiters. */
   advance(revision: Revision): void {
     if (revision > this.#revision) this.#advance(revision);
   }
@@ -246,7 +246,7 @@ export class WatchCache {
       if (!(decoded instanceof CacheEntry)) {
         this.#undecodable.set(path, { pair: keyValue, error: decoded });
         this.#store.delete(path);
-        // Nobody can be told what happened here, so nobody may go on from before it.
+        // This change cannot be delivered, so no watch may resume from before it.
         this.#history.forget(revision);
         failures.push({ path, error: decoded });
         return undefined;
@@ -268,7 +268,7 @@ export class WatchCache {
     }
   }
 
-  /** Throws K81's failure if something in a scope is undecodable. */
+  /** Throws a 500 if a value in the scope is undecodable (K81). */
   checkDecodable(scope: Scope): void {
     for (const [path, { error }] of this.#undecodable) {
       if (isInScope(path, scope)) throw error;

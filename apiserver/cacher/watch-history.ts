@@ -1,9 +1,9 @@
 /**
- * The ring of recent events of one resource (K14): what a watch from N is fed from. Between its
- * limits it doubles when it fills up too fast to hold 75 s of events, and halves when a quarter of
- * it would do. Whatever their age, the oldest events go when all take too many bytes. A watch from
- * below its start is refused, also when the store still has the revision: how clients handle 410
- * must be testable.
+ * The ring buffer of one resource's recent events, from which watches resume (K14). Within its
+ * limits, it doubles when it cannot hold 75 s of events, and halves when a quarter of it would do.
+ * The oldest events are dropped, whatever their age, when the byte limit is exceeded. A watch from
+ * before its start is rejected even if the store still has that revision, so that clients' handling
+ * of 410 can be tested.
  */
 import { assert } from '../../base/assert';
 import type { Revision } from '../../store/index';
@@ -70,9 +70,9 @@ export class WatchHistory {
   }
 
   /**
-   * What differed at `revision` from the present: the state then by path (undefined: there was no
-   * object). Undefined if the ring does not reach back so far, or has more than `eventsMax` events
-   * to undo. So exact reads (K22) cost memory only while they run, not a snapshot per revision.
+   * The state at `revision` of each path that has changed since (undefined: there was no object).
+   * Returns undefined if the ring does not reach back that far, or more than `eventsMax` events
+   * would have to be undone. Exact reads (K22) thus need no snapshot per revision.
    */
   undo(
     revision: Revision,
@@ -116,7 +116,7 @@ export class WatchHistory {
 
   #dropOldest(): void {
     const oldest = this.#at(0);
-    // Events of one revision may be cut apart here: then none of them can be delivered from below.
+    // This may split a revision's events, so watches from before that revision are rejected.
     this.#oldestDeliverable = oldest.revision;
     this.#events[this.#start] = undefined;
     this.#start = (this.#start + 1) % this.capacity;
@@ -149,8 +149,8 @@ export class WatchHistory {
 }
 
 /**
- * The bytes an event keeps alive: the state that it replaced. The one it made is the present one,
- * or a later event keeps it.
+ * The bytes that an event retains: the state it replaced. Its new state is either current or
+ * counted by a later event.
  */
 function weightOf({ previous }: ChangeEvent): number {
   return previous?.object.jsonLength ?? 0;

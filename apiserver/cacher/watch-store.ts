@@ -1,10 +1,9 @@
 /**
- * The present objects of a resource, in key order, with the indexes of K23: by label, by the
- * resource's indexed fields, by namespace. A selection is answered by its most selective term; the
- * index changes what a list costs, never what it returns.
+ * A resource's current objects in key order, indexed by label, indexed field and namespace (K23). A
+ * selection uses its most selective term. Indexes change what a list costs, never what it returns.
  *
- * Negative terms (`!a`, `a!=b`) select nearly everything, so no index makes them cheaper than a
- * walk over the labels kept beside the objects, except when the index shows that nothing is left.
+ * Negative terms (`!a`, `a!=b`) select nearly everything, so they scan the cached labels, unless
+ * the index shows that nothing matches.
  */
 import { OrderedMap } from '../../base/collections/ordered-map';
 import {
@@ -21,7 +20,7 @@ import type { Scope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 import { ValueIndex } from './value-index';
 
-/** What indexes hold. It stays while its object changes, so most changes touch no index. */
+/** An index entry. It is stable across updates of its object, so most updates touch no index. */
 interface Slot {
   entry: CacheEntry;
 }
@@ -31,11 +30,11 @@ export interface Found {
   readonly entries: readonly CacheEntry[];
   /** Which index was used; empty for a walk over the whole resource. */
   readonly index: '' | 'point' | 'label' | 'field' | 'namespace';
-  /** How many objects were looked at. */
+  /** How many objects were examined. */
   readonly fetched: number;
 }
 
-/** A way to find candidates, and how many it would bring. */
+/** An index lookup for candidates, and how many it would return. */
 interface Route {
   readonly index: 'label' | 'field';
   readonly estimate: number;
@@ -146,7 +145,7 @@ export class WatchStore {
     return this.#slots.count(`${path}\0`, rangeOf(scope).to);
   }
 
-  /** The entries that a name leaves: one, or one per namespace; undefined without a name. */
+  /** The entries with the selected name, at most one per namespace; undefined without a name. */
   #byPath(scope: Scope, predicate: SelectionPredicate): CacheEntry[] | undefined {
     const name = scope.name ?? predicate.name;
     if (name === undefined) return undefined;

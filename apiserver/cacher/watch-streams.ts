@@ -1,7 +1,7 @@
 /**
- * Watches of one cache as streams (K6, K14 to K16): first what the request wants of the present or
- * of the past, then what dispatch queues. Between taking the first and joining the second nothing
- * is awaited, so no change falls between them and none comes twice.
+ * The watch streams of one cache (K6, K14 to K16): first the initial state or the backlog, then the
+ * events that dispatch queues. Nothing is awaited between reading the first and registering for the
+ * second, so no change is missed or delivered twice.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
@@ -26,7 +26,7 @@ import type { Processed, WatchCache } from './watch-cache';
 
 /** What a stream begins with. */
 interface Beginning {
-  /** Changes up to here are not wanted. */
+  /** Changes up to this revision are skipped. */
   readonly after: Revision;
   readonly initial: readonly CacheEntry[];
   readonly backlog: readonly ChangeEvent[];
@@ -71,12 +71,12 @@ export class WatchStreams {
     }
   }
 
-  /** Opens a stream. "Now" of any freshness is this moment. */
+  /** Opens a stream. A start of "now" refers to the time of this call. */
   open(request: WatchRequest): AsyncIterable<StorageWatchEvent> {
     return continued(this.#begun(request, this.#parts.cache.revision));
   }
 
-  /** What a stream begins with; returns the queue of what follows, unless that is nothing. */
+  /** Yields a stream's initial events, then returns the queue of later ones, if there is one. */
   async *#begun(
     request: WatchRequest,
     openedAt: Revision,
@@ -115,7 +115,7 @@ export class WatchStreams {
     }
   }
 
-  /** Has dispatch queue changes for a watcher, until nobody takes them. */
+  /** Registers a watcher for dispatch, until its consumer stops reading. */
   #join(request: WatchRequest, after: Revision): CacheWatcher {
     const { signal } = request;
     const { clock, limits, freshness } = this.#parts;
@@ -150,7 +150,7 @@ export class WatchStreams {
       await freshness.atLeast(wanted.resourceVersion, signal);
     } else if (wanted.kind === 'consistent') {
       const isFresh = await freshness.consistent(signal);
-      // A list would go to the store now; a watch has nowhere else to go, so its client retries.
+      // A list would fall back to the store. A watch cannot, so its client must retry.
       if (!isFresh && !isAborted(signal)) {
         throw timeout('the watch cache did not reach the current revision in time', 1);
       }
@@ -177,7 +177,7 @@ export class WatchStreams {
     }
   }
 
-  /** Goes on after a revision; 410 if the history does not reach back to it (K14). */
+  /** Resumes after a revision. Throws 410 if the history does not reach back to it (K14). */
   #resume(after: Revision, resourceVersion: string): Beginning {
     const { history } = this.#parts.cache;
     const backlog = history.since(after);
@@ -215,8 +215,8 @@ export class WatchStreams {
 }
 
 /**
- * A stream that goes on with the one that its beginning returns. By `yield*` each event would take
- * several turns more, which was most of the cost of a write that a thousand watch.
+ * Chains a generator with the iterator that it returns. `yield*` would add several microtask turns
+ * per event, which dominates the cost of a write with a thousand watchers.
  */
 function continued(
   beginning: AsyncGenerator<StorageWatchEvent, Events | undefined, undefined>,
@@ -239,7 +239,7 @@ function continued(
   };
 }
 
-/** Keeps the compiler from believing that a signal never changes across a `yield`. */
+/** A function, so that TypeScript does not narrow a value that changes across a `yield`. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }

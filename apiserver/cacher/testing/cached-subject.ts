@@ -80,7 +80,7 @@ export async function makeCached(
   };
 }
 
-/** The factory of the suite. */
+/** The subject factory for the conformance suite. */
 export function makeSubject(): Promise<CachedSubject> {
   return makeCached();
 }

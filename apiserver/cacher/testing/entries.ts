@@ -19,7 +19,7 @@ export function entryOf(
   return new CacheEntry(encoded, parsed, SCHEMA);
 }
 
-/** A creation. */
+/** A change event that creates a pod. */
 export function changeAt(revision: number, atMs: number, path = 'ns/a'): ChangeEvent {
   const current = entryOf(path, revision);
   return new ChangeEvent({ path, revision: current.revision, current, previous: undefined, atMs });
