@@ -1,11 +1,11 @@
-/** Tokens that were made by hand (K12): read as what they say, or refused with a 400. */
+/** Handcrafted continue tokens are either decoded faithfully or rejected with a 400 (K12). */
 import fc from 'fast-check';
 import t from 'tap';
 import type { Json } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { decodeContinueToken, encodeContinueToken } from './continue-token';
 
-t.test('a token stays below the prefix of its list, or is refused (K12)', (t) => {
+t.test('a token stays within the prefix of its list, or is rejected (K12)', (t) => {
   const part = fc.constantFrom('a', 'b\0', '..', '.', '', '/', '%2e%2e', '\\', '\ud800');
   const start = fc.array(part, { maxLength: 4 }).map((parts) => parts.join('/'));
   const odd = fc.constantFrom<Json>(null, -2, 0, 1.5, 1e300, '1', [], {});

@@ -1,14 +1,14 @@
 /**
- * Continue tokens (K12): base64url of the revision and of the place where the next page starts.
- * No server state: any API server over the same store goes on with it. `start` is relative to the
- * list's own prefix, and a token that would leave it is refused.
+ * Continue tokens (K12): the base64url of a revision and the next page's start. They need no server
+ * state, so any API server on the same store accepts them. `start` is relative to the list's
+ * prefix, and a token that would escape the prefix is rejected.
  */
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { badRequest, type ApiError } from '../machinery/status';
 
 const VERSION = 'meta.k8s.io/v1';
 
-/** A page to go on with. */
+/** The position of the next page. */
 export interface ContinuePosition {
   /** The revision of the list's first page; -1 means the newest (K13). */
   readonly revision: number;
@@ -26,7 +26,7 @@ export function continueAfter(revision: number, path: string, prefix: string): s
   return encodeContinueToken({ revision, start: `${path.slice(prefix.length)}\0` });
 }
 
-/** The token that goes on from the same place at the newest revision (K13). */
+/** A token for the same position at the newest revision (K13). */
 export function atNewestRevision({ start }: ContinuePosition): string {
   return encodeContinueToken({ revision: -1, start });
 }

@@ -26,10 +26,10 @@ export interface EncryptedForm {
   readonly secret: Uint8Array;
 }
 
-/** One way a value may be stored. */
+/** One form in which a value may be stored. */
 export type StoredForm = { readonly kind: 'identity' } | EncryptedForm;
 
-/** The ways of some resources; the first is that of new values. */
+/** The stored forms of some resources. New values use the first. */
 export interface EncryptionRule {
   /** `secrets`, `deployments.apps`, `*.apps`, `*.` (the core group), `*.*`. */
   readonly resources: readonly string[];

@@ -24,21 +24,21 @@ import {
 /** How a value begins that another configuration could read: encrypted, protobuf or JSON. */
 const OBJECT_PREFIXES = ['k8s', '{'].map((prefix) => utf8(prefix));
 
-/** With what a text is sealed. */
+/** The key material for sealing and opening a value. */
 export interface SealKey {
   readonly secret: Uint8Array;
-  /** Not in the sealed bytes, but needed to open them. */
+  /** Additional authenticated data: not stored in the sealed bytes, but needed to open them. */
   readonly authenticated: Uint8Array;
 }
 
-/** A cipher; the sealed bytes hold all but the key. */
+/** A cipher. The sealed bytes hold everything needed to open them except the key. */
 export interface Sealer {
   seal(plain: Uint8Array, key: SealKey): Uint8Array;
   /** Undefined if the bytes are not what was sealed with this key. */
   open(sealed: Uint8Array, key: SealKey): Uint8Array | undefined;
 }
 
-/** The keys of an API server, and the values under them. */
+/** Encrypts and decrypts an API server's values according to its current rules. */
 export class Encryption {
   readonly #ciphers: Readonly<Record<CipherName, Sealer>>;
   #rules: readonly EncryptionRule[];
@@ -48,12 +48,12 @@ export class Encryption {
     this.#rules = rules;
   }
 
-  /** Goes by other rules from now on. */
+  /** Replaces the rules. */
   use(rules: readonly EncryptionRule[]): void {
     this.#rules = rules;
   }
 
-  /** The way of a resource's values, always by the present rules. */
+  /** The transformer of a resource's values. It always uses the current rules. */
   transformerOf(resource: GroupResource): ValueTransformer {
     return {
       toStore: (key, value) => {

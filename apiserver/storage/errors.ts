@@ -1,7 +1,6 @@
 /**
- * What the store's failures become for clients of the API: the one table (style: errors, 5).
- * Bugs (`InvariantError`) pass through untouched. A write whose outcome is unknown is a 504 and is
- * never tried again here.
+ * Maps store errors to API errors, in one table. Bugs (`InvariantError`) pass through unchanged. A
+ * write with an unknown outcome becomes a 504 and is never retried here.
  */
 import { isStoreError, type StoreErrorCode } from '../../store/index';
 import {
@@ -67,7 +66,7 @@ export function toApiError(error: unknown): unknown {
   return MAPPINGS[error.code](error.message, error);
 }
 
-/** Waits for a call of the store; its failures come out in the API's terms. */
+/** Awaits a store call and converts its errors to API errors. */
 export async function translated<T>(call: Promise<T>): Promise<T> {
   try {
     return await call;

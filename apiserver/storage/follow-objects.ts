@@ -5,17 +5,17 @@ import type { KubernetesObject } from '../machinery/object';
 import { everything } from './selection-predicate';
 import type { Storage } from './storage';
 
-/** How long after a failure the watch begins again. */
+/** Delay before a failed watch is restarted. */
 const RETRY_MS = 1_000;
 
-/** Takes an object as it is now, or undefined for one that is gone. */
+/** Receives an object's current state, or undefined if it was deleted. */
 export type ObjectSink = (path: string, object: KubernetesObject | undefined) => void;
 
 /** One resource and where its objects go. */
 interface Feed {
   readonly storage: Storage;
   readonly sink: ObjectSink;
-  /** Called when the whole state was handed on. */
+  /** Called once the initial state has been delivered. */
   readonly filled: () => void;
 }
 
@@ -40,7 +40,7 @@ export async function followObjects(
   }
 }
 
-/** Hands on the state and all changes until the watch ends. `known` outlives it. */
+/** Delivers the initial state and all changes until the watch ends. `known` outlives it. */
 async function watchOnce(feed: Feed, known: Set<string>, signal: AbortSignal): Promise<void> {
   const gone = new Set(known);
   const events = await feed.storage.watch({
@@ -54,7 +54,7 @@ async function watchOnce(feed: Feed, known: Set<string>, signal: AbortSignal): P
   for await (const event of events) {
     if (event.kind === 'bookmark') {
       if (!event.initialEventsEnd) continue;
-      // What was known and is not in the state was deleted while nobody watched.
+      // Known objects that the initial state lacks were deleted between two watches.
       for (const path of gone) {
         known.delete(path);
         feed.sink(path, undefined);

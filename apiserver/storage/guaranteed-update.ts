@@ -1,11 +1,11 @@
 /**
- * The read-change-write loop of all updates, and deletion (K79): each write is a compare-and-set
- * on the key's modification revision. A lost race brings the present object with it, from which
- * the change is computed anew, unless the caller named a uid or resourceVersion (409 then).
+ * The read-modify-write loop of updates and deletions (K79). Each write is a compare-and-set on the
+ * key's modRevision. A lost race returns the current object, from which the change is recomputed,
+ * unless it violates the caller's uid or resourceVersion precondition (409).
  *
- * The loop may begin with a guess from the watch cache. A guess may be stale: whatever fails on it
- * (a precondition, the update function) is tried again if a fresh read finds another revision, and
- * a write that the guess shows to be needless is believed only of a fresh read (K44).
+ * The loop may start from the watch cache's guess, which may be stale. If a precondition or the
+ * update function fails on the guess, it is retried when a fresh read finds another revision. A
+ * write is skipped as a no-op only after a fresh read confirms that (K44).
  */
 import { hasCode } from '../../base/error';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -24,7 +24,7 @@ import { nameOfPath } from './object-key';
 import { NO_REVISION } from './resource-version';
 import type { Preconditions, StoredObject, UpdateFunction, WriteOptions } from './storage';
 
-/** Where the loop stands: what is thought to be stored, and whether that was read just now. */
+/** The loop's view of the stored object, and whether that was just read from the store. */
 interface Known {
   readonly current: EncodedObject | undefined;
   readonly isFresh: boolean;
@@ -36,7 +36,7 @@ async function read(resource: KvResource, path: string): Promise<Known> {
   return { current, isFresh: true };
 }
 
-/** Where a lost race leaves the loop: what was found instead is as good as a read. */
+/** The state after a lost race. The value that the failed write returned counts as a fresh read. */
 function found(resource: KvResource, result: OptimisticResult & { succeeded: false }): Known {
   const { keyValue } = result;
   const current = keyValue === undefined ? undefined : decodePair(resource, keyValue).encoded;
@@ -108,7 +108,7 @@ export async function putValue(
   }
 }
 
-/** What an update works with. */
+/** The arguments of {@link guaranteedUpdate}. */
 export interface UpdateRequest {
   readonly path: string;
   readonly preconditions: Preconditions;
@@ -163,7 +163,7 @@ export async function guaranteedUpdate(
   }
 }
 
-/** What a deletion works with. */
+/** The arguments of {@link deleteObject}. */
 export interface DeleteRequest {
   readonly path: string;
   readonly preconditions: Preconditions;

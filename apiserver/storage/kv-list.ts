@@ -24,15 +24,15 @@ import { isInScope, pointPath, scopePrefix } from './object-key';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import type { ListRequest, StoredList } from './storage';
 
-/** Pairs per read: filtering pages doubles up to here (K11). */
+/** The most pairs per read. The reads of a filtered page double up to this size (K11). */
 const PAGE_SIZE_MAX = 10_000;
 /**
- * And begins here: a page of two items among a hundred would take six reads, one after the other,
- * and each may have to wait for its replica.
+ * The first read of a filtered page. Starting at the limit, a page of two items among a hundred
+ * would take six sequential reads, each of which may wait for its replica.
  */
 const FILTERED_PAGE_SIZE_MIN = 500;
 
-/** A list as the store is asked for it. */
+/** A list request translated for the store. */
 interface Plan {
   readonly range: KeyRange;
   /** {@link NO_REVISION}: the newest. */
@@ -41,7 +41,7 @@ interface Plan {
   readonly position: ContinuePosition | undefined;
 }
 
-/** Answers a list from the store. */
+/** Serves a list from the store. */
 export async function listFromStore(
   resource: KvResource,
   request: ListRequest,
@@ -108,7 +108,7 @@ interface PageRead {
   readonly fetched: number;
   /** The revision of all reads. */
   readonly revision: Revision;
-  /** All keys from the list's start on, where it was asked for. */
+  /** The number of keys from the list's start on, if it was requested. */
   readonly count: number | undefined;
   readonly hasMore: boolean;
 }

@@ -18,7 +18,7 @@ import {
 } from './value-format';
 import { plainValues, type ValueTransformer } from './value-transformer';
 
-/** A resource as storage needs to know it. */
+/** The description of a resource, and the dependencies of its storage. */
 export interface KvStorageOptions {
   readonly kv: Kv;
   readonly clock: Clock;
@@ -28,28 +28,28 @@ export interface KvStorageOptions {
   readonly isNamespaced: boolean;
   /** `pods`, `services/specs` (K77). */
   readonly keySegment: string;
-  /** `/registry` unless said otherwise (K76). */
+  /** Defaults to `/registry` (K76). */
   readonly keyPrefix?: string;
-  /** What selectors may look at: `selectableFieldsOf` of `machinery/field-selector`. */
+  /** The fields that selectors may use: `selectableFieldsOf` of `machinery/field-selector`. */
   readonly selectable: readonly SelectableField[];
   /** For writes with a time to live; one for all resources of an API server. */
   readonly leases: ObjectLeases;
   readonly metrics?: StorageMetrics;
   readonly warnings?: ReadWarnings;
-  /** How values lie in the store; as they are unless said otherwise. */
+  /** Encrypts values at rest. By default they are stored unchanged. */
   readonly transformer?: ValueTransformer;
   /** Set for built-in resources. */
   readonly format?: ValueFormat | undefined;
 }
 
-/** The options with the keys worked out. */
+/** The options with defaults applied and the key layout derived. */
 export interface KvResource extends KvStorageOptions {
   readonly keys: ObjectKeys;
   readonly transformer: ValueTransformer;
   readonly format: ValueFormat;
 }
 
-/** Works out the keys of a resource. */
+/** Applies the defaults and derives the key layout of a resource. */
 export function kvResource(options: KvStorageOptions): KvResource {
   const { keyPrefix = '/registry', keySegment, transformer = plainValues } = options;
   const format = options.format ?? untypedFormat;
@@ -78,7 +78,7 @@ export function corruptValue(resource: KvResource, path: string, cause: unknown)
   );
 }
 
-/** Decodes a pair of this resource; K81's 500 if that is impossible. `shared`: it will be kept. */
+/** Decodes a pair, or throws a 500 (K81). Pass `shared` if the object will be cached. */
 export function decodePair(resource: KvResource, pair: KeyValue, shared?: SharedParts): Decoded {
   const path = resource.keys.pathOf(pair.key);
   try {

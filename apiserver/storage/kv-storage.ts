@@ -1,7 +1,7 @@
 /**
- * `Storage` on the store itself: one resource's objects as key-value pairs, every answer
- * linearizable unless the request asks for less. The watch cache reads and writes through it; with
- * the cache switched off it serves everything.
+ * `Storage` directly on the store: one resource's objects as key-value pairs. Reads are
+ * linearizable unless the request allows less. The watch cache reads and writes through it, and
+ * with the cache disabled it serves all requests.
  */
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { alreadyExists, resourceVersionTooLarge } from '../machinery/status';

@@ -18,7 +18,7 @@ import { isInScope } from './object-key';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 import type { StorageWatchEvent, WatchRequest } from './storage';
 
-/** How a change looks through a selection: what matched before, what matches now (K17). */
+/** The event type for a selection, from whether the old and new states match it (K17). */
 export function changeKind(
   didMatch: boolean,
   doesMatch: boolean,
@@ -27,9 +27,9 @@ export function changeKind(
   return didMatch ? 'deleted' : undefined;
 }
 
-/** Bookmarks come about this often (K15). */
+/** Interval between bookmarks (K15). */
 export const BOOKMARK_PERIOD_MS = 60_000;
-/** And once more this long before the stream's own end. */
+/** A final bookmark is sent this long before the watch times out. */
 export const LAST_BOOKMARK_MS = 2_000;
 
 /** Streams events of one resource from the store. */
@@ -94,7 +94,7 @@ async function* eventsOf(
 function bookmarkTimer(resource: KvResource, request: WatchRequest, watch: KvWatch): Cancel {
   if (!request.bookmarks) return () => undefined;
   const { clock } = resource;
-  // A watch that fails says so in its own stream; a bookmark that does not come is no loss.
+  // A failed watch reports the error in its own stream, and a missed bookmark is harmless.
   const ask = (): void => void watch.requestProgress().catch(() => undefined);
   let cancel = (): void => undefined;
   const arm = (): void => {

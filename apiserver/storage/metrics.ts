@@ -1,17 +1,17 @@
 /**
- * What lists cost, by who answered them (K23, K65): a list by label that the watch cache answers
- * raises the cache's counters and leaves the store's as they are.
+ * Storage and watch cache metrics (K23, K65). A list increments the counters of whichever served
+ * it, the cache or the store.
  */
 import type { Counter, Gauge, Histogram, MetricsRegistry } from '../../base/metrics';
 
 /** The counters of all resources of one API server; the label is the resource, `pods`. */
 export interface StorageMetrics {
-  /** Lists answered by a range read of the store. */
+  /** Lists served by a range read of the store. */
   readonly storeLists: Counter;
   readonly storeFetched: Counter;
   readonly storeEvaluated: Counter;
   readonly storeReturned: Counter;
-  /** Lists answered by the watch cache; the second label is the index used, empty for none. */
+  /** Lists served by the watch cache; the second label is the index used, empty for none. */
   readonly cacheLists: Counter;
   readonly cacheFetched: Counter;
   readonly cacheReturned: Counter;

@@ -1,8 +1,8 @@
 /**
- * Objects to stored bytes and back (K2, K78). Stored is canonical JSON: kind, apiVersion, metadata
- * first, every other name in order, no resourceVersion, so that equal objects have equal bytes
- * (K44). Read back, the revision is spliced into the bytes: nothing is serialised again to answer
- * a request, and an answer is made of the very bytes the cache holds.
+ * Encodes objects to stored bytes and back (K2, K78). The stored form is canonical JSON: kind,
+ * apiVersion and metadata first, other names sorted, and no resourceVersion, so that equal objects
+ * have equal bytes (K44). On a read, the revision is spliced into the bytes, so responses use the
+ * cache's bytes without serialising again.
  *
  *   stored   {"kind":"Pod","apiVersion":"v1","metadata":{"name":"a"},"spec":{}}
  *   served   {"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"a"},…
@@ -36,12 +36,12 @@ interface Splice {
   readonly length: number;
 }
 
-/** An object as bytes, parsed when asked. The parsed form lives as long as somebody holds it. */
+/** An object as bytes, parsed on demand. The parsed form is held only weakly. */
 export class EncodedObject implements StoredObject {
   readonly path: string;
   readonly revision: Revision;
   #bytes: Uint8Array | SplitBytes;
-  /** The whole bytes of a split object, for as long as somebody uses them. */
+  /** The joined bytes of a split object, held weakly. */
   #joined: WeakRef<Uint8Array> | undefined;
   readonly #offset: number;
   readonly #length: number;
@@ -68,7 +68,7 @@ export class EncodedObject implements StoredObject {
     return joined;
   }
 
-  /** How many bytes the object has; cheaper than to ask its bytes. */
+  /** The length of `json`, without joining a split object. */
   get jsonLength(): number {
     if (this.#bytes instanceof Uint8Array) return this.#bytes.length;
     return this.#bytes.own.length + this.#bytes.shared.length;
@@ -81,8 +81,8 @@ export class EncodedObject implements StoredObject {
   }
 
   /**
-   * Gives up the bytes that other objects have as well: for objects that are kept. Returns bytes to
-   * parse for whoever does not ask who owns what.
+   * Deduplicates the bytes that other objects have too, for an object that will be cached. Returns
+   * bytes to parse for callers that do not need `fieldsV1`.
    */
   share(parts: SharedParts): Uint8Array {
     const { json } = this;
@@ -145,7 +145,7 @@ function headLength(value: Uint8Array): number {
   return HEAD.exec(text)?.[0].length ?? 0;
 }
 
-/** A stored value read: the object, and its parsed form for the reader's use. */
+/** A decoded value: the encoded object, and a parsed copy for the caller. */
 export interface Decoded {
   readonly encoded: EncodedObject;
   /** Without the longest `fieldsV1` if the object shares it. */
@@ -158,7 +158,7 @@ export interface Decoded {
 export interface DecodeOptions {
   /** The store holds it in a form that is no longer written (K78). */
   readonly isStale?: boolean;
-  /** The object is to be kept: it shares what others have as well. */
+  /** Set if the object will be cached, to deduplicate its bytes with other objects. */
   readonly shared?: SharedParts | undefined;
   readonly format?: ValueFormat;
 }

@@ -28,7 +28,7 @@ export class ObjectKeys {
     return utf8(this.prefix + path);
   }
 
-  /** The key as people know it, for messages. */
+  /** The key as a string, for messages. */
   nameOf(path: string): string {
     return this.prefix + path;
   }

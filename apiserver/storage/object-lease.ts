@@ -1,12 +1,12 @@
 /**
- * Leases for objects that expire (K80), shared: objects written within 5 % of their time to live
- * (at most a minute) of each other hang on one lease, up to a thousand of them. So an event lives
- * a little longer than asked for, never shorter, and a flood of events grants few leases.
+ * Shared leases for expiring objects (K80). Up to a thousand objects written within 5 % of their
+ * TTL (at most a minute) of each other share one lease. An Event thus lives slightly longer than
+ * its TTL, never shorter, and a flood of Events needs few leases.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Kv } from '../../store/index';
 
-/** How far leases are shared. */
+/** Limits on the sharing of a lease. */
 export interface ObjectLeaseLimits {
   readonly objectsPerLeaseMax: number;
   readonly shareFraction: number;
@@ -30,7 +30,7 @@ export class ObjectLeases {
   readonly #kv: Kv;
   readonly #clock: Clock;
   readonly #limits: ObjectLeaseLimits;
-  /** The lease that is being filled, by time to live. Few values occur: events have one. */
+  /** The lease that new objects attach to, by TTL. There are few TTLs: all Events have the same. */
   readonly #leases = new Map<number, SharedLease>();
 
   constructor(options: {

@@ -18,7 +18,7 @@ import type { KubernetesObject } from '../machinery/object';
 
 export type { FieldRequirement, LabelRequirement, SelectableField };
 
-/** What selectors may look at of one object. */
+/** The labels and fields of one object that selectors use. */
 export interface ObjectAttributes {
   readonly labels: Readonly<Record<string, string>>;
   /** The values of the resource's selectable fields, by name; empty text for absent ones. */
@@ -39,7 +39,7 @@ export interface SelectionPredicate {
 
 const NO_LABELS: Readonly<Record<string, string>> = {};
 
-/** The parts of an object that selectors look at. */
+/** Extracts the labels and selectable fields of an object. */
 export function attributesOf(
   object: KubernetesObject,
   selectable: readonly SelectableField[],

@@ -1,25 +1,26 @@
 /**
- * What `managedFields` costs the watch cache (K54). The fields that somebody owns are a third to a
- * half of an object's bytes, and the same in all objects made from one template. So the longest
- * `fieldsV1` of an object is kept once for all that have it; put together again it is the very
- * bytes that were read.
+ * Reduces the memory that `managedFields` takes in the watch cache (K54). It is a third to a half
+ * of an object's bytes, and is identical in objects created from one template. So each object's
+ * longest `fieldsV1` is stored once and shared. Rejoining yields exactly the original bytes.
  *
  *   {…"managedFields":[{…"fieldsV1":{…},"manager":…}]…}
  *   own                              ^ shared, then own again
  */
 import { equalBytes } from '../../base/encoding/bytes';
 
-/** Bytes in two parts, the second of which others may have too. */
+/** An object's bytes, split into its own part and a part that other objects may share. */
 export interface SplitBytes {
-  /** By themselves they are JSON too: the object with that `fieldsV1` empty. */
+  /** Valid JSON by itself: the object with that `fieldsV1` empty. */
   readonly own: Uint8Array;
-  /** Where in `own` the shared part is to be put in. */
+  /** The offset in `own` at which the shared part belongs. */
   readonly at: number;
   readonly shared: Uint8Array;
 }
 
 const start = Buffer.from('"fieldsV1":{');
-/** Names come in order; within the fields no name is just that, since all have a prefix. */
+/**
+ * `manager` follows `fieldsV1` in sorted order, and cannot occur in it, where names are prefixed.
+ */
 const end = Buffer.from('},"manager":');
 
 /** Below this the bookkeeping would cost as much as it saves. */
@@ -27,7 +28,7 @@ const sharedBytesMin = 512;
 /** Most objects of a kind come from few templates. */
 const placesMax = 1024;
 
-/** The bytes as they were. */
+/** Restores the original bytes. */
 export function joinBytes({ own, at, shared }: SplitBytes): Uint8Array {
   const json = new Uint8Array(own.length + shared.length);
   json.set(own.subarray(0, at));
@@ -38,7 +39,7 @@ export function joinBytes({ own, at, shared }: SplitBytes): Uint8Array {
 
 /** The parts that objects of one resource share. */
 export class SharedParts {
-  /** By their hash; a place is taken by whoever came last, so this never grows without end. */
+  /** By hash. A colliding part replaces the earlier one, which bounds the map. */
   readonly #places = new Map<number, Uint8Array>();
 
   /** Splits the bytes of an object; undefined if there is nothing worth sharing. */
@@ -67,7 +68,7 @@ export class SharedParts {
   }
 }
 
-/** Looks at every seventh byte: what is the same is compared in full anyway. */
+/** Samples every seventh byte. That is enough, because a match is compared in full. */
 function hashOf(bytes: Uint8Array): number {
   let hash = bytes.length;
   for (let i = 0; i < bytes.length; i += 7) hash = (Math.imul(hash, 31) + (bytes[i] ?? 0)) | 0;

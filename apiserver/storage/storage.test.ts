@@ -1,4 +1,4 @@
-/** `KvStorage` on a model of the store: the suite, and what is special without a cache. */
+/** Tests `KvStorage` on a model of the store: the conformance suite, and uncached behavior. */
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { conformReads, conformWatches, conformWrites } from './conformance/index';
@@ -48,7 +48,7 @@ t.test('watches', (t) => {
   t.end();
 });
 
-t.test('a small page of a selection does not read the store again and again (K11)', async (t) => {
+t.test('a small filtered page takes few reads of the store (K11)', async (t) => {
   const { storage, kv } = await make();
   for (let i = 0; i < 100; i++) {
     const path = `ns/p${String(i).padStart(2, '0')}`;
@@ -66,7 +66,7 @@ t.test('a small page of a selection does not read the store again and again (K11
   t.equal(asked[1], 2, 'and without a selection reads no more than the page');
 });
 
-t.test('owned fields are kept once for all objects that have the same (K54)', (t) => {
+t.test('identical managed fields are stored once (K54)', (t) => {
   const parts = new SharedParts();
   const fields = (prefix: string, count: number): string =>
     Array.from({ length: count }, (_, i) => `"f:${prefix}${String(i)}":{}`).join(',');

@@ -1,7 +1,7 @@
 /**
- * What registry and handlers see of persistence, one per resource. `kv-storage.ts` implements it
- * on the store, `cacher/cacher.ts` implements it from memory with a `Storage` behind; one
- * conformance suite runs on both. Only `storage/` knows that a resourceVersion is a revision.
+ * The persistence interface of one resource, for the registry and handlers. `kv-storage.ts`
+ * implements it on the store, and `cacher/cacher.ts` in memory on top of that; one conformance
+ * suite runs on both. Only `storage/` knows that a resourceVersion is a revision.
  */
 import type { Freshness, WatchStart } from '../machinery/list-options';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
@@ -10,8 +10,8 @@ import type { SelectionPredicate } from './selection-predicate';
 export type { Freshness, WatchStart };
 
 /**
- * An object as stored, bytes first: the parsed form is made once when somebody asks, and shared.
- * Never change it: derive a new object.
+ * A stored object. Its parsed form is built on demand and shared, so never mutate it: derive a new
+ * object.
  */
 export interface StoredObject {
   /** Namespace and name within the resource: `ns/name`, or `name` for cluster scope. */
@@ -49,7 +49,7 @@ export interface ListRequest {
   readonly signal?: AbortSignal;
 }
 
-/** A list answer. */
+/** One page of a list. */
 export interface StoredList {
   readonly resourceVersion: string;
   readonly items: readonly StoredObject[];
@@ -102,7 +102,7 @@ export interface WriteOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Computes what to store from what is stored; throws an `ApiError` to give up. */
+/** Computes the new object from the stored one. Throws an `ApiError` to abort the update. */
 export type UpdateFunction = (
   current: StoredObject | undefined,
 ) => Promise<{ readonly object: KubernetesObject; readonly ttlSeconds?: number }>;
@@ -126,9 +126,9 @@ export interface Storage {
   ): Promise<StoredObject | undefined>;
   list(request: ListRequest): Promise<StoredList>;
   /**
-   * Reads, calls `update`, writes if the bytes differ (K44), and starts over when another writer
-   * was faster. With `preconditions.resourceVersion` a lost race is a conflict instead.
-   * `current` is undefined if there is no object; then the result creates it.
+   * Reads, calls `update`, writes if the bytes differ (K44), and retries after a concurrent write.
+   * With `preconditions.resourceVersion` a lost race is a conflict instead. `current` is undefined
+   * if there is no object; then the result creates it.
    */
   guaranteedUpdate(
     path: string,

@@ -1,7 +1,6 @@
 /**
- * How the value of a key lies in the store: as it is, or encrypted (K78). All above knows only
- * plain bytes; a value is decrypted once, when it comes from the store, and the watch cache keeps
- * it so.
+ * Transforms values to and from their stored form, plain or encrypted (K78). Higher layers see only
+ * plain bytes: a value is decrypted once when read, and the watch cache keeps the plain text.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { UndecryptableValue } from './value-format';
@@ -9,11 +8,11 @@ import { UndecryptableValue } from './value-format';
 /** A value as it was read. */
 export interface ReadValue {
   readonly value: Uint8Array;
-  /** Whether it would be stored otherwise now: the next update writes it, changed or not (K78). */
+  /** Whether it would now be stored differently, so that even a no-op update rewrites it (K78). */
   readonly isStale: boolean;
 }
 
-/** The way of one resource's values into the store and back. */
+/** Converts one resource's values to and from their stored form. */
 export interface ValueTransformer {
   toStore(key: Uint8Array, value: Uint8Array): Uint8Array;
   /** Throws an `UndecodableValue`. */
@@ -27,12 +26,12 @@ export function isEncrypted(stored: Uint8Array): boolean {
   return startsWith(stored, ENCRYPTED_PREFIX);
 }
 
-/** Whether bytes begin with others. */
+/** Whether `bytes` begins with `prefix`. */
 export function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {
   return bytes.length >= prefix.length && prefix.every((byte, i) => bytes[i] === byte);
 }
 
-/** Values as they are. */
+/** The identity transformer. It rejects encrypted values. */
 export const plainValues: ValueTransformer = {
   toStore: (_key, value) => value,
   fromStore: (_key, stored) => {

@@ -1,4 +1,4 @@
-/** What the suites of `Storage` share: the subject under test, requests, objects, streams read. */
+/** Helpers of the `Storage` conformance suite: its subject, requests, objects and watch readers. */
 import type { KubernetesObject } from '../../machinery/object';
 import type { ModelKv } from '../testing/model-kv';
 import type { ManualClock } from '../../../base/testing/manual-clock';
@@ -82,7 +82,7 @@ export function at(kind: 'notOlderThan' | 'exact', resourceVersion: string): Fre
   return { kind, resourceVersion };
 }
 
-/** A list of everything, unless said otherwise. */
+/** A list request that defaults to a consistent list of everything. */
 export function listing(request: Partial<ListRequest> = {}): ListRequest {
   return {
     scope: { namespace: undefined, name: undefined },
@@ -117,7 +117,7 @@ export function replacePod(
   );
 }
 
-/** Deletes whatever is there. */
+/** Deletes a pod without preconditions. */
 export function deletePod(storage: Storage, path: string): Promise<StoredObject> {
   return storage.delete(path, ANY_STATE, () => Promise.resolve());
 }
@@ -151,7 +151,7 @@ export class WatchReader {
     this.#abort = abort;
   }
 
-  /** Opens a watch that begins with the consistent state, unless said otherwise. */
+  /** Opens a watch, by default from the consistent initial state. */
   static async open(storage: Storage, request: Partial<WatchRequest> = {}): Promise<WatchReader> {
     const abort = new AbortController();
     const stream = await storage.watch({
@@ -196,11 +196,11 @@ export class WatchReader {
   /** Begins to read, so that a lazy stream starts. */
   start(): void {
     this.#pending ??= this.#iterator.next();
-    // The test reads the outcome later; until then it is nobody's failure.
+    // The test reads the outcome later, so a rejection must not count as unhandled.
     this.#pending.catch(() => undefined);
   }
 
-  /** What has arrived by the time everything that can happen now has happened. */
+  /** The events that have arrived once all pending promises have settled. */
   async arrived(): Promise<string[]> {
     const texts: string[] = [];
     for (;;) {
@@ -214,7 +214,7 @@ export class WatchReader {
     }
   }
 
-  /** Ends the watch as a client that goes away does. */
+  /** Ends the watch as a client's disconnect does. */
   async close(): Promise<void> {
     this.#abort.abort();
     await this.#iterator.return?.(undefined);

@@ -1,4 +1,4 @@
-/** GET and LIST as every `Storage` does them: each row of K5, pages and tokens (K9, K11 to K13). */
+/** Conformance tests of GET and LIST: each row of K5, pages and tokens (K9, K11 to K13). */
 import type { Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { isApiError } from '../../machinery/status';
@@ -188,7 +188,7 @@ function conformList(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('K24: every kind of selector returns what its meaning says', async (t) => {
+  t.test('K24: every kind of selector returns the matching objects', async (t) => {
     const { storage, close } = await make();
     const labels: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       'n/a': { app: 'web', tier: 'front', n: '1' },
@@ -259,7 +259,7 @@ function conformPages(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('T13: limit plus selector misses and doubles nothing', async (t) => {
+  t.test('T13: a limit with a selector neither skips nor repeats items', async (t) => {
     const { storage, close } = await make();
     for (let i = 0; i < 30; i++) {
       const path = `n/p${String(i).padStart(2, '0')}`;

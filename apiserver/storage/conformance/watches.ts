@@ -1,4 +1,4 @@
-/** WATCH as every `Storage` does it: each row of K6, and what streams promise (K15 to K19). */
+/** Conformance tests of WATCH: each row of K6, and the guarantees of streams (K15 to K19). */
 import type { Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import {
@@ -152,7 +152,7 @@ function conformStarts(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('a client that goes away ends its stream', async (t) => {
+  t.test("a client's disconnect ends its stream", async (t) => {
     const { storage, close } = await make();
     const watch = await WatchReader.open(storage, BOOKMARKS);
     t.same(await watch.texts(1), ['bookmark 1 end']);
@@ -255,7 +255,7 @@ function conformEvents(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('K19: all keys of one revision come together, in order, to everybody', async (t) => {
+  t.test('K19: every watcher gets all keys of one revision together and in order', async (t) => {
     const { storage, kv, clock, close } = await make();
     const value = (name: string): Uint8Array =>
       utf8(`{"kind":"Pod","apiVersion":"v1","metadata":{"name":"${name}","namespace":"ns"}}`);

@@ -1,4 +1,4 @@
-/** Create, update and delete as every `Storage` does them (K18, K44, K79, K80). */
+/** Conformance tests of create, update and delete (K18, K44, K79, K80). */
 import type { Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { storeError } from '../../../store/index';
@@ -89,7 +89,7 @@ export function conformWrites(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('a value stored otherwise than written here is written anew (K78)', async (t) => {
+  t.test('an update rewrites a value that is not stored in canonical form (K78)', async (t) => {
     const { storage, kv, close } = await make();
     kv.commit([
       {
@@ -108,7 +108,7 @@ export function conformWrites(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('a lost race computes the update anew from what is stored (K79)', async (t) => {
+  t.test('a lost race recomputes the update from the stored object (K79)', async (t) => {
     const { storage, kv, close } = await make();
     await storage.create('ns/a', pod('ns/a'));
     const seen: (string | undefined)[] = [];
@@ -156,7 +156,7 @@ export function conformWrites(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('a write whose outcome is unknown is a 504 and is not tried again', async (t) => {
+  t.test('a write with an unknown outcome is a 504 and is not retried', async (t) => {
     const { storage, kv, close } = await make();
     kv.failNext('put', storeError('STORE_CONNECTION_LOST', 'Cannot know'));
     const error = await failureOf(storage.create('ns/a', pod('ns/a')));
@@ -182,7 +182,7 @@ export function conformWrites(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('delete preconditions answer with the Kind (K39, K47)', async (t) => {
+  t.test('a failed delete precondition names the Kind (K39, K47)', async (t) => {
     const { storage, close } = await make();
     await storage.create('ns/a', pod('ns/a', { uid: 'u2' }));
     const valid = (): Promise<void> => Promise.resolve();
@@ -209,7 +209,7 @@ export function conformWrites(t: Test, make: SubjectFactory): void {
     await close();
   });
 
-  t.test('delete asks its validation again after a lost race', async (t) => {
+  t.test('delete validates again after a lost race', async (t) => {
     const { storage, kv, close } = await make();
     await storage.create('ns/a', pod('ns/a'));
     const seen: string[] = [];

@@ -1,7 +1,7 @@
 /**
- * The store's contract as a full history in memory, for tests of the API server and as an oracle:
- * nothing is clever here. Answers come by promises only, so one turn of the event loop settles
- * everything. A test can hold back what watches deliver, count calls, and make the next call fail.
+ * A simple in-memory model of the store with its full history, for API server tests and as an
+ * oracle. It uses only promises, so one turn of the event loop settles everything. A test can hold
+ * back watch deliveries, count calls, and make the next call fail.
  */
 import { assert } from '../../../base/assert';
 import { BoundedQueue } from '../../../base/async/bounded-queue';
@@ -46,7 +46,7 @@ export type ModelWrite =
 type CallName =
   'get' | 'list' | 'count' | 'put' | 'delete' | 'watch' | 'progress' | 'currentRevision' | 'lease';
 
-/** A store whose whole past is known. */
+/** An in-memory store that keeps every revision. */
 export class ModelKv implements Kv {
   /** How often each operation was called. */
   readonly calls: Record<CallName, number> = {
@@ -104,7 +104,7 @@ export class ModelKv implements Kv {
     for (const watch of [...this.#watches]) watch.fail(error);
   }
 
-  /** Puts a batch into every open watch, as an odd store might. */
+  /** Injects an arbitrary batch into every open watch, to simulate a misbehaving store. */
   inject(batch: WatchBatch): void {
     for (const watch of this.#watches) watch.inject(batch);
   }
@@ -332,7 +332,7 @@ class ModelWatch implements KvWatch {
       for (const batch of this.#kv.eventsFrom(this.#next, this.#range)) {
         this.#queue.push(batch);
       }
-      // Also past what is in other ranges: each revision is looked at once.
+      // Also skip revisions outside the range, so that each is examined once.
       this.#next = Math.max(this.#next, this.#kv.revision + 1) as Revision;
     } catch (error) {
       this.fail(error as Error);
@@ -350,7 +350,7 @@ class ModelWatch implements KvWatch {
     return Promise.resolve(revision);
   }
 
-  /** Puts any batch into the stream, as an odd store might. */
+  /** Injects an arbitrary batch, to simulate a misbehaving store. */
   inject(batch: WatchBatch): void {
     this.#queue.push(batch);
   }
