@@ -1,4 +1,4 @@
-/** Authentication methods, RBAC's rule evaluation and the texts of refusals (K39, K67, K72). */
+/** Authenticators, RBAC rule evaluation and the messages of denials (K39, K67, K72). */
 import { generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { createSigningKey, publicKeyOf } from '../../base/node';
@@ -69,7 +69,7 @@ t.test('K67: the first method that recognises the credential decides', async (t)
   t.strictSame(nobody?.groups, ['system:unauthenticated']);
 });
 
-t.test('K67: a credential that is presented but wrong is refused, never anonymous', async (t) => {
+t.test('K67: a wrong credential is rejected, never treated as anonymous', async (t) => {
   for (const authorization of ['Bearer secret-x', 'Bearer secret', 'Basic YTpi', 'Bearer']) {
     t.equal(await authenticate(request({ authorization }), options), undefined, authorization);
   }
@@ -80,7 +80,7 @@ t.test('K67: a credential that is presented but wrong is refused, never anonymou
   t.equal(await authenticate(empty, options), undefined);
 });
 
-t.test('a bad token file is refused by line, without showing the line', (t) => {
+t.test('an error in a token file names the line without quoting it', (t) => {
   t.throws(() => parseTokenFile('a,b,c\nonly-a-token\n'), {
     message: /^line 2/,
   });
@@ -230,7 +230,7 @@ t.test('K73: the bootstrap roles let every authenticated user read discovery', a
   t.ok((await rbac.authorize(ask(user('root', ['system:masters']), 'delete', 'nodes'))).isAllowed);
 });
 
-t.test('K39: the text of a refusal', (t) => {
+t.test('K39: the message of a denial', (t) => {
   t.equal(
     refusalText(ask(user('u'), 'get', 'pods', { namespace: 'd', name: 'x' }), ''),
     'User "u" cannot get resource "pods" in API group "" in the namespace "d"',
@@ -246,7 +246,7 @@ t.test('K39: the text of a refusal', (t) => {
   t.end();
 });
 
-t.test('K68: tokens of an old key are good as long as its public half is listed', async (t) => {
+t.test('K68: tokens of an old key stay valid while its public key is listed', async (t) => {
   const [ec, newer] = [createSigningKey(), createSigningKey()];
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
   const old = rsa.export({ format: 'pem', type: 'pkcs1' }).toString();
@@ -277,7 +277,7 @@ t.test('K68: tokens of an old key are good as long as its public half is listed'
   t.throws(() => open('no key'));
 });
 
-t.test('K68: a signature is verified once, and what is remembered is bounded', async (t) => {
+t.test('K68: a signature is verified once, and the token cache is bounded', async (t) => {
   let verified = 0;
   const clock = new ManualClock();
   const now = Math.floor(clock.wallMs() / 1000);
@@ -361,7 +361,7 @@ t.test('K72: a rule is held if each of its parts is held by one rule', (t) => {
   t.same(missingRules(held, [huge]), [huge], 'a billion parts are not looked at one by one');
   t.same(missingRules([rule('*', '*', '*')], [huge]), []);
 
-  // Whoever has many rules can ask about as many: all requests wait for the answer.
+  // The check blocks all other requests, so it must be bounded when both sides have many rules.
   const numbers = Array.from({ length: 3_000 }, (_, i) => String(i));
   const apart = numbers.map((i) => rule('get', '', `r${i}`));
   t.equal(missingRules(apart, [...apart].reverse()).length, 0);

@@ -1,15 +1,15 @@
 /**
- * The first stage that knows about users (K66, K67): tries each method in order; the first that
- * recognises the credential decides. A credential that is presented but wrong is never anonymous.
+ * Authentication (K66, K67): tries each authenticator in order, and the first that recognises the
+ * credential decides. A request with a wrong credential is never treated as anonymous.
  */
 import type { ApiRequest } from '../machinery/api-handler';
 import type { AuthenticationResult, Authenticator } from './authenticator';
 import { WELL_KNOWN, type UserInfo } from './user';
 
-/** What the chain needs to know. */
+/** The authenticators, and whether anonymous requests are allowed. */
 export interface AuthenticateOptions {
   readonly authenticators: readonly Authenticator[];
-  /** Whether a request without any credential is `system:anonymous`, or refused. */
+  /** Whether a request without a credential becomes `system:anonymous` instead of getting 401. */
   readonly allowAnonymous: boolean;
 }
 
@@ -21,7 +21,7 @@ export const ANONYMOUS: UserInfo = {
   extra: {},
 };
 
-/** The user of a request, or undefined if it must be refused with 401. */
+/** The user of a request, or undefined if it must be rejected with 401. */
 export async function authenticate(
   request: ApiRequest,
   { authenticators, allowAnonymous }: AuthenticateOptions,
@@ -40,7 +40,7 @@ export async function authenticate(
   return allowAnonymous ? ANONYMOUS : undefined;
 }
 
-/** What the first method says that knows the credential; `notMine` if none does. */
+/** The result of the first authenticator that recognises the credential, else `notMine`. */
 export async function identify(
   request: ApiRequest,
   authenticators: readonly Authenticator[],

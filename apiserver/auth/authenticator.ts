@@ -1,8 +1,8 @@
-/** Authentication as a seam: the first method that knows the credential decides. */
+/** The interface of an authentication method. */
 import type { ApiRequest } from '../machinery/api-handler';
 import type { UserInfo } from './user';
 
-/** What one method says: a user, a wrong credential (401), or nothing to do with it. */
+/** An authenticator's result: a user, a wrong credential (401), or one it does not recognise. */
 export type AuthenticationResult =
   | {
       readonly kind: 'user';
@@ -10,12 +10,12 @@ export type AuthenticationResult =
       /** Which of the wanted audiences the credential is for, if it names any. */
       readonly audiences?: readonly string[];
     }
-  /** The reason is for a TokenReview; a 401 tells nothing. */
+  /** The reason appears in a TokenReview; a 401 never reveals it. */
   | { readonly kind: 'rejected'; readonly reason?: string }
   | { readonly kind: 'notMine' };
 
-/** One way of proving who one is. */
+/** One authentication method, such as client certificates or bearer tokens. */
 export interface Authenticator {
-  /** `audiences`: whom the credential must be meant for; this API if left out. */
+  /** The credential must be valid for one of `audiences`, which default to this API's. */
   authenticate(request: ApiRequest, audiences?: readonly string[]): Promise<AuthenticationResult>;
 }

@@ -15,8 +15,8 @@ export const EVERYTHING: readonly PolicyRule[] = [
 ];
 
 /**
- * Allows everything to `system:masters`; has no opinion on anybody else. It lists no rules, since
- * the binding `cluster-admin` says the same (K73).
+ * Allows everything for `system:masters`, and has no opinion on other users. It lists no rules,
+ * because the `cluster-admin` binding already grants the same (K73).
  */
 export const mastersAuthorizer: Authorizer = {
   authorize({ user }) {
@@ -26,7 +26,7 @@ export const mastersAuthorizer: Authorizer = {
   rulesFor: () => Promise.resolve({ rules: [], problems: [] }),
 };
 
-/** Allows everything to everybody: RBAC is switched off. */
+/** Allows every request. Used when RBAC is disabled. */
 export const allowAllAuthorizer: Authorizer = {
   authorize: () =>
     Promise.resolve({
@@ -37,7 +37,7 @@ export const allowAllAuthorizer: Authorizer = {
   rulesFor: () => Promise.resolve({ rules: EVERYTHING, problems: [] }),
 };
 
-/** Asks one after the other: the first that allows decides; without one the request is refused. */
+/** Tries each authorizer in order. The request is denied unless one of them allows it. */
 export function unionAuthorizer(...authorizers: readonly Authorizer[]): Authorizer {
   return {
     async authorize(attributes): Promise<AuthorizationDecision> {
@@ -61,7 +61,7 @@ export function unionAuthorizer(...authorizers: readonly Authorizer[]): Authoriz
   };
 }
 
-/** What a user may do, as far as an authorizer can tell. */
+/** A user's rules, or a problem if the authorizer cannot list them. */
 export async function heldRules(
   authorizer: Authorizer,
   user: UserInfo,
@@ -72,8 +72,8 @@ export async function heldRules(
 }
 
 /**
- * Why a request is refused, in the words clients print after `… is forbidden: ` (K39). The reason
- * of the authorizer follows, if it gave one.
+ * The message of a denial, which follows `… is forbidden: ` (K39). The authorizer's reason is
+ * appended if there is one.
  */
 export function refusalText(attributes: AuthorizationAttributes, reason: string): string {
   const { user, verb, target } = attributes;
@@ -91,7 +91,7 @@ export function refusalText(attributes: AuthorizationAttributes, reason: string)
   return escapeHtml(text) + tail;
 }
 
-/** The text quotes names that the client chose; Kubernetes escapes them as HTML, so do we (K39). */
+/** The message quotes names chosen by the client, so it is HTML-escaped as in Kubernetes (K39). */
 function escapeHtml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }

@@ -1,7 +1,7 @@
-/** Authorization as a seam: may this user do this? (K72) */
+/** The interface of an authorizer (K72). */
 import type { UserInfo } from './user';
 
-/** What is about to be done. */
+/** The user, verb and target of a request. */
 export interface AuthorizationAttributes {
   readonly user: UserInfo;
   /** `get`, `list`, `watch`, `create`, …; for non-resource paths the method in lower case. */
@@ -22,15 +22,15 @@ export interface AuthorizationAttributes {
     | { readonly kind: 'nonResource'; readonly path: string };
 }
 
-/** The decision; the reason is for the message of a refusal. */
+/** An authorizer's decision. The reason goes into the message of a denial. */
 export interface AuthorizationDecision {
   readonly isAllowed: boolean;
   readonly reason: string;
-  /** What Kubernetes' metrics call the authorizer that allowed it: `RBAC`. */
+  /** The authorizer that allowed the request, as named in Kubernetes' metrics: `RBAC`. */
   readonly authorizer?: string;
 }
 
-/** One right, as roles grant it: verbs on resources of some groups, or on paths. */
+/** One rule of a role: verbs on resources of some groups, or on non-resource paths. */
 export interface PolicyRule {
   readonly verbs: readonly string[];
   readonly apiGroups: readonly string[];
@@ -39,19 +39,19 @@ export interface PolicyRule {
   readonly nonResourceURLs: readonly string[];
 }
 
-/** What a user may do in one place, as rules. */
+/** A user's permissions in one namespace or cluster-wide. */
 export interface HeldRules {
   readonly rules: readonly PolicyRule[];
-  /** Why there may be more: roles that were not found, authorizers that cannot tell. */
+  /** Why the list may be incomplete: missing roles, or authorizers that cannot list rules. */
   readonly problems: readonly string[];
 }
 
-/** Decides about requests. */
+/** Decides whether requests are allowed. */
 export interface Authorizer {
   authorize(attributes: AuthorizationAttributes): Promise<AuthorizationDecision>;
   /**
-   * All that a user may do in a namespace, cluster-wide rights included; in none if it is empty.
-   * Left out by authorizers that can only answer questions.
+   * All of a user's permissions in a namespace, including cluster-wide ones; only those if the
+   * namespace is empty. Absent on authorizers that cannot list rules.
    */
   rulesFor?(user: UserInfo, namespace: string): Promise<HeldRules>;
 }

@@ -1,19 +1,19 @@
-/** Users by static bearer token (K67). */
+/** Authentication by static bearer token (K67). */
 import type { ApiRequest } from '../machinery/api-handler';
 import type { AuthenticationResult, Authenticator } from './authenticator';
 import type { UserInfo } from './user';
 
-/** A token and whom it stands for. */
+/** A token and the user that it authenticates. */
 export interface StaticToken {
   readonly token: string;
   readonly user: UserInfo;
 }
 
-/** Recognises `Authorization: Bearer …` of a fixed set of tokens; others may be of another kind. */
+/** Recognises a fixed set of bearer tokens, and leaves other tokens to later authenticators. */
 export class StaticTokenAuthenticator implements Authenticator {
   /**
-   * As in Kubernetes a table: two texts are compared only when their hashes are equal, whose seed
-   * is drawn at start. So the time that a wrong token takes says nothing about the right ones.
+   * A hash table, as in Kubernetes. Strings are compared only if their hashes match, and the hash
+   * seed is random, so the lookup time of a wrong token reveals nothing about the valid ones.
    */
   readonly #users: ReadonlyMap<string, UserInfo>;
 

@@ -1,20 +1,20 @@
 /**
- * Whether rules grant more than their giver holds (K72). Wanted rules are broken down to one group,
- * resource, verb and name each, so that every part is either covered by a single held rule or
- * missing. k8s: component-helpers/auth/rbac/validation.
+ * Privilege escalation checks: whether rules grant more than the granting user holds (K72). Wanted
+ * rules are split into parts of one group, resource, verb and name, so that each part is either
+ * covered by a single held rule or missing. k8s: component-helpers/auth/rbac/validation.
  */
 import type { PolicyRule } from './authorizer';
 import { urlMatches } from './rbac-rules';
 
 /**
- * Parts that are compared at most. A small object can name a thousand groups, resources and verbs,
- * which makes a billion parts: what is beyond must be covered rule by rule.
+ * The most parts that are compared. A small object can name a thousand groups, resources and verbs,
+ * which makes a billion parts. Past the limit, a rule must be covered whole by one held rule.
  */
 const PARTS_MAX = 10_000;
 
 /**
- * Entries of rules that are compared at most. Both sides can have tens of thousands of rules, and
- * all requests wait meanwhile: what is beyond counts as missing.
+ * The most rule entries that are compared. Both sides can have tens of thousands of rules, and the
+ * check blocks all requests. Past the limit, rules count as missing.
  */
 const COMPARISONS_MAX = 10_000_000;
 
@@ -45,8 +45,8 @@ export function missingRules(
 }
 
 /**
- * Rules as the refusal lists them, one a line in order: `{APIGroups:[""], Resources:["pods"],
- * Verbs:["get" "list"]}`. Verbs of the same resource stand together.
+ * Formats rules for the error message, sorted and one per line: `{APIGroups:[""],
+ * Resources:["pods"], Verbs:["get" "list"]}`. Verbs of the same resource are combined.
  */
 export function describeRules(rules: readonly PolicyRule[]): string {
   const verbs = new Map<string, (readonly string[])[]>();
@@ -59,7 +59,7 @@ function distinct(rules: readonly PolicyRule[]): readonly PolicyRule[] {
   return [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()];
 }
 
-/** Rules by each resource that they name; those about paths are under an empty name. */
+/** Indexes rules by each resource that they name. Non-resource rules have the empty key. */
 function indexed(rules: readonly PolicyRule[]): ReadonlyMap<string, readonly PolicyRule[]> {
   const index = new Map<string, PolicyRule[]>();
   for (const rule of distinct(rules)) {
@@ -75,13 +75,13 @@ function pushTo<T>(lists: Map<string, T[]>, key: string, value: T): void {
   else known.push(value);
 }
 
-/** How a rule can name a resource that it covers. */
+/** The resource patterns that cover a resource. */
 function patternsFor(resource: string): readonly string[] {
   const slash = resource.indexOf('/');
   return slash === -1 ? ['*', resource] : ['*', resource, `*${resource.slice(slash)}`];
 }
 
-/** The most that {@link covers} compares: each entry of a list may be looked for in the other. */
+/** An upper bound on the comparisons of {@link covers}: every pair of list entries. */
 function comparisonsOf(held: PolicyRule, wanted: PolicyRule): number {
   return (
     held.verbs.length * wanted.verbs.length +
@@ -122,7 +122,7 @@ function partsCount({ verbs, apiGroups, resources, ...rule }: PolicyRule): numbe
   return verbs.length * (apiGroups.length * resources.length * names + rule.nonResourceURLs.length);
 }
 
-/** URLs combine with verbs alone. */
+/** Splits a rule into single permissions. URLs combine only with verbs. */
 function parts(rule: PolicyRule): readonly PolicyRule[] {
   const names = rule.resourceNames.length === 0 ? [[]] : rule.resourceNames.map((name) => [name]);
   const none = { apiGroups: [], resources: [], resourceNames: [], nonResourceURLs: [] };

@@ -1,20 +1,20 @@
 /**
- * Acting as somebody else (K69): `kubectl --as`. Each thing that the headers ask for, the user,
- * every group, the uid and every extra value, needs the verb `impersonate` on it.
+ * User impersonation, as by `kubectl --as` (K69). The caller needs the verb `impersonate` on the
+ * user, on every group, on the uid and on every extra value in the headers.
  */
 import type { ApiRequest } from '../machinery/api-handler';
 import type { AuthorizationAttributes } from './authorizer';
 import { parseServiceAccountUser, serviceAccountGroups } from './service-account-name';
 import { WELL_KNOWN, type UserInfo } from './user';
 
-/** Whom a request wants to act as. */
+/** The identity that a request asks to assume. */
 export interface Impersonation {
   readonly user: UserInfo;
-  /** What the one who asks must be allowed, all of it. */
+  /** The permissions that the caller must all have. */
   readonly demands: readonly AuthorizationAttributes[];
 }
 
-/** What the headers say, in the API's terms. */
+/** The parsed impersonation headers. */
 interface Asked {
   readonly name: string;
   readonly uid: string;
@@ -54,7 +54,7 @@ function valuesOf(header: string | undefined): readonly string[] {
   return header === undefined ? [] : header.split('\n');
 }
 
-/** Header names know no capitals and few signs, so clients encode the keys like parts of a URL. */
+/** Header names are case-insensitive and allow few characters, so clients percent-encode keys. */
 function extraKey(encoded: string): string {
   try {
     return decodeURIComponent(encoded);
@@ -63,7 +63,7 @@ function extraKey(encoded: string): string {
   }
 }
 
-/** A service account is in its own groups; everybody is either authenticated or anonymous. */
+/** Adds the implicit groups: those of a service account, and authenticated or unauthenticated. */
 function groupsOf({ name, groups }: Asked): readonly string[] {
   const { authenticatedGroup, unauthenticatedGroup, anonymousUser } = WELL_KNOWN;
   const account = parseServiceAccountUser(name);

@@ -1,7 +1,6 @@
 /**
- * Roles and bindings in the form in which they are asked for (K72): bindings by place and subject,
- * rules by role, parsed once when they change. So a request is judged by a few look-ups, however
- * many bindings there are.
+ * An index of roles and bindings (K72): bindings by namespace and subject, and rules by role,
+ * parsed once per change. Authorizing a request takes a few lookups, however many bindings exist.
  */
 import type { KubernetesObject } from '../machinery/object';
 import type { PolicyRule } from './authorizer';
@@ -9,7 +8,7 @@ import { bindingOf, rulesOf, type Binding, type Subject } from './rbac-rules';
 import { serviceAccountUser } from './service-account-name';
 import type { UserInfo } from './user';
 
-/** One binding that is for a user, with what it grants. */
+/** A binding that applies to a user, with the rules that it grants. */
 export interface Grant {
   readonly binding: Binding;
   /** The first subject that is the user or a group of theirs. */
@@ -24,13 +23,13 @@ export class RbacPolicy {
   readonly #bindings = new Map<string, Binding>();
   readonly #bySubject = new Map<string, Set<Binding>>();
 
-  /** A Role or ClusterRole as it is now; undefined for one that is gone. */
+  /** Stores a Role or ClusterRole, or removes it if undefined. */
   setRole(path: string, role: KubernetesObject | undefined): void {
     if (role === undefined) this.#roles.delete(path);
     else this.#roles.set(path, rulesOf(role['rules']));
   }
 
-  /** A RoleBinding or ClusterRoleBinding as it is now; undefined for one that is gone. */
+  /** Stores a RoleBinding or ClusterRoleBinding, or removes it if undefined. */
   setBinding(path: string, object: KubernetesObject | undefined): void {
     const old = this.#bindings.get(path);
     if (old !== undefined) {
@@ -50,7 +49,7 @@ export class RbacPolicy {
     }
   }
 
-  /** What a user is granted: by bindings of the cluster, then by those of the namespace if any. */
+  /** A user's grants: from ClusterRoleBindings, then from the namespace's RoleBindings. */
   *grantsTo(user: UserInfo, namespace: string): Generator<Grant> {
     const seen = new Set<Binding>();
     for (const place of namespace === '' ? [''] : ['', namespace]) {
@@ -72,7 +71,7 @@ export class RbacPolicy {
   }
 }
 
-/** Under which keys a binding is found. */
+/** The index keys of a binding. */
 function keysOf(binding: Binding): ReadonlySet<string> {
   const keys = new Set<string>();
   for (const subject of binding.subjects) {
@@ -82,7 +81,7 @@ function keysOf(binding: Binding): ReadonlySet<string> {
   return keys;
 }
 
-/** A service account is the user that it stands for; without a namespace it is of the binding's. */
+/** A service account is keyed by its user name. Its namespace defaults to the binding's. */
 function subjectKey({ kind, name, namespace }: Subject, binding: Binding): string | undefined {
   switch (kind) {
     case 'User':

@@ -1,6 +1,6 @@
 /**
  * RBAC's objects as typed records (rbac.authorization.k8s.io/v1), and whether one rule covers one
- * request (K72). Stored objects are data from outside: anything malformed in them matches nothing.
+ * request (K72). Stored objects are untrusted: anything malformed in them matches nothing.
  */
 import type { Json, KubernetesObject } from '../machinery/object';
 import type { AuthorizationAttributes, PolicyRule } from './authorizer';
@@ -9,7 +9,7 @@ import { objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
 /** The API group of RBAC's own objects. */
 export const RBAC_GROUP = 'rbac.authorization.k8s.io';
 
-/** Whom a binding is for. */
+/** A user, group or service account that a binding applies to. */
 export interface Subject {
   readonly kind: string;
   readonly name: string;
@@ -57,7 +57,7 @@ export function bindingOf(object: KubernetesObject): Binding {
   };
 }
 
-/** Whether a rule allows what is asked. */
+/** Whether a rule allows a request. */
 export function ruleAllows(rule: PolicyRule, attributes: AuthorizationAttributes): boolean {
   const { verb, target } = attributes;
   if (!has(rule.verbs, verb)) return false;
@@ -76,7 +76,10 @@ function has(allowed: readonly string[], wanted: string): boolean {
   return allowed.includes('*') || allowed.includes(wanted);
 }
 
-/** `pods`, `pods/log`, `*` (all, subresources too) and a star before `/scale` (one subresource of all). */
+/**
+ * Patterns: `pods`, `pods/log`, `*` (everything, including subresources), and a star before
+ * `/scale` (that subresource of every resource).
+ */
 function resourceMatches(pattern: string, resource: string, subresource: string): boolean {
   if (pattern === '*') return true;
   if (subresource === '') return pattern === resource;

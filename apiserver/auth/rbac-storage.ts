@@ -1,6 +1,6 @@
 /**
- * Keeps a policy current by watching the four RBAC resources: no request reads the store or a
- * cache to be authorized. A watch that ends begins again with the state of then.
+ * Keeps an RBAC policy current by watching the four RBAC resources, so that authorization reads
+ * neither the store nor a cache. When a watch ends, it restarts from the current state.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -10,7 +10,7 @@ import { RbacAuthorizer } from './rbac';
 import { RbacPolicy } from './rbac-policy';
 import { RBAC_GROUP } from './rbac-rules';
 
-/** What the authorizer uses of the server it is part of. */
+/** Dependencies of the RBAC authorizer. */
 export interface RbacAuthorizerParts {
   readonly storageOf: (resource: GroupResource) => Storage;
   readonly clock: Clock;
@@ -19,7 +19,7 @@ export interface RbacAuthorizerParts {
   readonly runBeside: (loop: (signal: AbortSignal) => Promise<void>) => void;
 }
 
-/** The authorizer over what is stored. */
+/** An RBAC authorizer that follows the stored roles and bindings. */
 export function rbacAuthorizer(parts: RbacAuthorizerParts): RbacAuthorizer {
   const policy = new RbacPolicy();
   const setRole: ObjectSink = (path, object) => policy.setRole(path, object);

@@ -1,6 +1,6 @@
 /**
- * Authorization by stored Roles and bindings (K72): additive, default deny. A change counts once
- * the watch that feeds the policy has brought it, as in Kubernetes.
+ * Authorization by stored Roles and bindings (K72): additive, default deny. A change takes effect
+ * once the policy's watch has delivered it, as in Kubernetes.
  */
 import type {
   AuthorizationAttributes,
@@ -17,7 +17,7 @@ export class RbacAuthorizer implements Authorizer {
   readonly #policy: RbacPolicy;
   readonly #whenFilled: Promise<void>;
 
-  /** Nobody is refused before the policy is known. */
+  /** Requests wait for `whenFilled`, so that none is denied before the policy is loaded. */
   constructor(policy: RbacPolicy, whenFilled: Promise<void> = Promise.resolve()) {
     this.#policy = policy;
     this.#whenFilled = whenFilled;

@@ -1,7 +1,7 @@
 /**
- * Keeps the default roles and bindings up to date (K73): what a newer version grants is added to
- * objects that are there already, what people have added stays. An object is left alone if its
- * annotation says so.
+ * Reconciles the default roles and bindings (K73). Permissions that a newer version grants are
+ * added to existing objects, and users' additions are kept. An object whose `autoupdate` annotation
+ * is `false` is left alone.
  */
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
@@ -11,14 +11,14 @@ import { bindingOf, rulesOf, type Binding, type Subject } from './rbac-rules';
 
 const AUTOUPDATE = 'rbac.authorization.kubernetes.io/autoupdate';
 
-/** A write that brings an object nearer to its default. */
+/** A write that moves an object towards its default. */
 export interface Change {
-  /** After DELETE the object is to be looked at again: what it binds cannot be changed. */
+  /** A binding's roleRef is immutable, so it is deleted and must then be reconciled again. */
   readonly method: 'POST' | 'PUT' | 'DELETE';
   readonly object: KubernetesObject;
 }
 
-/** What to do about an object; undefined if it grants all that its default grants. */
+/** The write that an object needs; undefined if it already grants all that its default does. */
 export function changeFor(
   existing: KubernetesObject | undefined,
   wanted: KubernetesObject,
@@ -60,7 +60,7 @@ function missingSubjects(
   return { subjects: [...objectsAt(existing, 'subjects'), ...missing] };
 }
 
-/** The rules of an aggregated role are its controller's; here only what it gathers counts. */
+/** A controller fills an aggregated role's rules, so only its aggregationRule is checked. */
 function missingRights(
   existing: KubernetesObject,
   wanted: KubernetesObject,

@@ -1,7 +1,7 @@
 /**
- * Users by service-account token (K68). The signature is checked once, the rest at each request:
- * time, audience, and whether the account and what the token is bound to still exist under their
- * uids. That is looked up in the watch caches, and in the store before anything counts as gone.
+ * Authentication by service account token (K68). The signature is verified once. Each request
+ * checks the validity period, the audience, and that the account and the bound object still exist
+ * with the same uids. The lookup uses the watch caches, and confirms a miss against the store.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { ApiRequest } from '../machinery/api-handler';
@@ -15,24 +15,24 @@ import { serviceAccountGroups, serviceAccountUser } from './service-account-name
 import type { ServiceAccountTokens, TokenClaims, TokenReference } from './service-account-tokens';
 import type { UserInfo } from './user';
 
-/** What the authenticator is made of. */
+/** Dependencies of the service account authenticator. */
 export interface ServiceAccountAuthenticatorOptions {
   readonly tokens: ServiceAccountTokens;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get'>;
   readonly clock: Clock;
 }
 
-/** Verified tokens that are remembered; each is about a kilobyte. */
+/** Size of the cache of verified tokens. Each takes about a kilobyte. */
 const REMEMBERED_MAX = 4_096;
-/** Clocks of several API servers differ, so times are taken with a minute's grace, as in k8s. */
+/** Allows for clock skew between API servers, as in Kubernetes. */
 const LEEWAY_SECONDS = 60;
 
 /** Recognises the tokens of one issuer. */
 export class ServiceAccountAuthenticator implements Authenticator {
   readonly #options: ServiceAccountAuthenticatorOptions;
-  /** In the order of their last use. */
+  /** Verified tokens, least recently used first. */
   readonly #remembered = new Map<string, TokenClaims>();
-  /** Of the keys that verified them. */
+  /** The generation of the keys that verified the cached tokens. */
   #generation = 0;
 
   constructor(options: ServiceAccountAuthenticatorOptions) {
@@ -78,7 +78,7 @@ export class ServiceAccountAuthenticator implements Authenticator {
     return now < nbf - LEEWAY_SECONDS ? 'service account token is not valid yet' : undefined;
   }
 
-  /** Deleting the account, or the object that a token is bound to, ends the token. */
+  /** Deleting the account, or the object that a token is bound to, invalidates the token. */
   async #whatIsGone({ 'kubernetes.io': about }: TokenClaims): Promise<string | undefined> {
     const { namespace, serviceaccount, pod, secret, node } = about;
     if (!(await this.#exists('serviceaccounts', namespace, serviceaccount))) {
@@ -87,7 +87,7 @@ export class ServiceAccountAuthenticator implements Authenticator {
     const isBound =
       (pod === undefined || (await this.#exists('pods', namespace, pod))) &&
       (secret === undefined || (await this.#exists('secrets', namespace, secret))) &&
-      // The node of a pod is information; a token of the node itself ends with it.
+      // A pod token's node is informational. Only a token bound to the node itself needs it.
       (node === undefined || pod !== undefined || (await this.#exists('nodes', '', node)));
     return isBound ? undefined : 'service account token has been invalidated';
   }

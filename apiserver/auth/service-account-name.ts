@@ -2,7 +2,7 @@
 import { nameProblems } from '../machinery/name-validation';
 import { WELL_KNOWN } from './user';
 
-/** Which account. */
+/** Identifies a service account. */
 export interface ServiceAccountName {
   readonly namespace: string;
   readonly name: string;
@@ -10,7 +10,7 @@ export interface ServiceAccountName {
 
 const PREFIX = 'system:serviceaccount:';
 
-/** The user's name of an account. */
+/** The user name of a service account. */
 export function serviceAccountUser({ namespace, name }: ServiceAccountName): string {
   return `${PREFIX}${namespace}:${name}`;
 }
@@ -21,7 +21,7 @@ export function serviceAccountGroups(namespace: string): readonly string[] {
   return [all, `${all}:${namespace}`];
 }
 
-/** The account that a user's name stands for; undefined if it is none. */
+/** Parses a service account's user name. Returns undefined for any other name. */
 export function parseServiceAccountUser(user: string): ServiceAccountName | undefined {
   if (!user.startsWith(PREFIX)) return undefined;
   const [namespace = '', name = '', ...more] = user.slice(PREFIX.length).split(':');

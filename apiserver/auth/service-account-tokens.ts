@@ -1,7 +1,7 @@
 /**
- * Tokens of service accounts as signed documents (K68): JWTs in ES256 or RS256, made with one key
- * and accepted with several, so that keys can be changed without a token losing its value. Whether
- * the account still exists is asked elsewhere (`service-account-authenticator.ts`).
+ * Service account tokens (K68): JWTs in ES256 or RS256, signed with one key and verified with
+ * several, so that keys can be rotated without invalidating tokens.
+ * `service-account-authenticator.ts` checks that the account still exists.
  */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
@@ -14,7 +14,7 @@ export interface TokenReference extends JsonObject {
   readonly uid: string;
 }
 
-/** What a token says, in its own words; times are seconds since 1970. */
+/** A token's JWT claims. Times are seconds since the Unix epoch. */
 export interface TokenClaims extends JsonObject {
   readonly aud: readonly string[];
   readonly exp: number;
@@ -32,7 +32,7 @@ export interface TokenClaims extends JsonObject {
   readonly sub: string;
 }
 
-/** Who issues, and with which keys. */
+/** The issuer and keys of service account tokens. */
 export interface ServiceAccountTokensOptions {
   /** The URL in `iss`; also the audience of tokens that are for this API. */
   readonly issuer: string;
@@ -42,13 +42,13 @@ export interface ServiceAccountTokensOptions {
   readonly audiences?: readonly string[];
   /** PEM: the private key that signs. */
   readonly signingKey: string;
-  /** PEM: further keys, public or private, that tokens may be signed with; several in a text. */
+  /** PEM: further public or private keys that verify tokens. A string may hold several. */
   readonly acceptedKeys: readonly string[];
 }
 
 type Algorithm = 'ES256' | 'RS256';
 
-/** A key with the name by which tokens refer to it. */
+/** A key with its key id. */
 interface NamedKey {
   readonly kid: string;
   readonly algorithm: Algorithm;
@@ -72,7 +72,7 @@ export class ServiceAccountTokens {
   #keys: Keys;
   #generation = 0;
 
-  /** Fails for a text that holds no key, and for a key of another kind. */
+  /** Throws if a PEM string holds no key, or a key of an unsupported type. */
   constructor(options: ServiceAccountTokensOptions) {
     const { issuer, acceptedIssuers = [], audiences = [] } = options;
     this.issuer = issuer;
@@ -102,7 +102,7 @@ export class ServiceAccountTokens {
       .sign(this.#keys.signingKey);
   }
 
-  /** What a token says if one of the keys signed it, expired or not; else undefined. */
+  /** The claims if an accepted key signed the token, even if it has expired; else undefined. */
   async verify(token: string): Promise<TokenClaims | undefined> {
     try {
       const { payload } = await compactVerify(token, ({ kid = '', alg }) => {
@@ -119,7 +119,7 @@ export class ServiceAccountTokens {
     }
   }
 
-  /** The public keys as a JSON Web Key Set (RFC 7517), for whoever wants to verify tokens. */
+  /** The public keys as a JSON Web Key Set (RFC 7517), for external verifiers. */
   keySet(): JsonObject {
     const keys = [...this.#keys.accepted.values()].map(({ kid, algorithm: alg, publicKey }) => ({
       use: 'sig',
@@ -153,7 +153,7 @@ function keyIdOf(token: string): string {
   }
 }
 
-/** k8s: a key is named after the hash of its public half, so all servers name it alike. */
+/** k8s: the key id is the hash of the public key, so it is the same on all servers. */
 function namedKey(publicKey: KeyObject): NamedKey {
   const der = publicKey.export({ format: 'der', type: 'spki' });
   const kid = createHash('sha256').update(der).digest('base64url');
@@ -168,7 +168,7 @@ function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): Al
   throw new Error(`Unsupported service account key (${found}): it is neither RSA nor EC P-256`);
 }
 
-/** The keys of a PEM text; one without any is handed on for the error that it makes. */
+/** Splits PEM into its keys. Text without any is returned as is, so that parsing it fails. */
 function keyTexts(text: string): readonly string[] {
   const found = text.match(/-----BEGIN ([A-Z ]*KEY)-----[^-]+-----END \1-----/g);
   // A half-copied file must not revoke the keys in its second half.

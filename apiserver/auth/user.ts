@@ -1,4 +1,4 @@
-/** Who makes a request, after authentication (K67). */
+/** The authenticated user of a request (K67). */
 export interface UserInfo {
   readonly name: string;
   readonly uid: string;
@@ -6,7 +6,7 @@ export interface UserInfo {
   readonly extra: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Groups and names that the machinery itself knows. */
+/** User and group names that have a built-in meaning. */
 export const WELL_KNOWN = {
   anonymousUser: 'system:anonymous',
   unauthenticatedGroup: 'system:unauthenticated',

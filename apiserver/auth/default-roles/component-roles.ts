@@ -87,7 +87,7 @@ function approver(role: string, signer: string): KubernetesObject {
   ]);
 }
 
-/** May have the certificates of nodes approved without a person. */
+/** A role whose holders get their node certificates approved automatically. */
 function automaticApproval(kind: string): KubernetesObject {
   return clusterRole(`system:certificates.k8s.io:certificatesigningrequests:${kind}`, [
     rule('create', CERTIFICATES, `certificatesigningrequests/${kind}`),

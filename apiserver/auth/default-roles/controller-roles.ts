@@ -1,7 +1,7 @@
 /**
  * ClusterRoles of Kubernetes' controllers (K73), each for the service account of its name in
- * `kube-system`. keelson runs few of these controllers, but a kube-controller-manager beside it
- * finds what it needs.
+ * `kube-system`. keelson runs few of these controllers, but an external kube-controller-manager
+ * needs the roles.
  */
 import type { JsonObject } from '../../machinery/object';
 import { EVENTS, inGroups, named, READ, rule } from './objects';

@@ -1,7 +1,7 @@
 /**
  * The roles and bindings that every cluster begins with (K73), as data. The rules are those of
- * Kubernetes 1.36 with its default features (k8s: rbac/bootstrappolicy), so that components, charts
- * and habits find the rights they know.
+ * Kubernetes 1.36 with its default features (k8s: rbac/bootstrappolicy), so that components and
+ * charts find the permissions that they expect.
  */
 import type { KubernetesObject } from '../../machinery/object';
 import { WELL_KNOWN } from '../user';
@@ -39,7 +39,7 @@ export const BOOTSTRAP_CLUSTER_ROLE_BINDINGS: readonly KubernetesObject[] = [
   clusterRoleBinding('system:kube-dns', [systemAccount('kube-dns')]),
   clusterRoleBinding('system:kube-scheduler', [user('system:kube-scheduler')]),
   clusterRoleBinding('system:volume-scheduler', [user('system:kube-scheduler')]),
-  // Bound to nobody, as in Kubernetes, whose nodes have an authorizer of their own.
+  // No subjects, as in Kubernetes, where nodes have their own authorizer.
   clusterRoleBinding('system:node', []),
   ...controllers.map(([name]) =>
     clusterRoleBinding(`system:controller:${name}`, [systemAccount(name)]),

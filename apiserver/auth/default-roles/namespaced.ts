@@ -1,4 +1,4 @@
-/** Roles and RoleBindings in the namespaces of the system (K73). */
+/** Default Roles and RoleBindings in the system namespaces (K73). */
 import type { KubernetesObject } from '../../machinery/object';
 import { EVENTS, named, READ, role, roleBinding, rule, systemAccount, user } from './objects';
 
@@ -26,7 +26,7 @@ function controllerBinding(namespace: string, controller: string): KubernetesObj
   return roleBinding(namespace, { name }, [systemAccount(controller)]);
 }
 
-/** The Roles. */
+/** The default Roles of `kube-system` and `kube-public`. */
 export const BOOTSTRAP_ROLES: readonly KubernetesObject[] = [
   role(SYSTEM, AUTHENTICATION_READER, [
     named('extension-apiserver-authentication', rule(READ, '', 'configmaps')),
@@ -43,7 +43,7 @@ export const BOOTSTRAP_ROLES: readonly KubernetesObject[] = [
   ]),
 ];
 
-/** Their RoleBindings. */
+/** The RoleBindings of the default Roles. */
 export const BOOTSTRAP_ROLE_BINDINGS: readonly KubernetesObject[] = [
   roleBinding(SYSTEM, { name: `system::${AUTHENTICATION_READER}`, role: AUTHENTICATION_READER }, [
     user(MANAGER),

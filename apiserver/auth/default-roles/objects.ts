@@ -1,6 +1,6 @@
 /**
- * Short ways to write RBAC objects down: lists are words in one text. The result is sorted as
- * Kubernetes sorts its own defaults, so that both read alike.
+ * Builders for RBAC objects, which take lists as space-separated strings. Lists are sorted as in
+ * Kubernetes' defaults, so that the objects look the same.
  */
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { RBAC_GROUP } from '../rbac-rules';
@@ -9,9 +9,9 @@ const LABELS = { 'kubernetes.io/bootstrapping': 'rbac-defaults' };
 const ANNOTATIONS = { 'rbac.authorization.kubernetes.io/autoupdate': 'true' };
 const API_VERSION = `${RBAC_GROUP}/v1`;
 
-/** The verbs of reading. */
+/** The read verbs. */
 export const READ = 'get list watch';
-/** The verbs of writing. */
+/** The write verbs. */
 export const WRITE = 'create delete deletecollection patch update';
 
 /** A rule about resources of one group; the core group is empty. */
@@ -24,12 +24,12 @@ export function inGroups(groups: readonly string[], ofOne: JsonObject): JsonObje
   return { ...ofOne, apiGroups: [...groups].sort() };
 }
 
-/** The same rule for objects of these names alone. */
+/** Restricts a rule to objects with these names. */
 export function named(names: string, ofAll: JsonObject): JsonObject {
   return { ...ofAll, resourceNames: words(names) };
 }
 
-/** Reading of paths that are no resources. */
+/** A rule that allows GET on non-resource paths. */
 export function paths(urls: string): JsonObject {
   return { verbs: ['get'], nonResourceURLs: words(urls) };
 }
@@ -46,7 +46,7 @@ export function clusterRole(
   return { ...head('ClusterRole', { name, labels }), rules };
 }
 
-/** A ClusterRole that has the rules of all others with a label; a controller fills them in. */
+/** A ClusterRole that aggregates the roles with a label. A controller fills in its rules. */
 export function aggregatedRole(
   name: string,
   label: string,

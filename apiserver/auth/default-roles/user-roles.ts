@@ -1,6 +1,6 @@
 /**
- * ClusterRoles for people (K73): `admin`, `edit` and `view` of a namespace, each gathered from the
- * roles that carry its label, so that an operator adds its own kinds by labelling a role.
+ * User-facing ClusterRoles (K73). `admin`, `edit` and `view` each aggregate the roles that carry
+ * their label, so an operator can add its own kinds by labelling a role.
  */
 import type { KubernetesObject } from '../../machinery/object';
 import { aggregatedRole, clusterRole, paths, READ, rule, WRITE } from './objects';
@@ -10,14 +10,14 @@ const TO_ADMIN = `${AGGREGATE}admin`;
 const TO_EDIT = `${AGGREGATE}edit`;
 const TO_VIEW = `${AGGREGATE}view`;
 
-/** What may be written in the group that workloads had before `apps`; roles still name it. */
+/** Writable resources of `extensions`, the workloads' group before `apps`. Roles still name it. */
 const OLD_WORKLOADS =
   'daemonsets deployments deployments/scale ingresses networkpolicies replicasets ' +
   'replicasets/scale replicationcontrollers/scale';
 
 const ACCESS_TO_PODS = 'pods/attach pods/exec pods/portforward pods/proxy';
 
-/** Rights over rights: those of `admin` beyond `edit`. */
+/** Permissions to manage RBAC, which `admin` has beyond `edit`. */
 const toAdmin = clusterRole(
   'system:aggregate-to-admin',
   [
@@ -30,7 +30,7 @@ const toAdmin = clusterRole(
 const toEdit = clusterRole(
   'system:aggregate-to-edit',
   [
-    // Reading these is as good as acting as the pod, so it is no part of `view`.
+    // Reading these amounts to acting as the pod, so `view` excludes them.
     rule(READ, '', `${ACCESS_TO_PODS} secrets services/proxy`),
     rule('impersonate', '', 'serviceaccounts'),
     rule(WRITE, '', `pods ${ACCESS_TO_PODS}`),
@@ -99,7 +99,7 @@ const toView = clusterRole(
 
 const HEALTH = '/healthz /livez /readyz';
 
-/** The roles that people and their tools are given. */
+/** The roles for users and their tools. */
 export const USER_ROLES: readonly KubernetesObject[] = [
   clusterRole('cluster-admin', [rule('*', '*', '*'), { verbs: ['*'], nonResourceURLs: ['*'] }]),
   aggregatedRole('admin', TO_ADMIN),

@@ -1,7 +1,7 @@
 /**
- * May somebody do this? SubjectAccessReview asks about anybody, LocalSubjectAccessReview about
- * anybody in one namespace, SelfSubjectAccessReview about the one who asks (K70): the authorizer's
- * own answer, so `kubectl auth can-i` and the request itself cannot disagree.
+ * Access reviews (K70). SubjectAccessReview checks any user, LocalSubjectAccessReview any user in
+ * one namespace, and SelfSubjectAccessReview the caller. All use the real authorizer, so `kubectl
+ * auth can-i` and the request itself cannot disagree.
  */
 import { invalidField, type FieldError } from '../../machinery/field-error';
 import { isJsonObject } from '../../machinery/json';
@@ -15,7 +15,7 @@ import { ignoredSelectors, selectorErrors } from './review-selectors';
 
 const GROUP = 'authorization.k8s.io';
 
-/** SubjectAccessReview. */
+/** SubjectAccessReview: whether the user in the spec may perform an action. */
 export function subjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object }) => {
     const spec = objectAt(object, 'spec');
@@ -24,7 +24,7 @@ export function subjectAccessReview(authorizer: Authorizer): Review {
   };
 }
 
-/** LocalSubjectAccessReview. */
+/** LocalSubjectAccessReview: a SubjectAccessReview limited to the URL's namespace. */
 export function localSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, namespace }) => {
     const spec = objectAt(object, 'spec');
@@ -37,7 +37,7 @@ export function localSubjectAccessReview(authorizer: Authorizer): Review {
   };
 }
 
-/** SelfSubjectAccessReview. */
+/** SelfSubjectAccessReview: whether the caller may perform an action. */
 export function selfSubjectAccessReview(authorizer: Authorizer): Review {
   return async ({ object, user }) => {
     reject(commonProblems(object));

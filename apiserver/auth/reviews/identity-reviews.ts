@@ -1,4 +1,4 @@
-/** Who is it? TokenReview asks for a token, SelfSubjectReview for the one who asks (K70). */
+/** Identity reviews (K70): TokenReview identifies a token, and SelfSubjectReview the caller. */
 import type { Clock } from '../../../base/ports/clock';
 import type { ApiRequest } from '../../machinery/api-handler';
 import type { KubernetesObject } from '../../machinery/object';
@@ -20,7 +20,7 @@ export function selfSubjectReview(clock: Clock): Review {
     });
 }
 
-/** TokenReview: tokens of all methods, for the audiences asked for or else for this API. */
+/** TokenReview: tries all authenticators, for the requested audiences or else this API's. */
 export function tokenReview(
   authenticators: readonly Authenticator[],
   ownAudiences: readonly string[],
@@ -37,7 +37,7 @@ export function tokenReview(
       const error = more === undefined ? WRONG_TOKEN : `[${WRONG_TOKEN}, ${more}]`;
       return answered(object, { error });
     }
-    // Other methods know no audience: their tokens are for this API.
+    // Tokens of authenticators without audience support are valid for this API only.
     const shared =
       result.audiences ?? audiences.filter((audience) => ownAudiences.includes(audience));
     if (shared.length === 0) return answered(object, { error: WRONG_TOKEN });

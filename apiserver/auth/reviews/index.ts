@@ -1,4 +1,4 @@
-/** The reviews of Kubernetes (K70), by what is posted to. */
+/** The built-in reviews (K70), keyed by the resource that they are posted to. */
 import type { Authenticator } from '../authenticator';
 import type { Authorizer } from '../authorizer';
 import {
@@ -13,7 +13,7 @@ import { tokenRequest, type TokenRequestParts } from './token-request';
 
 export type { Review, ReviewRequest } from './review';
 
-/** What the reviews ask. */
+/** Dependencies of the reviews. */
 export interface ReviewParts extends TokenRequestParts {
   readonly authenticators: readonly Authenticator[];
   readonly authorizer: Authorizer;

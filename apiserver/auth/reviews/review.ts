@@ -1,19 +1,19 @@
-/** Requests that are answered and never stored (K70): what one is, and how it is answered. */
+/** The interface of reviews: requests that are evaluated and never stored (K70). */
 import type { KubernetesObject } from '../../machinery/object';
 import type { UserInfo } from '../user';
 
 /** A review as it was sent, decoded. */
 export interface ReviewRequest {
   readonly object: KubernetesObject;
-  /** Who asks. */
+  /** The caller. */
   readonly user: UserInfo;
-  /** Of the URL; empty for cluster scope. */
+  /** From the URL; empty for cluster scope. */
   readonly namespace: string;
-  /** Of the URL; empty unless the review is a subresource. */
+  /** From the URL; empty unless the review is a subresource. */
   readonly name: string;
   /** Runs validating admission, for a token request: it completes the object first. */
   readonly admit: (object: KubernetesObject) => Promise<void>;
 }
 
-/** Answers the object that was sent, filled in. Refuses by throwing an `ApiError`. */
+/** Returns the posted object with its status filled in, or throws an `ApiError`. */
 export type Review = (request: ReviewRequest) => Promise<KubernetesObject>;

@@ -1,4 +1,4 @@
-/** SelfSubjectRulesReview: all that the one who asks may do in a namespace (K70). */
+/** SelfSubjectRulesReview: the caller's permissions in a namespace (K70). */
 import type { JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { heldRules } from '../authorize';
@@ -6,7 +6,7 @@ import type { Authorizer, PolicyRule } from '../authorizer';
 import { textAt } from '../../machinery/fields';
 import type { Review } from './review';
 
-/** SelfSubjectRulesReview. */
+/** Lists the caller's rules, and marks the result incomplete if some cannot be listed. */
 export function selfSubjectRulesReview(authorizer: Authorizer): Review {
   return async ({ object, user }) => {
     const namespace = textAt(object, 'spec', 'namespace');

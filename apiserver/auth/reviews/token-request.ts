@@ -1,6 +1,6 @@
 /**
- * TokenRequest: `POST …/serviceaccounts/<name>/token` answers with a new token of the account
- * (K68), for the audiences asked for, and bound to a pod, a secret or a node if one is named.
+ * TokenRequest: `POST …/serviceaccounts/<name>/token` returns a new token for the account (K68),
+ * for the requested audiences, and bound to a pod, secret or node if one is named.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { invalidField, type FieldError } from '../../machinery/field-error';
@@ -19,12 +19,12 @@ import { serviceAccountUser } from '../service-account-name';
 import type { ServiceAccountTokens, TokenClaims, TokenReference } from '../service-account-tokens';
 import type { Review, ReviewRequest } from './review';
 
-/** What tokens are made of. */
+/** Dependencies for issuing tokens. */
 export interface TokenRequestParts {
   readonly tokens: ServiceAccountTokens;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get'>;
   readonly clock: Clock;
-  /** A new random uid, which names the token. */
+  /** Returns a random uid for the token's `jti`. */
   readonly newId: () => string;
 }
 
@@ -76,7 +76,7 @@ export function tokenRequest(parts: TokenRequestParts): Review {
   };
 }
 
-/** The request with all that its sender left open: admission sees what is going to be signed. */
+/** Fills in the request's defaults, so that admission sees what will be signed. */
 function completeRequest(
   { object, namespace }: ReviewRequest,
   account: KubernetesObject,
@@ -99,7 +99,7 @@ function completeRequest(
   };
 }
 
-/** What the token is bound to, as its claims name it; a pod brings its node. */
+/** The claims for the bound object. A pod's claims include its node. */
 async function boundObjects(
   parts: TokenRequestParts,
   { name, namespace }: ReviewRequest,

@@ -2,7 +2,7 @@
 import type { JsonObject } from '../../machinery/object';
 import type { UserInfo } from '../user';
 
-/** A user in the API's form; what is empty is left out. */
+/** Converts a user to the API's form, omitting empty fields. */
 export function userInfoDocument({ name, uid, groups, extra }: UserInfo): JsonObject {
   return {
     ...(name === '' ? {} : { username: name }),
