@@ -1,10 +1,10 @@
-/** Collects what is wrong with a history, and says it in words. */
+/** Collects the breaches found in a history, and formats values for their messages. */
 import { TIMELINE, type EventRecord, type HistoryRecord } from '../history/record';
 import type { Invariant } from './invariants';
 import type { Step } from './timeline';
 import type { Breach } from './verdict';
 
-/** Of each rule: one failure has many consequences, and the first ones tell the most. */
+/** Breaches kept per rule: one failure has many consequences, and the first are the most useful. */
 const KEPT = 5;
 
 /** Breaches in the order in which they were found. */
@@ -12,7 +12,9 @@ export class Breaches {
   readonly list: Breach[] = [];
   readonly #counts = new Map<Invariant, number>();
 
-  /** `what` says what happened; the records show it. Those that are not there are left out. */
+  /**
+   * Adds a breach. `what` describes it and `records` are the evidence; undefined ones are dropped.
+   */
   add(rule: Invariant, what: string, records: readonly (HistoryRecord | undefined)[]): void {
     const count = (this.#counts.get(rule) ?? 0) + 1;
     this.#counts.set(rule, count);
@@ -22,12 +24,12 @@ export class Breaches {
   }
 }
 
-/** When a record was made. */
+/** The time of an instantaneous record, or the end time of a request. */
 export function timeOf(record: HistoryRecord): number {
   return 'atMs' in record ? record.atMs : record.endMs;
 }
 
-/** A step as the watch of everything delivered it. */
+/** Converts a timeline step back to the event that the reference watch delivered. */
 export function eventOf(step: Step | undefined): EventRecord | undefined {
   if (step === undefined) return undefined;
   const { key, revision, value, version, atMs, before } = step;
@@ -38,7 +40,7 @@ export function eventOf(step: Step | undefined): EventRecord | undefined {
   };
 }
 
-/** A value in a sentence. */
+/** Formats a value for a message; an absent or empty value is "nothing". */
 export function shown(value: string | undefined): string {
   return value === undefined || value === '' ? 'nothing' : `"${value}"`;
 }

@@ -1,16 +1,16 @@
-/** Where checkers say what is wrong. The first complaint ends a run; the others may help. */
+/** Collects invariant violations. The first ends the run; later ones may help to diagnose it. */
 import { INVARIANTS, type Invariant } from './invariants';
 
-/** Where a run stood. */
+/** A position in a run: event number and virtual time. */
 export interface Moment {
   readonly event: number;
   readonly atMs: number;
 }
 
-/** One breach. */
+/** A violated invariant, and when it was detected. */
 export interface Violation extends Moment {
   readonly invariant: Invariant;
-  /** Its point in the list of `invariants.ts`. */
+  /** The invariant's group number in `invariants.ts`. */
   readonly number: number;
   readonly details: unknown;
 }
@@ -26,7 +26,7 @@ export class Complaints {
     this.#now = now;
   }
 
-  /** As sentences. */
+  /** The violations, formatted one per line. */
   get found(): readonly string[] {
     return this.violations.map(
       ({ invariant, number, event, details }) =>
@@ -38,7 +38,7 @@ export class Complaints {
     return this.violations.length === 0;
   }
 
-  /** Says that `invariant` does not hold. */
+  /** Records a violation of `invariant`, unless `KEPT` are already recorded. */
   add(invariant: Invariant, details: unknown): void {
     if (this.violations.length >= KEPT) return;
     const number = INVARIANTS[invariant];
@@ -46,7 +46,7 @@ export class Complaints {
   }
 }
 
-/** FNV-1a over anything made of plain objects, arrays, bytes, texts and numbers. */
+/** FNV-1a over any nesting of plain objects, arrays, bytes, strings and numbers. */
 export function digestOf(value: unknown, basis = 0x811c_9dc5): number {
   let hash = basis;
   if (value instanceof Uint8Array) {

@@ -1,13 +1,13 @@
 /**
- * The configurations of a cluster in the order of the log (Raft §4): the same on all members, and
- * each two that follow each other without two quorums that miss each other.
+ * Checks a cluster's configurations in log order (Raft §4): all members see the same sequence, and
+ * consecutive configurations have no disjoint quorums.
  */
 import type { Complaints } from './complaints';
 
-/** A configuration as members tell it. */
+/** A configuration as a member reports it. */
 export interface SeenConfiguration {
   readonly voters: readonly string[];
-  /** Voters of the half that is left; empty outside of a joint configuration. */
+  /** The outgoing voters; empty unless the configuration is joint. */
   readonly votersOutgoing: readonly string[];
   readonly learners: readonly string[];
 }
@@ -17,7 +17,7 @@ interface Step {
   readonly configuration: SeenConfiguration;
 }
 
-/** Knows every configuration that anybody applied. */
+/** Tracks every configuration that any member has applied. */
 export class ConfigurationObserver {
   readonly #complaints: Complaints;
   readonly #steps: Step[] = [];
@@ -26,17 +26,17 @@ export class ConfigurationObserver {
     this.#complaints = complaints;
   }
 
-  /** The newest that anybody applied. */
+  /** The newest configuration that any member has applied. */
   get current(): SeenConfiguration | undefined {
     return this.#steps.at(-1)?.configuration;
   }
 
-  /** How many there were. */
+  /** The number of configurations seen. */
   get count(): number {
     return this.#steps.length;
   }
 
-  /** A member has applied everything up to `index`; this is its configuration now. */
+  /** Records a member's configuration after it has applied the log up to `index`. */
   applied(id: string, index: number, configuration: SeenConfiguration): void {
     if (configuration.voters.length === 0) return;
     const known = this.#steps.findLast((step) => step.index <= index);
@@ -54,13 +54,13 @@ export class ConfigurationObserver {
         ...{ id, index, before: last.configuration, configuration },
       });
     }
-    // The first one seen was there from the beginning: members are seen earlier or later.
+    // The first one seen is the initial configuration, whichever index it is first seen at.
     this.#steps.push({ index: last === undefined ? 0 : index, configuration });
   }
 
   /**
-   * Whether those who hold an entry may have committed it: a quorum of the configuration at its
-   * index, or of the one before, which may still have decided.
+   * Whether the members that hold an entry could have committed it. They must be a quorum of the
+   * configuration at its index, or of an adjacent one, which may have been in effect.
    */
   mayCommit(index: number, holds: (id: string) => boolean): boolean {
     const at = this.#steps.findLastIndex((step) => step.index <= index);
@@ -69,7 +69,7 @@ export class ConfigurationObserver {
   }
 }
 
-/** Whether those are a quorum: of both halves while joint. */
+/** Whether the members that satisfy `isIn` are a quorum (of both halves, if joint). */
 export function hasQuorum(
   { voters, votersOutgoing }: SeenConfiguration,
   isIn: (id: string) => boolean,
@@ -79,7 +79,7 @@ export function hasQuorum(
   return isMajority(voters) && (votersOutgoing.length === 0 || isMajority(votersOutgoing));
 }
 
-/** Whether every quorum of one has a member in every quorum of the other: all sets are tried. */
+/** Whether every quorum of `one` intersects every quorum of `other`. Tries all subsets. */
 export function doMeet(one: SeenConfiguration, other: SeenConfiguration): boolean {
   const everybody = [
     ...new Set([one, other].flatMap((each) => [...each.voters, ...each.votersOutgoing])),

@@ -1,7 +1,6 @@
 /**
- * What the observers of a simulated run and the judge of a real one demand, as sentences, each
- * with the number of the point of the list it belongs to (docs/testing.md, "Invariants"). 0 is
- * about the run itself.
+ * The invariants that simulated and real runs are checked against, each with its group number in
+ * docs/testing.md, "Invariants". Group 0 concerns the run itself.
  */
 export const INVARIANTS = {
   // 0: the run
@@ -10,7 +9,7 @@ export const INVARIANTS = {
   'no member exits unexpectedly': 0,
   'no unhandled rejection': 0,
   'a seed is deterministic': 0,
-  // The second phase.
+  // The liveness phase.
   'a healed majority has one leader': 0,
   'a healed majority responds': 0,
   'a healed majority agrees': 0,
@@ -77,5 +76,5 @@ export const INVARIANTS = {
   'the state hash is the hash of the state': 13,
 } as const;
 
-/** One of them. */
+/** The name of an invariant. */
 export type Invariant = keyof typeof INVARIANTS;

@@ -1,7 +1,7 @@
 /**
- * Judges what clients of a real cluster saw. It shares no code with the store or the API server,
- * and needs no search: revisions are a witness of the order. It goes through the history twice,
- * first for what is true, then for what everybody was told.
+ * Checks the history that the clients of a real cluster recorded. It shares no code with the store
+ * or the API server, and needs no search, because revisions give the order. It makes two passes:
+ * the first builds the timeline, and the second checks every response against it.
  */
 import { TIMELINE, type History, type HistoryRecord, type LeadRecord } from '../history/record';
 import type { LockRecord } from '../history/record';
@@ -18,7 +18,7 @@ import type { Verdict } from './verdict';
 import { WatchCheck } from './watch-check';
 import { WriteCheck } from './write-check';
 
-/** What a report calls the records of each kind. */
+/** The report's label for each kind of record. */
 const COUNTED: Readonly<Record<HistoryRecord['kind'], string>> = {
   write: 'writes',
   read: 'reads',
@@ -31,7 +31,7 @@ const COUNTED: Readonly<Record<HistoryRecord['kind'], string>> = {
   lock: 'lock requests',
 };
 
-/** Every breach of a promise; none for a legal history. */
+/** Checks a history against all guarantees. A legal history has no breaches. */
 export function judge(history: History): Verdict {
   const breaches = new Breaches();
   const timeline = readTimeline(history, breaches);
@@ -69,7 +69,7 @@ export function judge(history: History): Verdict {
   };
 }
 
-/** Takes the watch of everything for the truth; of itself it only has to leave out nothing. */
+/** Builds the timeline from the reference watch, which is trusted as long as it has no gaps. */
 function readTimeline(history: History, breaches: Breaches): Timeline {
   const timeline = new Timeline();
   for (const record of history) {

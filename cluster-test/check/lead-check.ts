@@ -1,8 +1,8 @@
-/** Elections by Lease objects: nobody takes itself for the leader while another does. */
+/** Checks leader election through Lease objects: no two clients lead at the same time. */
 import type { LeadRecord } from '../history/record';
 import type { Breaches } from './breaches';
 
-/** Compares all terms, of which each renewal notes one; a client may follow itself. */
+/** Reports overlapping leadership periods (one per renewal) of different clients. */
 export function checkLeads(records: readonly LeadRecord[], breaches: Breaches): void {
   const latest = new Map<string, LeadRecord>();
   for (const record of [...records].sort((a, b) => a.startMs - b.startMs)) {

@@ -1,11 +1,11 @@
-/** Leases of real runs: a key with a lease goes no earlier than its holder was promised (S40). */
+/** Checks that, in a real run, a leased key is not deleted before its TTL has passed (S40). */
 import type { LeaseRecord } from '../history/record';
 import { eventOf, type Breaches } from './breaches';
 import { Complaints } from './complaints';
 import { LeaseTimes } from './lease-times';
 import type { Step, Timeline } from './timeline';
 
-/** Sees what was done with each lease. */
+/** Collects the requests for each lease, and compares them with the deletion of its key. */
 export class LeaseCheck {
   readonly #timeline: Timeline;
   readonly #breaches: Breaches;
@@ -22,7 +22,7 @@ export class LeaseCheck {
     else records.push(record);
   }
 
-  /** Must come before writes are explained: that a lease ended is the reason of a deletion. */
+  /** Must run before `WriteCheck.finish`, because the end of a lease explains a deletion. */
   finish(): void {
     for (const [leaseId, records] of this.#leases) {
       const end = this.#endOf(records[0]?.key ?? '');
@@ -38,7 +38,7 @@ export class LeaseCheck {
     const promises = records.filter(({ ttlMs }) => ttlMs > 0);
     times.granted(leaseId, (promises[0]?.ttlMs ?? 0) / 1_000);
     if (records.some(({ action }) => action === 'revoke')) times.revoking(leaseId);
-    // The watch saw the end a little later than it was: a lease is never blamed for nothing.
+    // The watch sees the deletion slightly late, so this cannot give a false positive.
     times.ended(leaseId, end.atMs);
     for (const { startMs } of promises) times.renewed(leaseId, startMs);
     const last = promises.at(-1);
@@ -51,7 +51,7 @@ export class LeaseCheck {
     );
   }
 
-  /** When the key of a lease, which is written once, was deleted. */
+  /** The step that deleted a lease's key. Each such key is written only once. */
   #endOf(key: string): Step | undefined {
     const put = this.#timeline.after(key, 0);
     return put === undefined ? undefined : this.#timeline.after(key, put.revision);

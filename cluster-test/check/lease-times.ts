@@ -1,7 +1,7 @@
 /**
- * Leases by true time (S40 to S46): one that its holder did not revoke never ends before the last
- * renewal that was answered plus its TTL, whoever led meanwhile. A renewal counts from its call,
- * the latest moment of which the holder may be sure.
+ * Checks leases against true time (S40 to S46). Unless its holder revokes it, a lease lasts at
+ * least its TTL from the last acknowledged renewal, across leader changes. A renewal counts from
+ * when it was sent, which is the latest time that the holder can rely on.
  */
 import type { Complaints } from './complaints';
 
@@ -9,11 +9,11 @@ interface TrackedLease {
   ttlMs: number;
   readonly renewedMs: number[];
   endedMs: number | undefined;
-  /** The holder asked for its end, or nobody knows. */
+  /** The holder requested revocation, whether or not it succeeded. */
   isRevoked: boolean;
 }
 
-/** All leases of a run. */
+/** Tracks all leases of a run, and reports those that expire early. */
 export class LeaseTimes {
   readonly #complaints: Complaints;
   readonly #leases = new Map<string, TrackedLease>();
@@ -21,30 +21,30 @@ export class LeaseTimes {
 
   readonly #driftMax: number;
 
-  /** Clocks of members run fast by up to `driftMax`, so a TTL may be that much shorter. */
+  /** Member clocks may run fast by the fraction `driftMax`, which shortens a TTL accordingly. */
   constructor(complaints: Complaints, driftMax = 0) {
     this.#complaints = complaints;
     this.#driftMax = driftMax;
   }
 
-  /** Leases that ended by themselves. */
+  /** The number of leases that have ended. */
   get expired(): number {
     return this.#ended;
   }
 
-  /** Leases that nobody ended yet. */
+  /** The ids of the leases that have not ended. */
   running(): string[] {
     return [...this.#leases].filter(([, each]) => each.endedMs === undefined).map(([id]) => id);
   }
 
-  /** A grant was applied by the first member, and perhaps never answered. */
+  /** Records that a member applied a grant. The client may never get the response. */
   granted(leaseId: string, ttlSeconds: number): void {
     if (this.#leases.has(leaseId)) return;
     const ttlMs = ttlSeconds * 1_000;
     this.#leases.set(leaseId, { ttlMs, renewedMs: [], endedMs: undefined, isRevoked: false });
   }
 
-  /** The holder got word that it was renewed or granted; it had asked at `calledMs`. */
+  /** Records an acknowledged grant or renewal that the holder sent at `calledMs`. */
   renewed(leaseId: string, calledMs: number): void {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) {
@@ -55,13 +55,13 @@ export class LeaseTimes {
     this.#check(leaseId, lease);
   }
 
-  /** The holder is about to revoke it. */
+  /** Records that the holder is about to revoke the lease. */
   revoking(leaseId: string): void {
     const lease = this.#leases.get(leaseId);
     if (lease !== undefined) lease.isRevoked = true;
   }
 
-  /** The first member has applied its end. */
+  /** Records the first time that a member applies the lease's expiry or revocation. */
   ended(leaseId: string, nowMs: number): void {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined || lease.endedMs !== undefined) return;
@@ -73,7 +73,7 @@ export class LeaseTimes {
   #check(leaseId: string, { endedMs, renewedMs, ttlMs, isRevoked }: TrackedLease): void {
     if (endedMs === undefined || isRevoked) return;
     for (const calledMs of renewedMs) {
-      // A call after the end must not have been answered with success at all.
+      // This also catches a successful renewal that was sent after the lease ended.
       if (calledMs + ttlMs / (1 + this.#driftMax) > endedMs) {
         this.#complaints.add('a lease never expires early', { leaseId, calledMs, ttlMs, endedMs });
         return;

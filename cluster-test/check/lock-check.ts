@@ -1,22 +1,22 @@
 /**
- * Linearizability without revisions, for one lock at a time (Wing, Gong 1993; Lowe 2017): goes
- * through all calls in time and keeps every state that is possible. A call may take effect at any
- * moment between its start and its end; one of unknown outcome later, too, or never. The first
- * answer that is possible in none of the states is the breach.
+ * Checks linearizability without revisions, one lock at a time (Wing, Gong 1993; Lowe 2017). It
+ * walks the calls in time order and keeps every possible state. A call may take effect at any time
+ * between its start and its end; one with an unknown outcome may also take effect later, or never.
+ * The breach is the first response that no state allows.
  */
 import type { LockRecord } from '../history/record';
 import type { Breaches } from './breaches';
 
-/** Calls under way at once, those of unknown outcome included: one bit each. */
+/** Limit on concurrent calls, including those with an unknown outcome. Each takes one bit. */
 const OPEN_MAX = 30;
 
 interface Possibility {
   readonly holder: string;
-  /** Bits of the calls under way that have taken effect. */
+  /** Bit set of the in-flight calls that have taken effect. */
   readonly done: number;
 }
 
-/** Judges all calls of a run, lock by lock. */
+/** Checks all lock calls of a run, lock by lock. */
 export function checkLocks(records: readonly LockRecord[], breaches: Breaches): void {
   const locks = new Map<string, LockRecord[]>();
   for (const record of records) {
@@ -38,7 +38,7 @@ export function checkLocks(records: readonly LockRecord[], breaches: Breaches): 
   }
 }
 
-/** The first call whose answer no order explains. */
+/** The first call whose response no linearization explains. */
 function firstImpossible(calls: readonly LockRecord[]): LockRecord | undefined {
   const moments = calls.flatMap((call) => [
     { atMs: call.startMs, call, isEnd: false },
@@ -63,7 +63,7 @@ function firstImpossible(calls: readonly LockRecord[]): LockRecord | undefined {
   return undefined;
 }
 
-/** What is possible once the call at `place` has ended, so has taken effect. */
+/** The possible states once the call at `place` has returned, and so has taken effect. */
 function afterEnd(
   possible: readonly Possibility[],
   open: readonly (LockRecord | undefined)[],
@@ -91,7 +91,7 @@ function afterEnd(
   return [...found.values()];
 }
 
-/** Who holds the lock after a call took effect; undefined if its answer would be another. */
+/** The holder after `call` takes effect; undefined if its response is impossible in this state. */
 function holderAfter(call: LockRecord, holder: string): string | undefined {
   const { action, outcome } = call;
   if (action === 'look') return call.holder === holder ? holder : undefined;
@@ -101,7 +101,7 @@ function holderAfter(call: LockRecord, holder: string): string | undefined {
   return action === 'take' ? call.client : '';
 }
 
-/** Whether a call helps to see what is wrong: it overlaps, or is the last change before. */
+/** Whether a call is evidence for the breach: it overlaps it, or is the last change before it. */
 function bearsOn(call: LockRecord, wrong: LockRecord, calls: readonly LockRecord[]): boolean {
   if (call === wrong) return true;
   if (call.startMs > wrong.endMs || call.action === 'look') return false;

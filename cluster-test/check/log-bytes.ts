@@ -1,22 +1,22 @@
 /**
- * Reads what a member writes into its log, from docs/wal-format.md and nothing else: so an observer
- * knows what is durable without asking the code that should have made it so.
+ * An independent parser of WAL batches, based only on docs/wal-format.md. It lets an observer
+ * determine what is durable without relying on the code under test.
  */
 
 /** One record of a batch. */
 export interface SeenRecord {
   readonly type: number;
-  /** Of an entry: 0 normal, 1 change of the membership. */
+  /** For an entry: 0 is normal, 1 is a configuration change. */
   readonly kind: number;
   readonly index: number;
   readonly term: number;
   readonly crc: number;
-  /** Bytes of an entry's data. */
+  /** Payload length in bytes. */
   readonly length: number;
   readonly payload: Uint8Array;
 }
 
-/** What ends a batch. */
+/** The seal record that ends a batch. */
 export interface SeenSeal {
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -26,7 +26,7 @@ export interface SeenSeal {
   readonly commitIndex: number;
 }
 
-/** Types of records. */
+/** Record types. */
 export const ENTRY = 1;
 export const SNAPSHOT_MARK = 3;
 export const TRUNCATE = 4;
@@ -45,7 +45,7 @@ export function readBatch(bytes: Uint8Array): SeenRecord[] {
     const type = bytes[at] ?? 0;
     const isMasked = ((bytes[at + 1] ?? 0) & MASKED) !== 0;
     const start = at + HEADER_BYTES;
-    // Of entries nobody looks at the data: its checksum names it.
+    // An entry's data is not needed: its checksum identifies it.
     const payload = type === ENTRY ? new Uint8Array(0) : bytes.slice(start, start + length);
     records.push({
       type,
@@ -61,7 +61,7 @@ export function readBatch(bytes: Uint8Array): SeenRecord[] {
   return records;
 }
 
-/** The payload of a seal. */
+/** Decodes the payload of a seal record. */
 export function readSeal({ payload }: SeenRecord): SeenSeal {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   const vote = Buffer.from(payload.subarray(48, 56)).toString('hex');
@@ -74,7 +74,7 @@ export function readSeal({ payload }: SeenRecord): SeenSeal {
   };
 }
 
-/** Whether a snapshot mark says that a snapshot was installed, and not only where the log stood. */
+/** Whether a snapshot mark records an installed snapshot, rather than only a log position. */
 export function isInstalled({ payload }: SeenRecord): boolean {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   return payload.length > 8 && view.getUint32(4, true) > 0;

@@ -1,7 +1,7 @@
 /**
- * The logs of all members as their disks have them, read from the bytes that were synced (log
- * matching and leader completeness by a running hash; Raft §3.5, §3.6): what a member promises must
- * be there before the promise leaves (R1, R2), and nothing that is there may vanish (R63, R65).
+ * Reconstructs every member's durable log from the bytes that it synced. Checks log matching and
+ * leader completeness with a running hash (Raft §3.5, §3.6). Votes and acknowledgements must be
+ * durable before they are sent (R1, R2), and durable state must never be lost (R63, R65).
  */
 import type { Complaints } from './complaints';
 import {
@@ -15,7 +15,7 @@ import {
   type SeenRecord,
 } from './log-bytes';
 
-/** A promise as a message carries it. */
+/** The fields of a message that imply durable state on its sender. */
 export interface SeenPromise {
   readonly kind: string;
   readonly from: string;
@@ -27,18 +27,18 @@ export interface SeenPromise {
   readonly result?: { readonly kind: string; readonly matchIndex?: number };
 }
 
-/** Whether those that hold an entry may have committed it. */
+/** Whether the members that hold an entry could have committed it. */
 export type Decides = (index: number, holds: (id: string) => boolean) => boolean;
 
 interface LogEntry {
   readonly term: number;
   readonly kind: number;
   readonly length: number;
-  /** Of this entry and all before it. */
+  /** Running hash of this entry and all earlier ones. */
   readonly hash: number;
 }
 
-/** One disk. */
+/** The durable log and hard state of one member. */
 class DiskLog {
   /** Index of the entry before the first known one. */
   base = 0;
@@ -47,7 +47,7 @@ class DiskLog {
   term = 0;
   vote: string | undefined;
   commitIndex = 0;
-  /** What the last batch brought. */
+  /** Fingerprint of the changes in the last batch. */
   lastContent = '';
 
   get lastIndex(): number {
@@ -67,11 +67,11 @@ class DiskLog {
   }
 }
 
-/** Every disk, and what is committed. */
+/** Tracks every member's durable log, and the committed entries. */
 export class LogObserver {
   readonly #complaints: Complaints;
   readonly #disks = new Map<string, DiskLog>();
-  /** The hash of every entry that any log had, by index and term: they are all the same. */
+  /** Running hash by index and term. All logs that contain an entry must agree on it. */
   readonly #known = new Map<string, number>();
   readonly #committed = new Map<number, { readonly term: number; readonly hash: number }>();
   #lastCommitted = 0;
@@ -80,15 +80,15 @@ export class LogObserver {
     this.#complaints = complaints;
   }
 
-  /** A batch is synced on the disk of a member. */
+  /** Records a batch that member `id` has synced. */
   synced(id: string, bytes: Uint8Array): void {
     const disk = this.#disk(id);
     const records = readBatch(bytes);
     const changes = records.filter(isChange);
     const content = changes.map(({ type, index, term, crc }) => [type, index, term, crc]).join();
     const isAtBegin = records.some((each) => each.type === SNAPSHOT_MARK && !isInstalled(each));
-    // Opening repeats the last batch in a new segment, as a batch on what was before it. It may
-    // have replaced what itself had brought: then its first entries do not fit what it left.
+    // Opening the log copies the last batch into a new segment. That batch may have overwritten its
+    // own first entries, which then do not fit the resulting log, so the copy is skipped.
     const isCopy = isAtBegin && content === disk.lastContent;
     for (const record of isCopy ? [] : changes) {
       if (record.type === ENTRY) this.#entry(id, disk, record);
@@ -99,7 +99,7 @@ export class LogObserver {
     for (const record of records) if (record.type === SEAL) this.#sealed(id, disk, record);
   }
 
-  /** A message is about to leave. */
+  /** Checks that the state which an outgoing message implies is already durable. */
   sent(message: SeenPromise): void {
     const { kind, from, to, term } = message;
     const disk = this.#disk(from);
@@ -126,7 +126,7 @@ export class LogObserver {
     });
   }
 
-  /** A member applies up to `index`; the entry's term as it says. */
+  /** Records that a member has applied up to `index`, whose term it reports as `term`. */
   applied(id: string, index: number, term: number, mayCommit: Decides): void {
     const disk = this.#disk(id);
     const hash = disk.hashAt(index);
@@ -149,7 +149,7 @@ export class LogObserver {
     }
   }
 
-  /** A member leads in `term`, with a log that ends at `lastIndex` there. */
+  /** Checks that the log of the leader of `term` conflicts with no earlier committed entry. */
   leads(id: string, term: number): void {
     const disk = this.#disk(id);
     for (let index = disk.base + 1; index <= disk.lastIndex; index++) {
@@ -161,7 +161,7 @@ export class LogObserver {
     }
   }
 
-  /** Changes of the membership in a log above what anybody has applied (R51). */
+  /** Counts the configuration changes in a log that no member has applied yet (R51). */
   unappliedChanges(id: string): number {
     const disk = this.#disk(id);
     let count = 0;
@@ -170,7 +170,7 @@ export class LogObserver {
     return count;
   }
 
-  /** Bytes of entries of `term` that a log holds above `commitIndex`, and the largest of them. */
+  /** Total and largest size, in bytes, of a log's entries of `term` above `commitIndex`. */
   uncommittedBytes(id: string, term: number, commitIndex: number): { sum: number; max: number } {
     const disk = this.#disk(id);
     let [sum, max] = [0, 0];
@@ -192,7 +192,7 @@ export class LogObserver {
   #entry(id: string, disk: DiskLog, { index, term, kind, crc, length }: SeenRecord): void {
     const before = disk.hashAt(index - 1);
     if (before === undefined) {
-      // A part of the log that was released: what is said of it again is not looked at.
+      // Entries in the released prefix of the log are ignored if they are written again.
       if (index > disk.base) {
         const { lastIndex } = disk;
         this.#complaints.add('durable state never regresses', { id, index, lastIndex });
@@ -201,7 +201,7 @@ export class LogObserver {
     }
     const hash = mix(mix(mix(before, term), kind), crc);
     const committed = this.#committed.get(index);
-    // A member that is cut off may write what loses; one that held what won may not give it up.
+    // A partitioned member may append entries that lose, but may never replace a committed one.
     if (
       committed !== undefined &&
       disk.hashAt(index) === committed.hash &&
@@ -226,7 +226,7 @@ export class LogObserver {
       this.#complaints.add('a snapshot matches the committed log', { id, index, term, committed });
       return;
     }
-    // It stands for all before; what follows the same entry stays (Raft §5.1).
+    // The snapshot replaces the prefix. If its last entry matches, the suffix stays (Raft §5.1).
     if (disk.hashAt(index) === committed.hash) return;
     Object.assign(disk, { base: index, baseHash: committed.hash, entries: [] });
   }
@@ -244,7 +244,7 @@ export class LogObserver {
     Object.assign(disk, { term: seal.term, vote: seal.vote, commitIndex: seal.commitIndex });
   }
 
-  /** What is committed is on the disks of a quorum (R2, R20). */
+  /** Checks that a committed entry is durable on a quorum (R2, R20). */
   #checkSurvives(index: number, hash: number, mayCommit: Decides): void {
     const holds = (id: string): boolean => {
       const disk = this.#disk(id);

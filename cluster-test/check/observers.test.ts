@@ -1,4 +1,4 @@
-/** The observers of a run, fed with hand-made histories: each breach must be named, by number. */
+/** Feeds the observers hand-written histories; each breach must be reported with its number. */
 import t from 'tap';
 import { Complaints } from './complaints';
 import { ConfigurationObserver, doMeet, type SeenConfiguration } from './configuration-observer';
@@ -13,7 +13,7 @@ interface HardState {
   readonly vote?: string;
 }
 
-/** A batch as it would be written: entries from `first` on with these terms, then the seal. */
+/** Encodes a batch: entries with these terms, starting at index `first`, then the seal. */
 function batch(first: number, terms: readonly number[], state: HardState, last?: number): Buffer {
   const records = terms.map((term, i) => record({ type: 1, index: first + i, term }));
   const seal = Buffer.alloc(64);
@@ -173,7 +173,7 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
     ],
   ];
 
-t.test('the observer of the logs', (t) => {
+t.test('LogObserver accepts legal histories and reports each violation', (t) => {
   for (const [name, story] of legal) {
     const complaints = new Complaints();
     story(new LogObserver(complaints));
@@ -192,7 +192,7 @@ function voters(...ids: readonly string[]): SeenConfiguration {
   return { voters: ids, votersOutgoing: [], learners: [] };
 }
 
-t.test('the observer of configurations (R50, R53)', (t) => {
+t.test('ConfigurationObserver reports divergent and unsafe changes (R50, R53)', (t) => {
   t.ok(doMeet(voters('1', '2', '3'), voters('1', '2', '3', '4')), 'one more');
   t.notOk(doMeet(voters('1', '2', '3'), voters('1', '4', '5')), 'two replaced at once');
   const joint = { ...voters('1', '4', '5'), votersOutgoing: ['1', '2', '3'] };
@@ -214,7 +214,7 @@ t.test('the observer of configurations (R50, R53)', (t) => {
   t.end();
 });
 
-t.test('the observer of elections, applies and requests', (t) => {
+t.test('RaftObserver reports violations in elections, applies and requests', (t) => {
   const complaints = new Complaints();
   const raft = new RaftObserver(complaints);
   raft.sent({ kind: 'heartbeat', from: A, to: B, term: 3 });
@@ -240,7 +240,7 @@ t.test('the observer of elections, applies and requests', (t) => {
   t.end();
 });
 
-t.test('the observer of leases (S40 to S46)', (t) => {
+t.test('LeaseTimes reports early expiry and renewal of an unknown lease (S40 to S46)', (t) => {
   const complaints = new Complaints();
   const leases = new LeaseTimes(complaints);
   leases.granted('kept', 2);

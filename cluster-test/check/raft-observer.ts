@@ -1,12 +1,12 @@
 /**
- * What must hold of Raft as an all-knowing observer sees it: one leader and one vote a term, terms
- * and indexes that never fall, the same entry at an index on all members for ever, applied once and
- * in order, new leaders that have everything committed. Knows messages and statuses by their shape
- * only and shares no code with what it watches.
+ * Checks Raft's safety properties across all members: one leader and one vote per term; terms and
+ * indexes never decrease; all members apply the same entry at an index, once and in order; a new
+ * leader has every committed entry. It uses structural types for messages and statuses, and shares
+ * no code with the implementation.
  */
 import { digestOf, type Complaints } from './complaints';
 
-/** A message as far as it matters here. */
+/** The fields of a Raft message that the observer uses. */
 export interface SeenMessage {
   readonly kind: string;
   readonly from: string;
@@ -15,7 +15,7 @@ export interface SeenMessage {
   readonly isGranted?: boolean;
 }
 
-/** A status as far as it matters here. */
+/** The fields of a member's status that the observer uses. */
 export interface SeenStatus {
   readonly id: string;
   readonly term: number;
@@ -25,14 +25,14 @@ export interface SeenStatus {
   readonly lastIndex: number;
 }
 
-/** An applied entry as far as it matters here. */
+/** The fields of an applied entry that the observer uses. */
 export interface SeenEntry {
   readonly index: number;
   readonly term: number;
 }
 
 const LEADER_ONLY = new Set(['appendEntries', 'heartbeat', 'installSnapshot', 'timeoutNow']);
-/** What may be counted on: its term, vote and entries are durable before it leaves (R1, R2). */
+/** Messages whose term, vote and entries must be durable before they are sent (R1, R2). */
 const PROMISES = new Set(['requestVote', 'requestVoteResponse', 'appendEntriesResponse']);
 
 interface Known {
@@ -40,7 +40,7 @@ interface Known {
   readonly digest: number;
 }
 
-/** Sees everything, forgets nothing. */
+/** Keeps every leader, vote and applied entry of a run, and reports contradictions. */
 export class RaftObserver {
   readonly #complaints: Complaints;
   readonly #leaders = new Map<number, string>();
@@ -56,15 +56,15 @@ export class RaftObserver {
     this.#complaints = complaints;
   }
 
-  /** Terms that had a leader. */
+  /** The number of terms that had a leader. */
   get elections(): number {
     return this.#leaders.size;
   }
 
-  /** The last index that anybody applied. */
+  /** The highest index that any member has applied. */
   lastApplied = 0;
 
-  /** A message is about to leave its sender: what it says is durable (R1, R2). */
+  /** Records an outgoing message. The state that it implies is taken as durable (R1, R2). */
   sent(message: SeenMessage): void {
     const { kind, from, to, term } = message;
     if (LEADER_ONLY.has(kind)) this.#leads(from, term);
@@ -79,7 +79,7 @@ export class RaftObserver {
     this.#sent.set(from, message);
   }
 
-  /** A member started: what it had only in memory is forgotten. */
+  /** Records that a member has started, and so has lost its volatile state. */
   started(id: string, appliedIndex: number): void {
     this.#statuses.delete(id);
     this.#applied.set(id, appliedIndex);
@@ -88,7 +88,7 @@ export class RaftObserver {
     }
   }
 
-  /** Looks at a running member. */
+  /** Checks a running member's status against its previous one. */
   status(now: SeenStatus): void {
     const before = this.#statuses.get(now.id);
     for (const name of ['term', 'commitIndex', 'appliedIndex'] as const) {
@@ -110,7 +110,7 @@ export class RaftObserver {
     }
   }
 
-  /** A member has applied these, and this is its state now. */
+  /** Records the entries that a member has applied, and its resulting state hash. */
   applied(id: string, entries: readonly SeenEntry[], stateHash: string): void {
     for (const entry of entries) {
       const previous = this.#applied.get(id) ?? 0;
@@ -136,7 +136,7 @@ export class RaftObserver {
     }
   }
 
-  /** The entry at `index` carries the command of this request. */
+  /** Records that the entry at `index` carries this request's command. */
   requested(index: number, request: string): void {
     const known = this.#requests.get(request);
     if (known === undefined) this.#requests.set(request, index);

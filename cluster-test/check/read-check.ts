@@ -1,7 +1,7 @@
 /**
- * Reads against the timeline: every answer is the state at its revision, and none is older than its
- * reader may expect: not older than what anybody had seen before, or than what it had seen itself
- * (S1, S50).
+ * Checks reads against the timeline. Each response must be the state at its revision. It must not
+ * be older than a revision that any client had seen before or, for a session read, that the same
+ * client had seen (S1, S50).
  */
 import { coversValue, type Found, type ReadRecord } from '../history/record';
 import { eventOf, shown, type Breaches } from './breaches';
@@ -10,7 +10,7 @@ import type { Step, Timeline } from './timeline';
 
 const NOTHING_EXPECTED: Nothing = { revision: 0, record: undefined };
 
-/** Sees every read in the order of a history. */
+/** Checks each read, in history order. */
 export class ReadCheck {
   readonly #timeline: Timeline;
   readonly #order: RealTimeOrder;
@@ -39,14 +39,16 @@ export class ReadCheck {
     return freshness === 'session' ? this.#order.ownBefore(client) : this.#order.before(startMs);
   }
 
-  /** An answer that tells its revision. */
+  /** Checks a response that includes its revision. */
   #whole(record: ReadRecord, revision: number, known: Sight | Nothing): void {
     if (revision < known.revision) this.#stale(record, revision, known);
     this.#compare(record, revision);
     this.#order.saw(record.endMs, revision, record);
   }
 
-  /** One object or none, without a revision: it is right at any moment that was possible. */
+  /**
+   * Checks a single-object read without a revision. It may match any revision it could have seen.
+   */
   #single(record: ReadRecord, known: Sight | Nothing): void {
     const { range: key, found } = record;
     const timeline = this.#timeline;
@@ -66,7 +68,7 @@ export class ReadCheck {
     this.#order.saw(record.endMs, Math.max(modRevision, known.revision), record);
   }
 
-  /** Finds the first difference between an answer and the state at a revision. */
+  /** Reports the first difference between a response and the state at `revision`. */
   #compare(record: ReadRecord, revision: number): void {
     const timeline = this.#timeline;
     if (revision > timeline.revision && !timeline.isComplete) return;

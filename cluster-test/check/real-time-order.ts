@@ -1,17 +1,17 @@
 /**
- * Real-time order by revisions (Herlihy, Wing 1990): whoever asks after somebody was told of a
- * revision gets nothing older. Since the store names its own order, that needs no search.
+ * Real-time order by revision (Herlihy, Wing 1990): a request that starts after any client has seen
+ * a revision must not get an older one. The store reports its own order, so no search is needed.
  */
 import type { HistoryRecord } from '../history/record';
 
-/** Somebody has seen this revision at this time. */
+/** A client's observation of a revision. */
 export interface Sight {
   readonly atMs: number;
   readonly revision: number;
   readonly record: HistoryRecord;
 }
 
-/** Nobody has seen anything. */
+/** Stands in for a `Sight` when no revision has been seen. */
 export interface Nothing {
   readonly revision: 0;
   readonly record: undefined;
@@ -20,18 +20,18 @@ export interface Nothing {
 const NOTHING: Nothing = { revision: 0, record: undefined };
 
 /**
- * Only what the last so many revisions were is kept: minutes, while no request lasts longer than
- * some seconds. One that did would be compared with too little, never with too much.
+ * The number of recent observations kept. That covers minutes, while requests last seconds. A
+ * longer request would be checked against too low a bound, never too high a one.
  */
 const KEPT = 100_000;
 
-/** What was known when; takes records in the order of time. */
+/** Tracks which revision had been seen by when. Records must be added in time order. */
 export class RealTimeOrder {
-  /** Rising by time and by revision. */
+  /** Ascending by both time and revision. */
   #sights: Sight[] = [];
   readonly #byClient = new Map<string, Sight>();
 
-  /** The client of the record was told of a revision. */
+  /** Records that the record's client saw `revision` at `atMs`. */
   saw(atMs: number, revision: number, record: HistoryRecord): void {
     const { client } = record;
     if (revision > this.ownBefore(client).revision) {
@@ -43,7 +43,7 @@ export class RealTimeOrder {
     if (this.#sights.length > 2 * KEPT) this.#sights = this.#sights.slice(-KEPT);
   }
 
-  /** The newest revision that anybody had seen before a request began. */
+  /** The newest revision that any client had seen before `startMs`. */
   before(startMs: number): Sight | Nothing {
     let low = 0;
     let high = this.#sights.length;

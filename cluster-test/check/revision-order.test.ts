@@ -1,4 +1,4 @@
-/** The judge must accept what is legal and name each kind of breach in a hand-made history. */
+/** The checker must accept legal hand-written histories and report each kind of breach. */
 import t from 'tap';
 import {
   judgeRevisionOrder,

@@ -1,17 +1,18 @@
 /**
- * Judges what clients of a store saw, against the one order that the store itself names: revisions.
- * Shares no code with the store; it knows only the rules (S1, S26, S30, S31; Herlihy, Wing 1990):
+ * Checks a store's client history against the order that its revisions define. It shares no code
+ * with the store. The rules (S1, S26, S30, S31; Herlihy, Wing 1990):
  *
- * - the watch of everything has each revision from 2 on once, in order, with the state before;
- * - an acknowledged write is the event at its revision; a refused one is nowhere; none is twice;
- * - a read returns the state at the revision it names;
- * - in real time: what began after another had ended has no lower revision, a write a higher one.
+ * - the reference watch has each revision from 2 on, once, in order, with the previous state;
+ * - an acknowledged write is the event at its revision, a rejected write has no event, and no write
+ *   has two;
+ * - a read returns the state at the revision it reports;
+ * - a call that starts after another has ended has no lower revision; a write has a higher one.
  *
- * Every value is written once in a history, so a value names its write. Revisions order everything,
- * so the judgement takes sorting and no search.
+ * Each value is written only once, so it identifies its write. Revisions order everything, so the
+ * check needs only sorting and no search.
  */
 
-/** A time span of a client's call; `endMs` is Infinity while the outcome is unknown. */
+/** The time span of a client's call; `endMs` is Infinity if the outcome is unknown. */
 interface Call {
   readonly startMs: number;
   readonly endMs: number;
@@ -27,7 +28,7 @@ export interface WriteCall extends Call {
   readonly expected: number | undefined;
   readonly outcome:
     | { readonly kind: 'done'; readonly revision: number }
-    /** Conditional and not done: at `revision` the key had `found` (0 for no key). */
+    /** The condition failed: at `revision` the key's modRevision was `found` (0 if absent). */
     | { readonly kind: 'conflict'; readonly revision: number; readonly found: number }
     | { readonly kind: 'refused' }
     | { readonly kind: 'unknown' };
@@ -40,7 +41,7 @@ export interface ReadCall extends Call {
   readonly found: KeyState | undefined;
 }
 
-/** A key's state. */
+/** A key's value and MVCC metadata. */
 export interface KeyState {
   readonly value: string;
   readonly createRevision: number;
@@ -48,17 +49,17 @@ export interface KeyState {
   readonly version: number;
 }
 
-/** What the watch of everything delivered, in the order of delivery. */
+/** An event from the reference watch, which covers all keys. */
 export interface WatchedEvent {
   readonly kind: 'put' | 'delete';
   readonly key: string;
   readonly revision: number;
-  /** After a put. */
+  /** The new state; undefined for a delete. */
   readonly state: KeyState | undefined;
   readonly previous: KeyState | undefined;
 }
 
-/** All that was seen in a run. */
+/** Everything that clients observed in a run. */
 export interface History {
   readonly writes: readonly WriteCall[];
   readonly reads: readonly ReadCall[];
@@ -67,7 +68,7 @@ export interface History {
   readonly finalStates: readonly ReadonlyMap<string, KeyState>[];
 }
 
-/** Every breach of the rules, in words; empty for a legal history. */
+/** Returns a message for each breach of the rules; none for a legal history. */
 export function judgeRevisionOrder(history: History): readonly string[] {
   const problems: string[] = [];
   const timeline = replay(history.events, problems);
@@ -94,9 +95,9 @@ interface Step {
 }
 
 interface Timeline {
-  /** The states of each key, rising by revision. */
+  /** The states of each key, in ascending revision order. */
   readonly steps: ReadonlyMap<string, readonly Step[]>;
-  /** The event of each value. */
+  /** The event that wrote each value. */
   readonly byValue: ReadonlyMap<string, WatchedEvent>;
   readonly events: ReadonlyMap<string, WatchedEvent>;
 }

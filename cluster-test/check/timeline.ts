@@ -1,7 +1,7 @@
 /**
- * What is true: every change of every key, in the order of revisions, as the watch of everything
- * delivered it (S1, S31). Everything else that clients saw is compared with this. It takes some 200
- * bytes a change: a run of an hour with 1,000 writes a second needs 0.7 GB.
+ * The ground truth: every change of every key in revision order, as the reference watch delivered
+ * it (S1, S31). All other client observations are compared with it. A change takes about 200 bytes,
+ * so an hour at 1,000 writes per second needs 0.7 GB.
  */
 import { coversKey, type EventRecord, type ReadRecord, type Selection } from '../history/record';
 
@@ -9,30 +9,30 @@ import { coversKey, type EventRecord, type ReadRecord, type Selection } from '..
 export interface Step {
   readonly key: string;
   readonly revision: number;
-  /** Empty: there is no such key. */
+  /** Empty if the key does not exist. */
   readonly value: string;
   readonly createRevision: number;
   /** Counts writes since creation, from 1; 0 if there is no such key. */
   readonly version: number;
-  /** When the watch of everything delivered it. */
+  /** When the reference watch delivered it. */
   readonly atMs: number;
   readonly before: Step | undefined;
-  /** Some request is known to have done this. */
+  /** Whether a request has been matched to this change. */
   isExplained: boolean;
 }
 
 /** All steps, by key and by revision. */
 export class Timeline {
-  /** In order; without what was there before the first revision. */
+  /** In revision order, excluding the initial state. */
   readonly steps: Step[] = [];
-  /** The newest of which anything is known. */
+  /** The newest known revision. */
   revision = 0;
-  /** The watch was ended on purpose, when all was written. */
+  /** Whether the reference watch ended cleanly, after the last write. */
   isComplete = false;
   readonly #byKey = new Map<string, Step[]>();
   readonly #byFolder = new Map<string, string[]>();
 
-  /** Takes what was there when the run began. */
+  /** Loads the state at the start of the run. */
   begin({ revision, found, endMs: atMs }: ReadRecord): void {
     this.revision = revision;
     for (const [key, value, modRevision, createRevision, version] of found) {
@@ -41,10 +41,10 @@ export class Timeline {
     }
   }
 
-  /** Takes the next change; what the watch says about its past is for others to compare. */
+  /** Appends the next change. The event's previous value and version are checked elsewhere. */
   add({ key: told, revision, value, atMs }: EventRecord): Step {
     const before = this.#byKey.get(told)?.at(-1);
-    // Each record read from a file has a text of its own; one for each key is enough.
+    // Each parsed record has its own copy of the key. Share one string per key to save memory.
     const key = before?.key ?? told;
     const isNew = before === undefined || before.value === '';
     const step: Step = {
@@ -75,7 +75,7 @@ export class Timeline {
     return steps[firstAbove(steps, revision)];
   }
 
-  /** The first revision from `floor` on at which the key's state is as wanted. */
+  /** The first revision, from `floor` on, at which the key's state satisfies `isWanted`. */
   firstSince(
     key: string,
     floor: number,
@@ -87,7 +87,7 @@ export class Timeline {
     return step?.revision;
   }
 
-  /** Every key that ever was in a selection. */
+  /** Every key that has ever been in the selection's range. */
   keysIn(selection: Selection): string[] {
     const { range } = selection;
     if (range !== '' && !range.endsWith('/')) return [range];
@@ -115,7 +115,7 @@ export function modRevisionOf(step: Step | undefined): number {
   return step === undefined || step.value === '' ? 0 : step.revision;
 }
 
-/** The index of the first step above a revision, in a list that rises. */
+/** The index of the first step after `revision` in an ascending list. */
 export function firstAbove(steps: readonly Step[], revision: number): number {
   let low = 0;
   let high = steps.length;

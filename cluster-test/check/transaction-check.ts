@@ -1,6 +1,6 @@
 /**
- * What transactions keep, whatever happens between them, looked for at every revision: transfers
- * between accounts neither make nor lose money, and a list grows by one word and forgets none.
+ * Checks transaction atomicity at every revision: transfers between accounts preserve the total
+ * balance, and lists only grow by appending.
  */
 import { BANK, LISTS } from '../history/places';
 import { eventOf, shown, type Breaches } from './breaches';
@@ -8,7 +8,7 @@ import type { Step, Timeline } from './timeline';
 
 const RULE = 'transactions are atomic';
 
-/** Goes once through all changes. */
+/** Checks the bank and list invariants in one pass over the timeline. */
 export function checkTransactions({ steps }: Timeline, breaches: Breaches): void {
   let total: number | undefined;
   let balance = 0;

@@ -1,12 +1,12 @@
 /**
- * The all-knowing log of events: what the first member to apply a revision made of it. Every other
- * member must make the same of it, for ever; every watch must deliver exactly this, in order and
- * once; every read of a past state must find it (S31, S32, S50).
+ * The simulator's ground truth: the events of each revision, as produced by the first member to
+ * apply it. Every other member must produce the same events, every watch must deliver them once and
+ * in order, and every historical read must match them (S31, S32, S50).
  */
 import { digestOf, type Complaints } from './complaints';
 import type { KeyState, WatchedEvent } from './revision-order';
 
-/** Which keys a watch wants. */
+/** Selects the keys of a watch. */
 export type KeyFilter = (key: string) => boolean;
 
 /** All events by revision. */
@@ -28,7 +28,7 @@ export class TrueHistory {
     return [...this.#byRevision.values()].flat();
   }
 
-  /** A member made `events` of `revision`. */
+  /** Records the events that `member` produced for `revision`, or checks them if already known. */
   learn(member: string, revision: number, events: readonly WatchedEvent[]): void {
     const digest = digestOf(events);
     const known = this.#digests.get(revision);
@@ -51,7 +51,7 @@ export class TrueHistory {
     }
   }
 
-  /** What a key was at a revision. */
+  /** The state of a key at a revision. */
   stateAt(key: string, revision: number): KeyState | undefined {
     return this.#keys.get(key)?.findLast((step) => step.revision <= revision)?.state;
   }
@@ -66,7 +66,7 @@ export class TrueHistory {
     return found;
   }
 
-  /** A client was told that this was the state at `revision`. */
+  /** Checks a key's state that was returned to a client for `revision`. */
   checkState(what: string, revision: number, key: string, found: KeyState | undefined): void {
     const wanted = this.stateAt(key, revision);
     const isSame = wanted?.value === found?.value && wanted?.modRevision === found?.modRevision;
@@ -74,7 +74,7 @@ export class TrueHistory {
     this.#complaints.add('a read matches its revision', { what, key, revision, found, wanted });
   }
 
-  /** The checker of one watch that begins at `start`. */
+  /** Creates the checker for a watch that starts at revision `start`. */
   watch(name: string, wants: KeyFilter, start: number): WatchCheck {
     return new WatchCheck(this, this.#complaints, { name, wants, start });
   }
@@ -84,7 +84,7 @@ export class TrueHistory {
   }
 }
 
-/** What one watch has delivered, against what is true. */
+/** Compares what one watch delivers with the true history. */
 export class WatchCheck {
   readonly #truth: TrueHistory;
   readonly #complaints: Complaints;
@@ -105,7 +105,7 @@ export class WatchCheck {
     this.next = options.start;
   }
 
-  /** A batch of events came: everything wanted up to `revision` must be in it, and nothing else. */
+  /** Checks that a batch has exactly the selected events up to `revision`. */
   events(revision: number, events: readonly WatchedEvent[]): void {
     const wanted: WatchedEvent[] = [];
     for (let r = this.next; r <= revision; r++) {
@@ -117,7 +117,7 @@ export class WatchCheck {
     this.next = revision + 1;
   }
 
-  /** A progress batch came: nothing wanted may be missing up to `revision`. */
+  /** Checks that a progress notification skips no selected event up to `revision`. */
   progress(revision: number): void {
     for (let r = this.next; r <= revision; r++) {
       const missed = this.#truth.at(r).filter(({ key }) => this.#wants(key));

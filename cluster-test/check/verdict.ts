@@ -1,22 +1,22 @@
-/** What the judge says of a history: `judge(history)`. */
+/** The result types of `judge(history)`. */
 import type { HistoryRecord } from '../history/record';
 
-/** A breach of a promise. */
+/** A violated guarantee, with its evidence. */
 export interface Breach {
-  /** The promise, as a sentence. */
+  /** The guarantee, as a sentence. */
   readonly rule: string;
-  /** What happened instead, for somebody who was not there. */
+  /** A self-contained description of what happened. */
   readonly what: string;
-  /** The few records that show it, in order of time. */
+  /** The few records that show it, in time order. */
   readonly records: readonly HistoryRecord[];
 }
 
 /** The result of a run. */
 export interface Verdict {
-  /** Empty if all promises were kept. Of each rule the first few. */
+  /** The first few breaches of each rule; empty if all guarantees held. */
   readonly breaches: readonly Breach[];
-  /** False if the history breaks off: then it was judged as far as it goes. */
+  /** False if the history is truncated, in which case only the recorded part was checked. */
   readonly isComplete: boolean;
-  /** What was judged, for the report: `writes`, `reads`, `watch events`, … */
+  /** Counts of what was checked, for the report: `writes`, `reads`, `watch events`, … */
   readonly counts: Readonly<Record<string, number>>;
 }

@@ -1,7 +1,7 @@
 /**
- * Watches against the timeline: each delivers every change of its selection from its start on, in
- * order, once, with the value before, and owes what it did not deliver before it broke (S31, S32).
- * With a label, an object that gets it is added, and one that loses it is deleted (T5).
+ * Checks watches against the timeline. Each must deliver every change in its selection from its
+ * start revision on, once, in order and with the previous value, also across reconnects (S31, S32).
+ * With a label selector, gaining the label is an add and losing it is a delete (T5).
  */
 import {
   coversKey,
@@ -18,7 +18,7 @@ import { firstAbove, type Step, type Timeline } from './timeline';
 
 interface RunningWatch {
   readonly opened: WatchRecord;
-  /** Index in the timeline of the next step to look at. */
+  /** Timeline index of the next step to check. */
   next: number;
   last: EventRecord | undefined;
 }
@@ -29,7 +29,7 @@ interface Due {
   readonly step: Step;
 }
 
-/** Sees all that watches deliver, in the order of a history. */
+/** Checks everything that watches deliver, in history order. */
 export class WatchCheck {
   readonly #timeline: Timeline;
   readonly #order: RealTimeOrder;
@@ -56,7 +56,7 @@ export class WatchCheck {
     else this.#running.delete(client);
   }
 
-  /** All watches that still run must have delivered everything. */
+  /** Checks that every watch that is still open has delivered all its events. */
   finish(): void {
     if (!this.#timeline.isComplete) return;
     for (const watch of this.#running.values()) {
@@ -92,7 +92,7 @@ export class WatchCheck {
     } else this.#order.saw(progress.atMs, progress.revision, progress);
   }
 
-  /** Goes on to the next step that the watch has to deliver. */
+  /** Advances to the next step that the watch must deliver. */
   #due(watch: RunningWatch): Due | undefined {
     const { steps } = this.#timeline;
     for (; watch.next < steps.length; watch.next++) {
@@ -116,7 +116,7 @@ export class WatchCheck {
         `change of ${step.key}`,
       [watch.opened, watch.last, eventOf(step), record],
     );
-    // What follows from the first gap tells nothing more.
+    // Stop checking this watch: errors after the first gap add no information.
     this.#running.delete(client);
   }
 
@@ -132,7 +132,7 @@ export class WatchCheck {
   }
 }
 
-/** What a change is for a selection; undefined if it is none of its business. */
+/** The event type of a change for a selection; undefined if the selection is not affected. */
 function typeFor(selection: Selection, step: Step): EventRecord['type'] | undefined {
   if (!coversKey(selection, step.key)) return undefined;
   const was = step.before !== undefined && coversValue(selection, step.before.value);

@@ -1,7 +1,7 @@
 /**
- * Writes against the timeline: what was answered is there, under its condition and in real-time
- * order; what was refused is not; what has an unknown outcome happened if it is there. And every
- * change is the work of one request, so none took effect twice (S1, S26).
+ * Checks writes against the timeline. An acknowledged write must be present, with its precondition
+ * met and in real-time order; a rejected write must be absent; one with an unknown outcome may be
+ * either. Every change must match exactly one request, so none is applied twice (S1, S26).
  */
 import { ANY, type Change, type WriteRecord } from '../history/record';
 import { eventOf, shown, type Breaches } from './breaches';
@@ -17,7 +17,7 @@ interface OpenChange {
   readonly known: Known;
 }
 
-/** Sees every write in the order of a history. */
+/** Checks each write, in history order. */
 export class WriteCheck {
   readonly #timeline: Timeline;
   readonly #order: RealTimeOrder;
@@ -42,7 +42,9 @@ export class WriteCheck {
     this.#keepOpen(record, known);
   }
 
-  /** Finds who did what no answered write did; returns how many unknown outcomes that settled. */
+  /**
+   * Matches the remaining changes to unacknowledged writes. Returns the unknown outcomes settled.
+   */
   finish(): number {
     let settled = 0;
     for (const step of this.#timeline.steps) {
@@ -51,7 +53,7 @@ export class WriteCheck {
       // Each request explains one change only.
       const [author] = candidates.splice(likelyAuthor(candidates, step), 1);
       if (author === undefined) {
-        // Of a run that broke off, the last requests are not noted.
+        // A truncated history lacks the last requests.
         if (this.#timeline.isComplete) this.#unexplained(step);
       } else if (author.record.outcome !== 'unknown') this.#deniedAndDone(author.record, step);
       else {
@@ -69,7 +71,7 @@ export class WriteCheck {
     for (const change of record.changes) {
       const step = this.#stepOf(change, revision);
       if (step === undefined) {
-        // Of a run that broke off, nobody knows the last revisions.
+        // A truncated history lacks the last revisions.
         if (timeline.isComplete || revision <= timeline.revision) this.#lost(record, change);
         return;
       }
@@ -82,7 +84,7 @@ export class WriteCheck {
     this.#order.saw(record.endMs, revision, record);
   }
 
-  /** Deletions through an API server are answered without a revision: theirs is the next step. */
+  /** The step of a change. API server deletes return no revision, so they match the next step. */
   #stepOf([key, value, expected]: Change, revision: number): Step | undefined {
     const step =
       revision === 0 ? this.#timeline.after(key, expected) : this.#timeline.at(key, revision);
@@ -187,8 +189,8 @@ export class WriteCheck {
 }
 
 /**
- * Of those who asked for the same change, as two controllers do: one who was never answered, and
- * who asked before others saw it, if there is one.
+ * Picks among requests for the same change (two controllers may send one each). Prefers one with an
+ * unknown outcome that started before any client saw the change.
  */
 function likelyAuthor(candidates: readonly OpenChange[], { revision }: Step): number {
   const unknown = candidates.flatMap(({ record, known }, index) =>
@@ -197,14 +199,14 @@ function likelyAuthor(candidates: readonly OpenChange[], { revision }: Step): nu
   return (unknown.find(({ isInTime }) => isInTime) ?? unknown[0])?.index ?? 0;
 }
 
-/** Names a write in a sentence. */
+/** Describes a write for a message. */
 function nameOf({ changes }: WriteRecord): string {
   return changes
     .map(([key, value]) => (value === '' ? `deleting ${key}` : `writing "${value}" to ${key}`))
     .join(' and ');
 }
 
-/** Values are written once; a deletion is known by what it deletes. */
+/** Identifies a put by its unique value, and a delete by the revision that it deletes. */
 function idOf([key, value, expected]: Change): string {
   return value === '' ? `${key}\n${expected}` : `${key}\n"${value}`;
 }

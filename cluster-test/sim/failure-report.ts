@@ -1,4 +1,4 @@
-/** What a failing seed leaves behind for a person: a text and a file (spec: testing 1.7). */
+/** Reports a failing seed as text and as a JSON file. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -7,7 +7,7 @@ import type { SeedReport } from './run-seed';
 /** Where failures are kept; ignored by git. */
 export const FAILURES = join(process.cwd(), 'cluster-test', 'failures');
 
-/** The commit of the sources, or what is known of it. */
+/** The short Git commit of `folder`, noting uncommitted changes; "unknown" if Git fails. */
 export function commitOf(folder: string): string {
   try {
     const git = (...flags: readonly string[]): string =>
@@ -19,7 +19,7 @@ export function commitOf(folder: string): string {
   }
 }
 
-/** Saves a failure; says where. */
+/** Saves a failure report and returns its relative path. */
 export function saveFailure(report: SeedReport): string {
   const { seed, swarm, failure, digest, marks } = report;
   mkdirSync(FAILURES, { recursive: true });
@@ -32,7 +32,7 @@ export function saveFailure(report: SeedReport): string {
   return relative(process.cwd(), path);
 }
 
-/** A failure as text: the first violation and how to look closer. */
+/** Saves a failure, and formats its first violations and the commands to investigate it. */
 export function showFailure(report: SeedReport): string {
   const { seed, swarm, violations, failure } = report;
   const event = failure?.violations[0]?.event ?? 0;

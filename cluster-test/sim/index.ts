@@ -1,4 +1,4 @@
-/** Simulated edges: clock, network and disk on virtual time, replayed by a seed. */
+/** Simulated clock, network and disk on virtual time, reproducible from a seed. */
 export { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from './log-machine';
 export { ListMachine, ListStorage, RaftCluster, type MemberLife } from './raft-cluster';
 export { FaultyProcess } from './engine/faulty-process';

@@ -14,18 +14,18 @@ import {
 import { SimDisk } from './devices/sim-disk';
 import { Simulator, type SimProcess } from './engine/simulator';
 
-/** Whose log it is. */
+/** The cluster id of the test log. */
 export const LOG_CLUSTER = '00000000000000c1';
-/** Whose log it is. */
+/** The member id of the test log. */
 export const LOG_MEMBER = '00000000000000a1';
 
-/** An entry with data that only its index and term decide. */
+/** An entry whose data is determined by its index and term. */
 export function entry(index: number, term = 1, size = 40): Entry {
   const data = new SeededRandom(`${index}/${term}`).bytes(size);
   return { index: index as Index, term: term as Term, kind: 'normal', data };
 }
 
-/** A hard state. */
+/** Builds a `HardState` from unbranded values. */
 export function hardState(term: number, commitIndex: number, vote?: string): HardState {
   return {
     term: term as Term,

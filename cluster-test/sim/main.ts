@@ -15,7 +15,7 @@ import { replayAll } from './shrink/replay';
 import { shrinkSeed } from './shrink/shrink';
 import { SimTotals } from './totals';
 
-/** One seed in a hundred runs twice and must leave the same digest; the first fifty do it more. */
+/** Every 100th seed (every 10th of the first 50) runs twice and must give the same digest. */
 function isRunTwice(i: number): boolean {
   return i % 100 === 0 || (i < 50 && i % 10 === 0);
 }
@@ -29,7 +29,7 @@ async function runOnce(seed: string, isTwice: boolean): Promise<SeedReport> {
   return { ...report, violations: [...report.violations, violation] };
 }
 
-/** Seeds with numbers `first`, `first + step`, … until time is up; a report a line. */
+/** Runs seeds `first`, `first + jobs`, … up to the time or seed limit; prints a report per line. */
 async function runMany(options: SimOptions, base: string, first: number): Promise<void> {
   const endMs = Date.now() + (options.minutes ?? Infinity) * 60_000;
   for (let i = first; i < (options.seeds ?? Infinity) && Date.now() < endMs; i += options.jobs) {
@@ -41,7 +41,7 @@ async function runMany(options: SimOptions, base: string, first: number): Promis
   }
 }
 
-/** One child for each job; their lines are added up. */
+/** Spawns one child process per job and sums their reports. */
 async function supervise(options: SimOptions, base: string): Promise<SimTotals> {
   const totals = new SimTotals();
   const flags = process.argv.slice(2);
@@ -66,7 +66,7 @@ async function supervise(options: SimOptions, base: string): Promise<SimTotals> 
   return totals;
 }
 
-/** Runs one seed once, with its events as text. */
+/** Runs one seed and prints its trace. */
 async function lookInto(seed: string, { until: untilEvent, trace = 0 }: SimOptions): Promise<void> {
   const lines: string[] = [];
   const report = await runSeed(seed, {
@@ -132,7 +132,7 @@ async function main(): Promise<void> {
   const startUsage = process.cpuUsage();
   const report = await runOnce(base, true);
   const { user, system } = process.cpuUsage(startUsage);
-  // It ran twice.
+  // The seed ran twice, so its CPU time is halved.
   const totals = new SimTotals();
   totals.add({ ...report, cpuMs: (user + system) / 2_000 });
   process.stdout.write(`${JSON.stringify(report.swarm)}\n${totals.show()}`);

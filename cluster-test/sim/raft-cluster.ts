@@ -1,4 +1,4 @@
-/** Members of a Raft group with lists as state machines, on simulated edges: for tests of raft. */
+/** A simulated Raft group whose state machines are lists, for the tests of `raft/`. */
 import { assert } from '../../base/assert';
 import { concatBytes, fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { delay } from '../../base/ports/clock';
@@ -34,21 +34,21 @@ import { Simulator, type SimProcess } from './engine/simulator';
 const CLUSTER = '00000000000000c1';
 const SETTINGS: RaftSettings = { ...RAFT_DEFAULTS, heartbeatTicks: 3, electionTimeoutTicks: 20 };
 
-/** What survives of a list state machine: all that was applied, as if each batch were synced. */
+/** The persistent state of a `ListMachine`. By default, every applied batch is durable. */
 export class ListStorage {
   items: string[] = [];
   index = 0 as Index;
   term = 0 as Term;
   confState: ConfState = simpleConfState([]);
-  /** The snapshot it was installed from, as the pointer's directory names it (R44). */
+  /** The snapshot that it was installed from, which is passed to the log on opening (R44). */
   installedFrom: SnapshotMeta | undefined;
-  /** Snapshots that wait beside it, invisible: lost with the process (R46). */
+  /** A snapshot that is received but not installed. It is lost with the process (R46). */
   received: { meta: SnapshotMeta; items: readonly string[] } | undefined;
-  /** Applied entries that a power cut takes back until this many more came; 0 for none. */
+  /** Entries between flushes; a power cut loses unflushed ones. With 0, nothing is lost. */
   flushEvery = 0;
   /** What a power cut leaves, with `flushEvery`. */
   flushed: { items: readonly string[]; index: Index; term: Term; confState: ConfState } | undefined;
-  /** How often a snapshot was installed, and taken. */
+  /** The numbers of snapshots installed and taken. */
   installs = 0;
   snapshots = 0;
 }
@@ -59,11 +59,11 @@ export class ListMachine implements StateMachine {
   readonly #storage: ListStorage;
   readonly #process: SimProcess;
 
-  /** Told the configuration whenever it changes. */
+  /** Called whenever the configuration changes. */
   onConfState: (confState: ConfState) => void = () => undefined;
   /** How long each call takes. */
   workMs = 0.1;
-  /** What one piece of a snapshot holds at most; the caller's bound holds besides. */
+  /** Maximum size of a snapshot piece. The caller's limit also applies. */
   pieceBytesMax = 64;
 
   constructor(storage: ListStorage, process: SimProcess) {
@@ -187,9 +187,9 @@ export interface MemberLife {
 export class RaftCluster {
   readonly simulator: Simulator;
   readonly network: SimNetwork;
-  /** All that ever were: addresses are made of ids, so nobody has to be told. */
+  /** Every id ever created. Addresses are derived from ids, so no discovery is needed. */
   readonly ids: MemberId[];
-  /** The voters of the beginning; the others join. */
+  /** The initial voters; the others join later. */
   readonly #initial: readonly MemberId[];
   readonly disks = new Map<MemberId, SimDisk>();
   readonly lists = new Map<MemberId, ListStorage>();
@@ -207,7 +207,7 @@ export class RaftCluster {
     this.#initial = [...this.ids];
   }
 
-  /** One more machine with an empty disk; to be a member its id has to be added to the others'. */
+  /** Adds a machine with an empty disk. A configuration change must still make it a member. */
   addMachine(): MemberId {
     const id = `00000000000000a${(this.ids.length + 1).toString(16)}` as MemberId;
     this.ids.push(id);
@@ -230,7 +230,7 @@ export class RaftCluster {
     return list;
   }
 
-  /** Starts a process for a member and opens its log; it has other things to open for `pauseMs`. */
+  /** Starts a process for a member and opens its log, then runs the node after `pauseMs`. */
   async start(id: MemberId, pauseMs = 0): Promise<MemberLife> {
     const process = new FaultyProcess(this.simulator, id);
     const random = this.simulator.random.fork(`${id} ${this.simulator.eventCount}`);
@@ -329,7 +329,7 @@ export class RaftCluster {
     return leader;
   }
 
-  /** Puts a text through any member and waits until that member applied it; false if unknown. */
+  /** Proposes a text through a member and waits until it has applied it; false if unknown. */
   async put(life: MemberLife, text: string, withinMs = 5_000): Promise<boolean> {
     const list = this.list(life.node.status().id);
     try {

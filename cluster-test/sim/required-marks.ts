@@ -1,6 +1,6 @@
 /**
- * Which rare branches a long run of the simulator must have reached: all that have a mark, but for
- * those that are excused here, each with its reason. `npm run sim:night` fails on one never hit.
+ * The coverage marks that a long simulator run must hit: all but those exempted here, each with a
+ * reason. `npm run sim:night` fails if a required mark is never hit.
  */
 import { MARK_NAMES, type MarkName } from '../../base/mark-names';
 
@@ -16,7 +16,7 @@ const RARE_WATCH = 'tests of the store reach it; no long run has been seen to';
 const OLD_LEADER =
   'what it says rarely gets into a later term; store/replica/leases/lease-checkpoints.test.ts reaches it';
 
-/** Marks that a night may miss, and why. */
+/** Marks that a nightly run may miss, and why. */
 export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'control message dropped from queue': NO_SUCH_LOAD,
   'heartbeat beyond the log ignored': NO_NONSENSE,
@@ -41,7 +41,7 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'watch at compactRevision with tombstone': RARE_WATCH,
 };
 
-/** Marks that belong to a later wave and have no code yet (spec: testing 1.8), and why. */
+/** Marks that have no code in the product, and why. */
 export const LATER_MARKS: Readonly<Record<string, string>> = {
   'amnesiac refused': 'phantom entries are wave 2',
   'claim kept': 'phantom entries are wave 2',
@@ -51,7 +51,7 @@ export const LATER_MARKS: Readonly<Record<string, string>> = {
   'nack truncation': 'phantom entries are wave 2',
 };
 
-/** What a night must hit. */
+/** The marks that a nightly run must hit. */
 export const REQUIRED_MARKS: readonly MarkName[] = MARK_NAMES.filter(
   (name) => NOT_REQUIRED[name] === undefined,
 );

@@ -1,8 +1,7 @@
 /**
- * One seed, two phases (spec: testing 1.4). First safety: the swarm's faults while clients work and
- * observers watch, every event checked. Then liveness: a majority is healed, nothing else is, and
- * within 20 election timeouts it must have one leader, answer, and agree. At the end the whole
- * history is judged.
+ * Runs one seed in two phases. Safety: the swarm's faults are injected while clients work and the
+ * observers check every event. Liveness: only a majority is healed, and within 20 election timeouts
+ * it must have one leader, serve requests and converge. Finally the whole history is checked.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { mark, observeMarks } from '../../base/mark';
@@ -24,7 +23,7 @@ import { installTaps } from './observers/taps';
 import { WatchObserver } from './observers/watch-observers';
 import { Calls, WorkloadClient } from './workload';
 
-/** How a seed ended. */
+/** The result and statistics of one seed. */
 export interface SeedReport {
   readonly seed: string;
   readonly swarm: Swarm;
@@ -41,44 +40,44 @@ export interface SeedReport {
   readonly refused: number;
   readonly batches: number;
   readonly leasesExpired: number;
-  /** From healing to a core that agrees. */
+  /** Time from healing until the core has converged. */
   readonly recoveryMs: number;
   /** Empty if nothing is wrong. */
   readonly violations: readonly string[];
-  /** Of a failure: how to understand and to repeat it. */
+  /** Details for diagnosing and replaying a failure. */
   readonly failure?: SeedFailure;
 }
 
 /** What is kept of a failure. */
 export interface SeedFailure {
   readonly violations: readonly Violation[];
-  /** What a schedule of the same run lists. */
+  /** The injected faults, as a schedule would list them. */
   readonly faults: readonly Fault[];
   readonly healing: Healing;
-  /** The last events, one lane a member. */
+  /** The last events, one lane per member. */
   readonly trace: readonly string[];
 }
 
-/** How a seed is run, if not as it draws. */
+/** Overrides and hooks for running a seed. */
 export interface RunOptions {
   /** Limits and faults from a list; the seed gives the rest. */
   readonly schedule?: Schedule;
-  /** Ends without a judgement after so many events. */
+  /** Stops after this many events, without the final checks. */
   readonly untilEvent?: number;
-  /** Given each line of the trace as it is made. */
+  /** Called with each trace line as it is added. */
   readonly onTrace?: (line: string) => void;
 }
 
-/** A broken link is noticed after this long at the latest: the model's own constant. */
+/** Upper bound on the time to detect a broken link in the simulated network. */
 const LINK_NOTICE_MS = 5_000;
-/** A change of the membership under way is over by then, without faults. */
+/** Without faults, a membership change in progress completes within this time. */
 const CHURN_END_MS = 20_000;
 const LOOK_EVERY_EVENTS = 25;
 const LEASE_TTL_MS_MAX = 5_000;
-/** Without a leader for so long nothing of what kept the cluster alive is still in the air. */
+/** After this long without a leader, no traffic from the last one is still in flight. */
 const LONG_WITHOUT_LEADER_MS = 60_000;
 
-/** Runs a seed. */
+/** Runs a seed with ambient sources disabled, and reports its violations and statistics. */
 export async function runSeed(seed: string, options: RunOptions = {}): Promise<SeedReport> {
   const run = new SeedRun(seed, options);
   const marks = new Map<string, number>();
@@ -164,7 +163,7 @@ class SeedRun {
     return this.cluster.eventNumber >= this.#untilEvent;
   }
 
-  /** Runs events until the condition holds; complains if it does not in time, unless unnamed. */
+  /** Runs events until `isDone`. On timeout, reports a violation of `what` unless it is empty. */
   async #until(what: Invariant | '', withinMs: number, isDone: () => boolean): Promise<void> {
     const { simulator } = this.cluster;
     const endMs = simulator.nowMs + withinMs;
@@ -212,7 +211,7 @@ class SeedRun {
     const core = await this.#heal();
     const healedMs = cluster.simulator.nowMs;
     const electionMs = swarm.raft.tickMs * swarm.raft.electionTimeoutTicks;
-    // What a disk has begun to do slowly it does slowly to the end.
+    // Slow disk operations that are already in flight keep their latency after healing.
     const busyUntilMs = Math.max(...core.map(({ disk }) => disk.busyUntilMs));
     const busyMs = Math.max(0, busyUntilMs - healedMs);
     const boundMs = 20 * electionMs + LINK_NOTICE_MS + busyMs;
@@ -225,8 +224,8 @@ class SeedRun {
     const settleMs = boundMs + 2 * swarm.requestTimeoutMs + 10_000;
     await this.#until('a healed majority agrees', settleMs, () => this.#isAgreed(core));
     this.#recoveryMs = cluster.simulator.nowMs - healedMs;
-    // Nobody renews any more. What a leader gives a lease is its TTL and an election timeout, and
-    // leaders may have changed once more; expiries are proposed once a second (S41, S46).
+    // Renewals have stopped. A new leader gives a lease its TTL plus an election timeout, and the
+    // leader may change once more; expiries are proposed once a second (S41, S46).
     const leasesMs = LEASE_TTL_MS_MAX + 2 * 2 * electionMs + 2_000 + boundMs;
     await this.#until(
       'a lease expires in time',
@@ -242,19 +241,19 @@ class SeedRun {
     );
   }
 
-  /** Who is to be a working cluster from now on. */
+  /** Heals the core, and returns the members that must now form a working cluster. */
   async #heal(): Promise<readonly ObservedMember[]> {
     const core = this.#plan.heal(this.#healing);
     if (this.swarm.churnEveryMs === 0) return core;
     this.#churn.stop();
     await this.#until('', CHURN_END_MS, () => this.#churn.isIdle);
-    // What was offered and not answered may still come into effect.
+    // A change that was proposed but not acknowledged may still take effect.
     await this.#until('', CHURN_END_MS, () => false);
     const voters = this.cluster.voters();
     return core.filter((member) => voters.includes(member));
   }
 
-  /** A client that knows the core alone writes and reads. */
+  /** Writes and reads through a client that knows only the core, until both succeed. */
   async #probe(endpoints: readonly string[], answered: { isDone: boolean }): Promise<void> {
     const { kv, process } = this.cluster.client('probe', endpoints);
     for (let i = 0; !answered.isDone; i++) {
@@ -289,7 +288,7 @@ class SeedRun {
         ({ state, injuries }) => !injuries.isDamaged && state?.revision() === revision,
       );
       const states = await Promise.all(running.map((member) => this.cluster.stored(member)));
-      // What a client sent last may be applied while they are read.
+      // A client's last request may be applied during the reads; if so, read again.
       if (truth.revision === revision) return states;
     }
   }

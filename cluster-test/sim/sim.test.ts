@@ -1,6 +1,6 @@
 /**
- * A handful of fixed seeds of the simulator as part of every test run; `npm run sim` for more. In a
- * process of its own, since a run closes ambient time and chance for everybody in it.
+ * Runs a few fixed simulator seeds in every test run; `npm run sim` runs more. They need their own
+ * process, because a run disables real clocks and randomness process-wide.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import t from 'tap';
 import { isLongRun } from '../../base/testing/run-size';
 import { minimise } from './shrink/delta-debugging';
 
-/** Runs the simulator's command line; what it printed and how it ended. */
+/** Runs the simulator's command line, and returns its exit code and output. */
 async function sim(...flags: readonly string[]): Promise<{ code: number | null; text: string }> {
   const child = spawn(
     process.execPath,
@@ -25,14 +25,14 @@ async function sim(...flags: readonly string[]): Promise<{ code: number | null; 
 
 t.setTimeout(300_000);
 
-t.test('fixed seeds keep every promise, and replay themselves', async (t) => {
+t.test('fixed seeds violate no invariant and are deterministic', async (t) => {
   const { code, text } = await sim('--seed=fixed.', '--seeds=8', '--jobs=1');
   t.equal(code, 0, text);
   t.match(text, /^8 seeds, 0 failed/m);
   t.comment(text);
 });
 
-t.test('kept schedules of found bugs hold', async (t) => {
+t.test('the saved regression schedules pass', async (t) => {
   const { code, text } = await sim(`--schedule=${join(__dirname, 'regressions')}`);
   t.equal(code, 0, text);
   t.match(text, /^vote-before-sync: holds/m);

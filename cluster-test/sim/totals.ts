@@ -1,4 +1,4 @@
-/** What many seeds add up to, as a report. */
+/** Aggregates the reports of many seeds. */
 import { MARK_NAMES } from '../../base/mark-names';
 import { showFailure } from './failure-report';
 import { NOT_REQUIRED, REQUIRED_MARKS } from './required-marks';
@@ -9,7 +9,7 @@ const SUMMED = [
   ...(['batches', 'leasesExpired'] as const),
 ];
 
-/** Sums and failures. */
+/** Accumulates statistics and failures, and formats the summary. */
 export class SimTotals {
   readonly failures: string[] = [];
   readonly #sums = new Map<string, number>();
@@ -22,7 +22,7 @@ export class SimTotals {
   #cpuMs = 0;
   #slowest: { seed: string; ms: number } = { seed: '', ms: 0 };
 
-  /** Required marks that no seed hit. */
+  /** The number of required marks that no seed hit. */
   get missed(): number {
     return this.#missed().length;
   }

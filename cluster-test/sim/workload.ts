@@ -1,8 +1,8 @@
 /**
- * What the clients of a simulated run do: writes with values never used twice, conditional and not,
- * a counter of their own, reads of all kinds, leases that are renewed and then forgotten,
- * compactions. Every answer goes into a history; failures must be of the closed table and keep
- * their word about the outcome.
+ * The client workload of a simulated run: conditional and unconditional writes of unique values, a
+ * per-client counter, all kinds of reads, leases that are renewed and then abandoned, and
+ * compactions. Responses go into a history. Every error must have a known store code and report its
+ * outcome truthfully.
  */
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -14,7 +14,7 @@ import type { FaultyProcess } from './engine/faulty-process';
 import type { ObservedCluster } from './observers/observed-cluster';
 import { seenState } from './observers/seen-values';
 
-/** All that clients saw, for `judgeRevisionOrder`; counts for the report. */
+/** The clients' history for `judgeRevisionOrder`, and counts for the report. */
 export class Calls {
   readonly writes: WriteCall[] = [];
   readonly reads: ReadCall[] = [];
@@ -25,7 +25,7 @@ export class Calls {
 
 const ALL = { start: utf8('k'), end: utf8('l') };
 
-/** One client and what it knows. */
+/** A client that makes random requests and tracks the revisions that it has seen. */
 export class WorkloadClient {
   readonly #cluster: ObservedCluster;
   readonly #calls: Calls;
@@ -50,7 +50,7 @@ export class WorkloadClient {
     this.#process = process;
   }
 
-  /** Calls until stopped. */
+  /** Makes requests until stopped. */
   async run(): Promise<void> {
     while (!this.isStopped) {
       await this.#sleep(this.#random.unit() * 2 * this.#cluster.swarm.thinkMs);
@@ -106,7 +106,7 @@ export class WorkloadClient {
     return `${this.#name}.${++this.#values}`.padEnd(this.#cluster.swarm.valueBytes, '.');
   }
 
-  /** Notes a write however it ends. */
+  /** Sends a write and records it, whatever its outcome. */
   async #write(
     write: Pick<WriteCall, 'kind' | 'key' | 'value' | 'expected'>,
     send: () => Promise<WriteCall['outcome']>,
@@ -184,7 +184,7 @@ export class WorkloadClient {
   async #optimisticDelete(): Promise<void> {
     const key = this.#key();
     const expected = this.#known.get(key) ?? 0;
-    // Deleting nothing because nothing was expected changes nothing: a read, not a write.
+    // A delete that expects the key to be absent changes nothing, so read instead.
     if (expected === 0) return this.#get();
     return this.#write({ kind: 'delete', key, value: '', expected }, async () => {
       const result = await this.#kv.optimisticDelete(utf8(key), expected as Revision);
@@ -215,7 +215,7 @@ export class WorkloadClient {
     if (found !== undefined) this.#known.set(key, found.modRevision);
   }
 
-  /** Gives up in the middle: the client and the replica must forget it, and go on. */
+  /** Aborts a read in flight. The client and the replica must drop it and keep working. */
   async #cancelledGet(): Promise<void> {
     const given = new AbortController();
     const reason = new Error('cancelled');
@@ -266,7 +266,7 @@ export class WorkloadClient {
     await this.#kv.compact(target as Revision);
   }
 
-  /** Grants, renews a while, then forgets it or ends it. */
+  /** Grants a lease, renews it for a while, then abandons or revokes it. */
   async #startLease(): Promise<void> {
     const { leases } = this.#cluster;
     const calledMs = this.#now();

@@ -1,9 +1,9 @@
-/** Which directions of links are broken, and how. By the names of processes. */
+/** Tracks link faults per direction, by process name. */
 
-/** Nothing arrives; it is held; it is held and the buffer is full; it takes long. */
+/** `cut` drops frames, `clog` holds them, `full` also fills the send buffer, `slow` delays them. */
 export type LinkDeed = 'cut' | 'clog' | 'full' | 'slow';
 
-/** The broken ones of a network. */
+/** The set of active link faults in a network. */
 export class BrokenLinks {
   readonly #broken = new Set<string>();
 

@@ -1,26 +1,26 @@
-/** What the links of a simulated network do to frames. */
+/** Delay, loss and corruption settings of a simulated network. */
 
-/** How the network behaves; may be changed while it runs. Rates are chances of each frame. */
+/** Network settings, which may change during a run. Rates are probabilities per frame. */
 export interface SimNetworkConditions {
   delayMinMs: number;
   delayMaxMs: number;
-  /** A part of the frames takes longer, with an exponential tail of this mean. */
+  /** Rate of frames with an extra delay, exponentially distributed with mean `tailMeanMs`. */
   tailRate: number;
   tailMeanMs: number;
-  /** The rest is for lossy links only. */
+  /** This and the following rates apply only to lossy links. */
   dropRate: number;
-  /** A second copy arrives up to so much later, on whatever link there is then. */
+  /** Rate of duplicates. The copy arrives up to `doubleLateMs` later, on the link open by then. */
   doubleRate: number;
   doubleLateMs: number;
-  /** The frame does not wait for those before it. */
+  /** Rate of frames that may overtake earlier ones. */
   overtakeRate: number;
-  /** A bit arrives wrong. */
+  /** Rate of frames with a flipped bit. */
   flipRate: number;
-  /** A frame that was under way when its link ended arrives all the same (T9). */
+  /** Rate of in-flight frames that are still delivered after their link has closed (T9). */
   staleRate: number;
 }
 
-/** How a network behaves that nothing disturbs. */
+/** A network without faults. */
 export const GOOD_NETWORK: Readonly<SimNetworkConditions> = {
   delayMinMs: 0.2,
   delayMaxMs: 1,

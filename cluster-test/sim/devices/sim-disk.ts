@@ -1,7 +1,7 @@
 /**
- * A disk on virtual time. What is written is visible at once and durable after a sync; names are
- * durable after a sync of their directory. A power cut keeps any subset of the unsynced sectors and
- * some first part of the unsynced changes of names. Also: rot, failing syncs, no space.
+ * A disk on virtual time. Writes are visible at once and durable after a sync; directory changes
+ * are durable after a sync of the directory. A power cut keeps any subset of the unsynced sectors
+ * and a prefix of the unsynced directory changes. Also simulates rot, failed syncs and a full disk.
  */
 import { assert } from '../../../base/assert';
 import type { DirectoryLock, Disk, DiskFile } from '../../../base/ports/disk';
@@ -9,22 +9,22 @@ import type { Random } from '../../../base/ports/random';
 import { Inode, SECTOR_BYTES } from './sim-inode';
 import type { SimProcess, Simulator } from '../engine/simulator';
 
-/** One atomic change of names: each path with what it names from then on. */
+/** One atomic directory change: each path with its new inode, or undefined if it is removed. */
 type NameChange = readonly (readonly [path: string, inode: Inode | undefined])[];
 
-/** How the disk behaves; may be changed while it runs. */
+/** Disk settings, which may change during a run. */
 export interface SimDiskConditions {
   latencyMinMs: number;
   latencyMaxMs: number;
   /** The next sync fails, and loses what it should have made durable (R61). */
   isNextSyncFailing: boolean;
-  /** The next such operation fails with EIO. */
+  /** The next operation of this type fails with EIO. */
   nextToFail: 'read' | 'write' | undefined;
-  /** The next read of the log that can finds a sector as it was before; where, in [0, 1). */
+  /** Makes the next eligible read return a stale sector, at this relative position in [0, 1). */
   staleWhere: number | undefined;
-  /** A power cut may keep any of the unsynced changes of names, not only the first ones. */
+  /** A power cut may keep any subset of the unsynced directory changes, not only a prefix. */
   isForgettingNames: boolean;
-  /** Beyond it writes that grow a file fail with ENOSPC. */
+  /** Writes that would grow the disk beyond this fail with ENOSPC. */
   capacityBytes: number;
 }
 
@@ -43,11 +43,11 @@ export class SimDisk {
   readonly conditions: SimDiskConditions = { ...GOOD_DISK };
   /** Called before each operation that changes the disk; may kill the process. */
   beforeChange: (operation: string, path: string) => void = () => undefined;
-  /** Told of the process that was just told that a sync failed: it must end (R61). */
+  /** Called with the process whose sync has just failed. That process must exit (R61). */
   onSyncFailed: (process: SimProcess) => void = () => undefined;
-  /** A read gave what is not there any more. */
+  /** Called when a read returns stale data. */
   onStaleRead: () => void = () => undefined;
-  /** When the last of the operations under way ends. */
+  /** When the last in-flight operation completes. */
   busyUntilMs = 0;
   readonly random: Random;
   readonly #names = new Map<string, Inode>();
@@ -64,7 +64,7 @@ export class SimDisk {
     return new ProcessDisk(this, process);
   }
 
-  /** The power fails: what was not synced may be lost, sector by sector. */
+  /** Simulates a power cut: each unsynced sector may be lost. */
   powerCut(): void {
     const kept = this.random.below(this.#changes.length + 1);
     this.#changes.forEach((change, i) => {
@@ -79,7 +79,7 @@ export class SimDisk {
     }
   }
 
-  /** Nothing disturbs it any more. */
+  /** Clears the injected faults, except `isForgettingNames`. */
   heal(): void {
     const { isForgettingNames } = this.conditions;
     Object.assign(this.conditions, { ...GOOD_DISK, isForgettingNames });
@@ -90,7 +90,7 @@ export class SimDisk {
     this.inode(path).damage(offset, 1, (bytes) => (bytes[0] = (bytes[0] as number) ^ bits));
   }
 
-  /** Fails an operation once if it was told to. */
+  /** Throws EIO once if `nextToFail` names this operation. */
   maybeFail(operation: 'read' | 'write', path: string): void {
     if (this.conditions.nextToFail !== operation) return;
     this.conditions.nextToFail = undefined;
@@ -98,8 +98,8 @@ export class SimDisk {
   }
 
   /**
-   * A copy of a part of a file, perhaps with a sector as it was before it was written: zeros, since
-   * a log writes each place once. As with rot, only what a later write proves (`rot.ts`).
+   * Copies part of a file. A stale sector reads as zeros, since the log writes each offset once.
+   * As with rot, only data before the last write is affected (see `rot.ts`).
    */
   read(inode: Inode, offset: number, length: number): Uint8Array {
     const bytes = inode.current.slice(offset, offset + length);
@@ -116,7 +116,7 @@ export class SimDisk {
     return bytes;
   }
 
-  /** A copy of the disk as a power cut right now could leave it at best: with everything. */
+  /** Copies all files, including unsynced data: the best case after a power cut. */
   snapshot(): Map<string, Uint8Array> {
     return new Map([...this.#names].map(([path, inode]) => [path, inode.copy()]));
   }
@@ -355,7 +355,7 @@ class SimFile implements DiskFile {
     if (conditions.isNextSyncFailing) {
       conditions.isNextSyncFailing = false;
       this.#isBroken = true;
-      // As Linux may: the pages count as clean now, and are not on the disk.
+      // As on Linux, the pages are now marked clean although they never reached the disk.
       this.#inode.forgetDirty();
       this.#disk.onSyncFailed(this.#process);
       throw systemError('EIO', this.#path);

@@ -1,7 +1,7 @@
-/** The content of a file by any name: what is read, and what a power cut leaves of it. */
+/** A simulated file's content: what readers see, and what survives a power cut. */
 import { copyBytes } from '../../../base/encoding/bytes';
 
-/** What a disk writes at once. */
+/** The unit of atomic writes. */
 export const SECTOR_BYTES = 512;
 
 /** A range of bytes. */
@@ -19,7 +19,7 @@ class GrowingBytes {
     return this.#bytes.subarray(0, this.length);
   }
 
-  /** Longer by zeros, or shorter. */
+  /** Truncates, or extends with zeros. */
   resize(length: number): void {
     if (length > this.#bytes.length) {
       const grown = new Uint8Array(Math.max(length, this.#bytes.length * 2));
@@ -42,7 +42,7 @@ export class Inode {
   readonly #current = new GrowingBytes();
   readonly #durable = new GrowingBytes();
   readonly #dirty = new Set<number>();
-  /** The last write: the one part of a file that no later write proves. */
+  /** The range of the last write, which no later write proves to have been durable. */
   lastWrite: ByteSpan = { from: 0, to: 0 };
 
   /** A file that holds `bytes` durably. */
@@ -77,19 +77,19 @@ export class Inode {
     }
   }
 
-  /** Everything becomes durable. */
+  /** Makes all content durable. */
   sync(): void {
     for (const sector of this.#dirty) this.#keep(sector);
     this.#dirty.clear();
     if (this.#durable.length > this.#current.length) this.#durable.resize(this.#current.length);
   }
 
-  /** The pages count as clean and are not on the disk: what Linux may do after a failed sync. */
+  /** Marks the pages clean without writing them, as Linux may after a failed sync. */
   forgetDirty(): void {
     this.#dirty.clear();
   }
 
-  /** The power fails: of the unsynced sectors those stay that `isKept` says. */
+  /** Simulates a power cut. `isKept` decides whether each unsynced sector survives. */
   powerCut(isKept: () => boolean): void {
     for (const sector of this.#dirty) {
       if (isKept()) this.#keep(sector);

@@ -1,4 +1,4 @@
-/** The simulated network does what every `Network` must do: the suite that WebSockets run too. */
+/** Runs the `Network` conformance suite, which WebSockets also pass, on the simulated network. */
 import t from 'tap';
 import { networkConformance } from '../../../base/ports/network-conformance';
 import { SimNetwork } from './sim-network';

@@ -1,8 +1,8 @@
 /**
- * A network of function calls on virtual time: delays, drops, cuts (also one way), clogs. Frames of
- * one direction keep their order. A link of protocol `raft` may lose, double, reorder and damage
- * frames (its first one each way excepted, so that links come about), since Raft must stand it; any
- * other one breaks instead, as TCP would.
+ * An in-process network on virtual time, with delays, drops, cuts (also one-way) and clogs. Frames
+ * keep their order per direction. A `raft` link may also drop, duplicate, reorder and corrupt
+ * frames, which Raft must tolerate; the first frame each way is exempt, so that links can be
+ * established. Any other link breaks instead, as TCP would.
  */
 import { copyBytes } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
@@ -34,9 +34,9 @@ interface Bound {
 /** All links of a simulated cluster. */
 export class SimNetwork {
   readonly conditions: SimNetworkConditions = { ...GOOD_NETWORK };
-  /** Between two of these processes, by name, the conditions are good. */
+  /** Names of the processes between which `GOOD_NETWORK` applies. */
   healed: ReadonlySet<string> = new Set();
-  /** Whether a frame may arrive twice: one that asks for work would be a second request. */
+  /** Whether a frame may be duplicated. A duplicated proposal would be a second request. */
   mayDouble: (frame: Uint8Array) => boolean = () => true;
   readonly simulator: Simulator;
   readonly random: Random;
@@ -84,18 +84,18 @@ export class SimNetwork {
     this.broken.add('clog', from, to);
   }
 
-  /** As a clog, and what others send fills the buffer: senders have to queue. */
+  /** Like `clog`, but the send buffer also reports full, so senders have to queue. */
   full(from: string, to: string): void {
     this.clog(from, to);
     this.broken.add('full', from, to);
   }
 
-  /** All that `from` sends to `to` takes long, until healed. */
+  /** Delays everything that `from` sends to `to`, until healed. */
   slow(from: string, to: string): void {
     this.broken.add('slow', from, to);
   }
 
-  /** Ends all of these. */
+  /** Clears all link faults and releases the held frames. */
   heal(): void {
     this.broken.clear();
     for (const end of [...this.ends]) end.release();
@@ -112,7 +112,7 @@ export class SimNetwork {
     return isLate ? ms - Math.log(1 - this.random.unit()) * tailMeanMs : ms;
   }
 
-  /** Whether `listener` has answered on a link between members that `dialler` has dialled. */
+  /** Whether `listener` has sent a frame on a Raft link that `dialler` opened. */
   hasAnswered(listener: SimProcess, dialler: SimProcess): boolean {
     return [...this.ends].some(
       (end) =>
@@ -124,7 +124,7 @@ export class SimNetwork {
     );
   }
 
-  /** The link on which `to` gets frames like those of `end` now. */
+  /** The open link end that now has the role of `end`: same processes, direction and lossiness. */
   successor(end: SimLink): SimLink | undefined {
     for (const each of this.ends) {
       const isSameWay = each.isDialled === end.isDialled && each.isLossy === end.isLossy;
@@ -220,7 +220,7 @@ export class SimLink implements Link {
   #lastArrivalMs = 0;
   #held: Uint8Array[] = [];
   #isPaused = false;
-  /** Somebody found its buffer full. */
+  /** A sender has seen the buffer full, and expects `onDrain`. */
   #isToDrain = false;
   #unread: Uint8Array[] = [];
 
@@ -285,7 +285,7 @@ export class SimLink implements Link {
     const reason = { code, message };
     const peer = this.#peer;
     this.#end();
-    // Never from within close(), as sockets do.
+    // As with real sockets, `onClose` is never called from within `close()`.
     this.process.schedule(0, () => this.handler?.onClose(reason));
     if (peer !== undefined) this.#arrive(peer, () => peer.fail(reason));
   }
@@ -297,7 +297,7 @@ export class SimLink implements Link {
     if (this.process.isAlive) this.handler?.onClose(reason);
   }
 
-  /** The network was healed: what was held leaves. */
+  /** Sends the held frames once the network is healed. */
   release(): void {
     const peer = this.#peer;
     if (peer === undefined || (this.#held.length === 0 && !this.#isToDrain)) return;
@@ -315,7 +315,7 @@ export class SimLink implements Link {
     if (network.broken.has('cut', this.process, peer.process)) return;
     const isFirst = this.framesSent++ === 0;
     if (!this.isLossy || isFirst) {
-      // A flipped bit is what the checksums of a snapshot's frames are for as well.
+      // Snapshot frames have checksums too, so they are also corrupted.
       if (this.#isOfSnapshot && !isFirst) this.#maybeFlip(peer, frame);
       this.#arrive(peer, () => peer.#receive(frame));
     } else this.#deliverLossy(peer, frame);
@@ -386,7 +386,7 @@ export class SimLink implements Link {
     this.#end();
     if (peer === undefined) return;
     const reason = { code: ABNORMAL, message: 'the process ended' };
-    // Through a cut nobody is told: the other end finds out by its pings.
+    // Across a cut the peer gets no close notification, and detects the loss by ping timeout.
     if (!this.#network.broken.has('cut', this.process, peer.process)) {
       this.#arrive(peer, () => peer.fail(reason));
     } else peer.process.schedule(DEAD_AFTER_MS, () => peer.fail(reason));

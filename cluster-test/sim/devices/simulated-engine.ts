@@ -1,17 +1,17 @@
-/** How the engines of a simulated member behave: slow, failing, or the last thing that happens. */
+/** Injects latency, write failures and power cuts into a simulated member's engines. */
 import { hasCode } from '../../../base/error';
 import type { Random } from '../../../base/ports/random';
 import type { MemoryEngineOptions } from '../../../store/engine';
 import type { StateStore } from '../../../store/state';
 import type { ObservedMember } from '../observers/observed-member';
 
-/** What an engine needs to know of its surroundings. */
+/** What fault injection needs from the cluster. */
 export interface EngineSurroundings {
-  /** The member that it belongs to; not before that is made. */
+  /** The engine's member; undefined until that has been created. */
   readonly member: () => ObservedMember | undefined;
   readonly nowMs: () => number;
   readonly random: Random;
-  /** The power of all fails before this write. */
+  /** Cuts the power of all members, just before an engine write. */
   readonly onPowerCut: (member: ObservedMember) => void;
 }
 
@@ -41,7 +41,7 @@ export function engineOptions(name: string, around: EngineSurroundings): MemoryE
   };
 }
 
-/** After damage a state takes no more work: whoever met the damage ends the member (S7). */
+/** Flushes, ignoring STORE_CORRUPT: the operation that found the damage stops the member (S7). */
 export function flushUnlessDamaged(state: StateStore): void {
   state.flush().catch((error: unknown) => {
     if (!hasCode(error, 'STORE_CORRUPT')) throw error;

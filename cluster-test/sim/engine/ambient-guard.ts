@@ -1,7 +1,7 @@
 /**
- * Makes ambient time, chance, files and sockets throw while a seed runs: whoever asks them would
- * make a run that its seed cannot replay. The event loop of the simulator itself keeps the one
- * `setImmediate` that it took before.
+ * Makes real clocks, randomness, files and sockets throw while a seed runs, because using them
+ * would make the run impossible to replay. The simulator's own event loop keeps the `setImmediate`
+ * that it captured earlier.
  */
 import crypto from 'node:crypto';
 import fs from 'node:fs';
@@ -36,14 +36,14 @@ const DOORS: readonly Door[] = [
   { holder: net.Socket.prototype, name: 'connect' },
 ];
 
-/** Every function of a module, but for the classes. */
+/** Every function of a module, except classes. */
 function doorsOf(holder: object): Door[] {
   return Object.entries(holder)
     .filter(([name, value]) => typeof value === 'function' && /^[a-z]/.test(name))
     .map(([name]) => ({ holder, name }));
 }
 
-/** Runs `work` with every ambient source closed; `onUse` is told who was asked anyway. */
+/** Runs `work` with all ambient sources disabled. `onUse` gets the name of any that is called. */
 export async function withoutAmbient<T>(
   onUse: (what: string) => void,
   work: () => Promise<T>,

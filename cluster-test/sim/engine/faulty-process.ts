@@ -1,11 +1,11 @@
 /**
- * A simulated process that can also stand still, as under SIGSTOP or a long collection, or be slow,
- * as on a machine that does something else.
+ * A simulated process that can be paused, as by SIGSTOP or a long garbage collection, or slowed
+ * down, as on a loaded machine.
  */
 import type { Cancel } from '../../../base/ports/clock';
 import { SimProcess } from './simulator';
 
-/** While it is paused or busy nothing of it runs; what was due runs afterwards, in its order. */
+/** A process that defers its events while it is paused or busy, then runs them in order. */
 export class FaultyProcess extends SimProcess {
   /** How long each of its events keeps it busy. */
   costMs = 0;
@@ -35,19 +35,18 @@ export class FaultyProcess extends SimProcess {
     };
   }
 
-  /** Stops it. */
   pause(): void {
     this.#isPaused = true;
   }
 
-  /** Lets it go on: first what came in meanwhile, one event each. */
+  /** Resumes the process. Deferred events run first, one per simulator event. */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
     if (this.#held.length > 0 && !this.#isBusy) this.#drainLater();
   }
 
-  /** Busy with an event, then with the next. */
+  /** Marks the process busy for `costMs`, then runs the next deferred event. */
   #work(): void {
     this.#isBusy = true;
     this.simulator.schedule(this.costMs, () => {
@@ -65,9 +64,9 @@ export class FaultyProcess extends SimProcess {
     const [first] = this.#held;
     if (this.costMs > 0) this.#work();
     first?.();
-    // Only now: whatever becomes due before the last one has run queues up behind it.
+    // Dequeue only now, so that events which become due meanwhile queue up behind this one.
     this.#held.shift();
-    // A busy one goes on by itself when it is done.
+    // With a cost, `#work` continues the drain itself.
     if (this.#held.length > 0 && this.costMs === 0) this.#drainLater();
   }
 }

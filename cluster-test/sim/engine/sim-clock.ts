@@ -7,14 +7,14 @@ export interface Scheduler {
   schedule(delayMs: number, run: () => void): Cancel;
 }
 
-/** 2024-01-01, so that wall times look like some. */
+/** 2024-01-01, so that wall times look realistic. */
 const WALL_START_MS = 1_704_067_200_000;
 
 /** The clock of a simulated process: it may drift, and its wall time may jump (R11). */
 export class SimClock implements Clock {
   readonly #process: Scheduler;
   #wallOffsetMs = 0;
-  /** What it counts while a true millisecond passes, and since when it does. */
+  /** Clock milliseconds per true millisecond, in effect since `#sinceMs`. */
   #rate = 1;
   #sinceMs = 0;
   #countedMs = 0;
@@ -25,7 +25,7 @@ export class SimClock implements Clock {
 
   monotonicMs(): number {
     const { nowMs } = this.#process.simulator;
-    // Without drift exactly the time of the simulator, without a rounding.
+    // Without drift, return the simulator's time exactly, free of rounding errors.
     return this.#rate === 1 && this.#sinceMs === this.#countedMs
       ? nowMs
       : this.#countedMs + (nowMs - this.#sinceMs) * this.#rate;
@@ -39,14 +39,14 @@ export class SimClock implements Clock {
     return this.#process.schedule(ms / this.#rate, run);
   }
 
-  /** Counts `rate` milliseconds for each true one from now on. Timers that run keep their end. */
+  /** Runs at `rate` times true speed from now on. Pending timers keep their deadlines. */
   drift(rate: number): void {
     this.#countedMs = this.monotonicMs();
     this.#sinceMs = this.#process.simulator.nowMs;
     this.#rate = rate;
   }
 
-  /** Moves the wall clock; the monotonic one does not notice. */
+  /** Moves the wall clock without affecting the monotonic clock. */
   jumpWall(ms: number): void {
     this.#wallOffsetMs += ms;
   }

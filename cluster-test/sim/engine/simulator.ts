@@ -1,8 +1,7 @@
 /**
- * Virtual time for whole clusters in one process (spec: testing 1.1). One heap of events ordered by
- * (time, sequence); each step runs one event and then waits until no microtask is left, so that all
- * promise work it caused is finished before the next. Nothing here asks a real clock or real
- * chance, so a seed replays a run.
+ * Virtual time for whole clusters in one process. Events are kept in one heap, ordered by (time,
+ * sequence). Each step runs one event and then drains the microtask queue, so that all promise work
+ * it caused finishes before the next. No real clock or randomness is used, so a seed replays a run.
  */
 import { assert } from '../../../base/assert';
 import type { Cancel } from '../../../base/ports/clock';
@@ -20,7 +19,7 @@ interface SimEvent {
 /** The event loop of a simulated cluster. */
 export class Simulator {
   readonly seed: string;
-  /** Fork it by concern: one more draw here must not shift all others. */
+  /** Fork this per concern, so that an extra draw in one does not shift all the others. */
   readonly random: Random;
   readonly #events = new Heap<SimEvent>((a, b) =>
     a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs,
@@ -38,7 +37,7 @@ export class Simulator {
     return this.#nowMs;
   }
 
-  /** Events run so far: a cheap digest of a run. */
+  /** The number of events scheduled so far: a cheap digest of a run. */
   get eventCount(): number {
     return this.#sequence;
   }
@@ -58,7 +57,7 @@ export class Simulator {
     };
   }
 
-  /** A process: what it scheduled dies with it. */
+  /** Creates a process. Its scheduled events are dropped when it is killed. */
   process(name: string): SimProcess {
     return new SimProcess(this, name);
   }
@@ -100,7 +99,7 @@ export class Simulator {
     }
   }
 
-  /** Runs until `promise` settles, and passes on how. */
+  /** Runs until `promise` settles, and returns its result. */
   async runUntilSettled<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
     let isSettled = false;
     const settled = (): void => {
@@ -112,24 +111,24 @@ export class Simulator {
   }
 }
 
-/** Kept before a run closes the ambient ones. */
+/** Captured before `withoutAmbient` disables the globals. */
 const nextTick = process.nextTick.bind(process);
 const nextMacrotask = setImmediate;
 const SETTLED = Promise.resolve();
-/** So often the real event loop gets its turn: signals, output, the limits of a test. */
+/** Steps between yields to the real event loop, for signals, output and test timeouts. */
 const BREATHE_EVERY = 1_000;
 let settles = 0;
 
 /**
- * Waits until all promise work that is possible without an event is done. Node runs the next tick
- * that a microtask asks for when no microtask is left, at a tenth of the price of a macrotask.
+ * Waits until the microtask queue is empty. Node.js runs a `nextTick` callback queued from a
+ * microtask only after all microtasks, at a tenth of the cost of a macrotask.
  */
 function settle(): Promise<void> {
   if (++settles % BREATHE_EVERY === 0) return new Promise((resolve) => nextMacrotask(resolve));
   return new Promise((resolve) => void SETTLED.then(() => nextTick(resolve)));
 }
 
-/** A simulated process. After `kill` nothing of it runs any more: no timer, no completion. */
+/** A simulated process. After `kill`, none of its timers or I/O completions run. */
 export class SimProcess {
   readonly name: string;
   readonly simulator: Simulator;

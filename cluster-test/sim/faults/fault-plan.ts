@@ -1,7 +1,7 @@
 /**
- * Carries faults out and ends them again: those that a seed draws, or those of a kept schedule.
- * Everything it does is an event of the simulator; draws come from a stream of their own. What was
- * drawn is remembered, so that a run can be repeated from the list.
+ * Injects and later clears faults, either drawn from a seed or listed in a saved schedule. Every
+ * action is a simulator event, and draws use their own random stream. The faults are recorded, so
+ * that a run can be replayed from the list.
  */
 import type { Random } from '../../../base/ports/random';
 import { drawDelay, drawFault, pairs, sayFault, type Fault, type LinkFault } from './fault';
@@ -17,23 +17,23 @@ import {
 import { GOOD_NETWORK } from '../devices/network-conditions';
 import type { FaultKind, NetworkFault } from './swarm';
 
-/** Who is healed in the second phase, and who outside of it can still be heard. */
+/** Which members are healed in the liveness phase, and which of the others can still reach them. */
 export interface Healing {
   readonly core: readonly string[];
-  /** Outside of the core, and not even heard by it. */
+  /** Members outside the core whose messages to the core are dropped too. */
   readonly mute: readonly string[];
 }
 
-/** The client of the second phase. */
+/** The name of the client in the liveness phase. */
 export const PROBE = 'probe';
 
-/** What a supervisor takes at least to start a process again. */
+/** The minimum time that a supervisor takes to restart a process. */
 const RESTART_MS = 100;
 
-/** Faults, and how members ended by themselves. */
+/** Fault kinds, and the outcomes of members exiting on their own. */
 type Counted = FaultKind | 'endedForGood' | 'startedAgain';
 
-/** A crash that waits for its moment. */
+/** A crash that is armed now and triggered by a later event. */
 type CrashFault = Extract<Fault, { kind: 'crashAtWrite' | 'crashAtStep' | 'crashAfterVote' }>;
 
 /** The faults of one run. */
@@ -44,7 +44,7 @@ export class FaultPlan {
   readonly #clients: readonly string[];
   readonly #armed = new Map<ObservedMember, CrashFault>();
   readonly counts = new Map<Counted, number>();
-  /** All that was carried out, in its order. */
+  /** The faults injected so far, in order. */
   readonly faults: Fault[] = [];
   #isOver = false;
   #powerCutAwayMs = 0;
@@ -63,7 +63,7 @@ export class FaultPlan {
       const { isPowerCut = false, lastsMs = 0 } = fault ?? {};
       cluster.simulator.schedule(0, () => this.#end(member, isPowerCut, kind, lastsMs));
     };
-    // Also in the second phase: whoever cannot write is started again by a supervisor.
+    // A supervisor restarts a member that exits on a write error, also in the liveness phase.
     cluster.onEnded = (member) => {
       cluster.simulator.schedule(0, () => {
         this.#armed.delete(member);
@@ -75,7 +75,7 @@ export class FaultPlan {
     };
   }
 
-  /** Begins to break things, as the seed draws. */
+  /** Starts injecting faults drawn from the seed. */
   start(): void {
     const { simulator, swarm } = this.#cluster;
     const ms = drawDelay(this.#random, swarm.faultEveryMs);
@@ -91,7 +91,7 @@ export class FaultPlan {
     });
   }
 
-  /** Breaks what a schedule lists, and nothing else. */
+  /** Injects exactly the faults that a schedule lists. */
   follow(faults: readonly Fault[]): void {
     for (const fault of faults) {
       this.#cluster.simulator.schedule(fault.atMs, () => {
@@ -100,7 +100,7 @@ export class FaultPlan {
     }
   }
 
-  /** Draws a majority or more to be healed: of those that were never to be damaged. */
+  /** Draws at least a majority to heal, from the members whose storage is never damaged. */
   drawHealing(): Healing {
     const { simulator, swarm, members } = this.#cluster;
     const random = simulator.random.fork('core');
@@ -113,13 +113,13 @@ export class FaultPlan {
   }
 
   /**
-   * The second phase: the core is healed and nothing else. Members outside of it stay as they are,
-   * and hear nobody of the core any more, though they may still speak.
+   * Starts the liveness phase by healing only the core. The other members keep their faults and
+   * receive nothing more from the core, though they may still send to it.
    */
   heal(healing: Healing): readonly ObservedMember[] {
     this.#isOver = true;
     const { members, network, swarm } = this.#cluster;
-    // Where members come and go all are healed: a majority drawn before may be none any more.
+    // With membership churn, heal all members: a majority drawn earlier may no longer be one.
     const everybody = members.filter(({ injuries }) => !injuries.isFailed).map(({ name }) => name);
     const { core, mute } = swarm.churnEveryMs > 0 ? { core: everybody, mute: [] } : healing;
     const healed = members.filter(({ name }) => core.includes(name));
@@ -194,7 +194,7 @@ export class FaultPlan {
         this.#disturbNetwork(fault);
         return;
       default: {
-        // A schedule that was made smaller may name members that are gone.
+        // A shrunk schedule may name members that no longer exist.
         const member = this.#member(fault.member);
         if (member !== undefined) this.#breakMember(member, fault);
       }
@@ -241,7 +241,7 @@ export class FaultPlan {
     }
   }
 
-  /** Ends the process, if it runs, and changes what the next one finds. */
+  /** Kills the process, if it is running, and damages its storage before the restart. */
   #damage(member: ObservedMember, fault: DamageFault): void {
     this.#armed.delete(member);
     this.#cluster.crash(member, false);
@@ -267,13 +267,13 @@ export class FaultPlan {
     });
   }
 
-  /** Breaks and heals in turn, until it is over. */
+  /** Alternately breaks and heals the links for `leftMs`. */
   #flap(links: readonly LinkFault[], everyMs: number, leftMs: number): void {
     this.#breakLinks(links, everyMs / 2);
     if (leftMs > everyMs) this.#after(everyMs, () => this.#flap(links, everyMs, leftMs - everyMs));
   }
 
-  /** In the middle of an event of one of them: nothing of the others runs any more either. */
+  /** Called during one member's event. Kills all processes at once, so that no other event runs. */
   #cutPowerOfAll(kind: FaultKind): void {
     const members = this.#cluster.members.filter((member) => this.#cluster.isUp(member));
     for (const { process } of members) process?.kill();
@@ -311,7 +311,7 @@ export class FaultPlan {
   }
 
   #end(member: ObservedMember, isPowerCut: boolean, kind: FaultKind, awayMs: number): void {
-    // Something else has ended it in the same moment.
+    // Another fault has killed it at the same instant.
     if (member.process === undefined) return;
     this.#armed.delete(member);
     this.#count(kind);
@@ -320,7 +320,7 @@ export class FaultPlan {
   }
 
   #breakLinks(links: readonly LinkFault[], lastsMs: number): void {
-    // Copies: two faults may list the same link, and each ends its own.
+    // Copy the links: two faults may list the same one, and each must clear only its own.
     const made = links.map((link): LinkFault => [...link]);
     for (const link of made) this.#links.add(link);
     this.#applyLinks();

@@ -1,6 +1,6 @@
 /**
- * Faults as plain data: a seed draws them one after the other, a kept schedule lists them. All
- * that a fault decides is in it, so that one can be left out without another becoming different.
+ * Faults as plain data, drawn from a seed or listed in a saved schedule. Each fault contains all
+ * its random choices, so that removing one does not change the others.
  */
 import type { Random } from '../../../base/ports/random';
 import type { LinkDeed } from '../devices/broken-links';
@@ -8,20 +8,20 @@ import { drawRot, type Rot } from './rot';
 import type { SimNetworkConditions } from '../devices/network-conditions';
 import { FAULT_KINDS, type FaultKind, type NetworkFault, type Swarm } from './swarm';
 
-/** A direction of a link by the names of its ends. */
+/** A fault on one direction of a link, identified by process names. */
 export type LinkFault = readonly [kind: LinkDeed, from: string, to: string];
 
 /** Kinds that break links. */
 export type LinksKind =
   'partition' | 'isolate' | 'oneWay' | 'clog' | 'cutClient' | 'slowLink' | 'fullLink';
 
-/** What is to happen, without when. */
+/** A fault without its timing. */
 export type FaultDeed =
-  /** A process ends; `powerCut` also loses what was not synced. */
+  /** Kills a process; `powerCut` also loses unsynced data. */
   | { readonly kind: 'kill' | 'powerCut'; readonly member: string }
-  /** All at once; each is away for a while of its own. */
+  /** Cuts the power of all members at once; each has its own downtime. */
   | { readonly kind: 'powerCutAll'; readonly awayMs: Readonly<Record<string, number>> }
-  /** The life ends at the so-manieth step, change of the disk or granted vote from now. */
+  /** Crashes the member at its `after`-th step, disk change or granted vote from now. */
   | {
       readonly kind: 'crashAtWrite' | 'crashAtStep' | 'crashAfterVote';
       readonly member: string;
@@ -29,18 +29,18 @@ export type FaultDeed =
       readonly isPowerCut: boolean;
     }
   | { readonly kind: 'pause'; readonly member: string }
-  /** The first to apply the next change of the membership ends so long after. */
+  /** Crashes the first member to apply the next configuration change, `afterMs` later. */
   | { readonly kind: 'crashAfterChange'; readonly afterMs: number }
-  /** The power of all fails at the so-manieth write or flush of this member's engine from now. */
+  /** Cuts all power at the `after`-th write or flush of this member's engine from now. */
   | {
       readonly kind: 'powerCutAllAtWrite';
       readonly member: string;
       readonly after: number;
       readonly awayMs: number;
     }
-  /** Nobody hears anybody for so long. */
+  /** Cuts all links between members for `awayMs`. */
   | { readonly kind: 'blackout'; readonly awayMs: number }
-  /** Whoever leads is told to hand over. */
+  /** Makes the current leader transfer leadership. */
   | { readonly kind: 'transfer' }
   | {
       readonly kind: LinksKind;
@@ -48,22 +48,22 @@ export type FaultDeed =
     }
   /** Links that break and heal again and again. */
   | { readonly kind: 'flapping'; readonly links: readonly LinkFault[]; readonly everyMs: number }
-  /** What all links do at times. */
+  /** Changes the conditions of all links for a while. */
   | { readonly kind: NetworkFault; readonly conditions: Partial<SimNetworkConditions> }
   | {
       readonly kind: 'slowDisk' | 'slowEngine';
       readonly member: string;
       readonly latencyMaxMs: number;
     }
-  /** So many writes of a snapshot that is received fail. */
+  /** Fails this many writes of an incoming snapshot. */
   | { readonly kind: 'snapshotSink'; readonly member: string; readonly times: number }
-  /** A read of the log gives what was there before the last writes. */
+  /** A log read returns stale data. */
   | { readonly kind: 'staleRead'; readonly member: string; readonly where: number }
   /** The next sync, read or write fails. */
   | { readonly kind: 'failedSync'; readonly member: string }
   | { readonly kind: 'ioError'; readonly member: string; readonly operation: 'read' | 'write' }
   | { readonly kind: 'noSpace'; readonly member: string; readonly bytesLeft: number }
-  /** The process ends, and what it finds at the next start is damaged: log or engine. */
+  /** Kills the process and damages its log or engine before the restart. */
   | { readonly kind: 'logRot'; readonly member: string; readonly rot: Rot }
   | {
       readonly kind: 'engineRot';
@@ -72,7 +72,7 @@ export type FaultDeed =
       readonly bit: number;
     }
   | { readonly kind: 'engineHole'; readonly member: string; readonly where: number }
-  /** Each event of the process costs so much time. */
+  /** Each event of the process takes `costMs`. */
   | { readonly kind: 'slowCpu'; readonly member: string; readonly costMs: number }
   | { readonly kind: 'drift'; readonly member: string; readonly rate: number }
   | { readonly kind: 'wallJump'; readonly member: string; readonly ms: number };
@@ -80,23 +80,23 @@ export type FaultDeed =
 /** One fault of a schedule. */
 export type Fault = FaultDeed & {
   readonly atMs: number;
-  /** When it ends by itself, or a member that crashed comes back. */
+  /** The duration of the fault, or the downtime of a crashed member. */
   readonly lastsMs: number;
 };
 
-/** Whom faults can meet. */
+/** The names of the processes that faults can affect. */
 export interface FaultTargets {
   readonly members: readonly string[];
   readonly clients: readonly string[];
 }
 
-/** Exponentially distributed, but never for ever. */
+/** Draws an exponentially distributed delay, capped at eight times the mean. */
 export function drawDelay(random: Random, meanMs: number): number {
   const ms = -Math.log(1 - random.unit()) * meanMs;
   return Math.max(0.01, Math.min(ms, meanMs * 8));
 }
 
-/** The next fault by the weights of a swarm; undefined if that comes to nothing. */
+/** Draws a fault by the swarm's weights; undefined if the draw would have no effect. */
 export function drawFault(
   random: Random,
   swarm: Swarm,
@@ -276,7 +276,7 @@ function drawLinks(
   }
 }
 
-/** Each of `from` to each of `to`. */
+/** A link fault from each of `from` to each of `to`. */
 export function pairs(kind: LinkDeed, from: readonly string[], to: readonly string[]): LinkFault[] {
   return from.flatMap((a) => to.map((b): LinkFault => [kind, a, b]));
 }
@@ -289,7 +289,7 @@ function without(all: readonly string[], some: readonly string[]): string[] {
   return all.filter((each) => !some.includes(each));
 }
 
-/** As a line of a trace, in the lane of the member it meets. */
+/** Formats a fault as a trace line, in the lane of the affected member. */
 export function sayFault(fault: Fault): string {
   const who = 'member' in fault ? `${fault.member} ` : '';
   const left = Object.entries(fault).filter(

@@ -1,8 +1,8 @@
 /**
- * The operator of a simulated cluster: adds members, gives them votes, removes others (the leader
- * too), one change after the other, in the middle of all faults. What is refused or gets lost is
- * asked for again a few times and then left: the next change finds whatever there is. Whoever was
- * not let in is switched off, and whoever got no vote gets it later or is removed.
+ * The operator of a simulated cluster. It adds, promotes and removes members (including the
+ * leader), one change at a time, while faults are injected. A rejected or lost request is retried a
+ * few times and then abandoned; the next change starts from the resulting state. A member that
+ * could not be added is shut down, and a remaining learner is later promoted or removed.
  */
 import type { Random } from '../../../base/ports/random';
 import { isRaftError, type MemberId } from '../../../raft';
@@ -21,11 +21,11 @@ const LISTENED_TIMES = 20;
 const VOTERS_MIN = 1;
 const VOTERS_MAX = 5;
 
-/** What it has done, for the report. */
+/** The operator's actions, counted for the report. */
 type Done =
   'added' | 'promoted' | 'removed' | 'replaced' | 'transferred' | 'wiped' | 'memberChangeLeft';
 
-/** Changes the membership again and again. */
+/** Makes random membership changes throughout a run. */
 export class MemberChurn {
   readonly counts = new Map<Done, number>();
   readonly #cluster: ObservedCluster;
@@ -33,7 +33,7 @@ export class MemberChurn {
   readonly #kv: KvClient;
   readonly #process: FaultyProcess;
   #isStopped = false;
-  /** Whether no change is under way. */
+  /** Whether no change is in progress. */
   isIdle = true;
 
   constructor(cluster: ObservedCluster) {
@@ -44,7 +44,7 @@ export class MemberChurn {
     this.#process = process;
   }
 
-  /** Changes until stopped. */
+  /** Makes changes until stopped. */
   async run(): Promise<void> {
     const { churnEveryMs } = this.#cluster.swarm;
     while (!this.#isStopped) {
@@ -55,7 +55,7 @@ export class MemberChurn {
     }
   }
 
-  /** Begins no further change. */
+  /** Starts no further change. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -74,7 +74,7 @@ export class MemberChurn {
     } else if (chance < 0.15) {
       await this.#transfer();
     } else if (chance < 0.25 && voters.length >= 3 && !isJoint) {
-      // While joint, one of three may be half of a majority.
+      // Not while joint: one of three voters may be essential to the majority of one half.
       await this.#wipe(this.#random.pick(voters));
     } else if (chance < 0.4 && canGrow && voters.length >= 2 && voters.length < VOTERS_MAX) {
       await this.#replace(this.#random.pick(voters));
@@ -104,22 +104,22 @@ export class MemberChurn {
     if (await this.#ask(() => this.#kv.memberPromote(memberId))) this.#count('promoted');
   }
 
-  /** An earlier change was left half-done. */
+  /** Promotes or removes a learner left over from an earlier change. */
   async #settle(learner: ObservedMember): Promise<void> {
     const { memberId, injuries } = learner;
     if (injuries.isFailed || this.#random.unit() < 0.5) return this.#shrink(learner);
     if (await this.#ask(() => this.#kv.memberPromote(memberId))) this.#count('promoted');
   }
 
-  /** It may get in all the same, if nobody knows what became of the last question. */
+  /** Shuts down a joiner. It may still be added, if the last request had an unknown outcome. */
   #switchOff(member: ObservedMember): void {
     member.injuries.isFailed = true;
     this.#cluster.crash(member, false);
   }
 
   /**
-   * Several changes at once, through a joint configuration: a new member takes the place of an old
-   * one. The surface for operators changes one member at a time, so Raft is asked itself (R52).
+   * Replaces a member through a joint configuration. The operator API changes one member at a time,
+   * so this proposes the change to Raft directly (R52).
    */
   async #replace(old: ObservedMember): Promise<void> {
     const added = this.#cluster.addMember();
@@ -167,10 +167,10 @@ export class MemberChurn {
   }
 
   /**
-   * A member loses everything and comes back under its id (R66): from the first contact on, which
-   * the table of the members remembers, nobody takes it for the one that it was. Then it is removed
-   * as lost. The first member of a cluster that began with one would be a cluster by itself: nobody
-   * but whoever starts it can know better (`isLogCreationAllowed`).
+   * Wipes a member and restarts it under its old id. The member table has recorded its log id since
+   * first contact, so all peers must reject it (R66). It is then removed as lost. The founder of a
+   * one-member cluster is skipped: it would form a new cluster, and only the caller that starts it
+   * can prevent that (`isLogCreationAllowed`).
    */
   async #wipe(member: ObservedMember): Promise<void> {
     const { memberId, injuries } = member;
@@ -195,14 +195,14 @@ export class MemberChurn {
     injuries.isToLeave = true;
     const isRemoved = await this.#ask(() => this.#kv.memberRemove(memberId), Infinity);
     this.#cluster.crash(member, false);
-    // Without it a second loss could be one too many.
+    // If it was not removed, a second loss could cost the quorum.
     if (isRemoved) this.#count('removed');
     else this.stop();
   }
 
   /**
-   * Whether somebody who counts it as a voter has accepted its hello. One that is yet to join knows
-   * nobody, and counts nobody either.
+   * Whether a member that counts `wiped` as a voter has accepted its hello. A member that has not
+   * joined yet knows no voters, so it is ignored.
    */
   #isHeard(wiped: ObservedMember): boolean {
     const { members, network } = this.#cluster;
@@ -215,7 +215,7 @@ export class MemberChurn {
     });
   }
 
-  /** Asks until it is so; false if it is left at that. */
+  /** Retries `call` until it succeeds; false if it gives up. */
   async #ask(call: () => Promise<unknown>, attempts = ATTEMPTS_MAX): Promise<boolean> {
     for (let i = 0; i < attempts && !this.#isStopped; i++) {
       try {

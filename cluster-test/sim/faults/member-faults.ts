@@ -1,19 +1,19 @@
-/** Faults that meet one member: what they do to its process, disk and engine, and how they end. */
+/** Injects and clears faults in one member's process, disk and engine. */
 import { mark } from '../../../base/mark';
 import type { Fault } from './fault';
 import type { ObservedMember } from '../observers/observed-member';
 import { rotFile } from './rot';
 
-/** Faults of a process that goes on. */
+/** Faults that leave the process alive. */
 export type ProcessFault = Extract<Fault, { kind: 'pause' | 'slowCpu' | 'drift' | 'wallJump' }>;
 
-/** Faults of a disk or engine that holds what it was given. */
+/** Disk and engine faults that do not damage data at rest. */
 export type DiskFault = Extract<
   Fault,
   { kind: 'slowDisk' | 'slowEngine' | 'snapshotSink' | 'failedSync' | 'ioError' | 'noSpace' }
 >;
 
-/** Damage to what is stored. */
+/** Faults that damage data at rest. */
 export type DamageFault = Extract<Fault, { kind: 'logRot' | 'engineRot' | 'engineHole' }>;
 
 /** Runs something later, unless the faults are over by then. */
@@ -21,7 +21,7 @@ export type After = (ms: number, run: () => void) => void;
 
 const LATENCY_MAX_MS = 0.5;
 
-/** Disturbs a process; false if there is nothing to disturb. */
+/** Injects a process fault; false if the process is dead, or is to be paused and already is. */
 export function disturbProcess(member: ObservedMember, fault: ProcessFault, after: After): boolean {
   const { process } = member;
   if (process?.isAlive !== true) return false;
@@ -40,14 +40,14 @@ export function disturbProcess(member: ObservedMember, fault: ProcessFault, afte
       after(fault.lastsMs, () => process.clock.drift(1));
       return true;
     case 'wallJump':
-      // Whoever leads keeps the times of leases; every observer goes on to demand the same of it.
+      // The leader times the leases. The observers' checks stay the same after the jump.
       if (member.node?.status().role === 'leader') mark('wall-clock jump ignored');
       process.clock.jumpWall(fault.ms);
       return true;
   }
 }
 
-/** Disturbs a disk or an engine. */
+/** Injects a disk or engine fault. */
 export function disturbDisk(member: ObservedMember, fault: DiskFault, after: After): void {
   const { disk } = member;
   const { conditions } = disk;
@@ -75,7 +75,7 @@ export function disturbDisk(member: ObservedMember, fault: DiskFault, after: Aft
   }
 }
 
-/** Damages what a member that does not run has stored; false if there is nothing. */
+/** Damages a stopped member's storage; false if there is nothing to damage. */
 export function damageStored({ disk, engines }: ObservedMember, fault: DamageFault): boolean {
   const { current } = engines;
   switch (fault.kind) {
@@ -91,7 +91,7 @@ export function damageStored({ disk, engines }: ObservedMember, fault: DamageFau
   }
 }
 
-/** Takes away what would still happen to a member. */
+/** Clears a member's armed crashes, slowdowns and disk faults. */
 export function healMember(member: ObservedMember): void {
   member.disk.heal();
   member.crashInSteps = 0;

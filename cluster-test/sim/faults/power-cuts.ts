@@ -1,8 +1,8 @@
 /**
- * The power of all members fails at once, at every engine event in turn (S4): one short run for
- * each write and flush of each member's engines, from its first start on, over log releases,
- * compactions and the installation of a snapshot. What was acknowledged is there afterwards, and
- * nobody needs an operator: no member refuses to start.
+ * Cuts the power of all members at once, at every engine event in turn (S4). There is one short run
+ * for each write and flush of each member's engines, covering the first start, log releases,
+ * compactions and a snapshot installation. Acknowledged writes must survive, and every member must
+ * restart without an operator.
  */
 import { RAFT_DEFAULTS } from '../../../raft';
 import type { Fault } from './fault';
@@ -10,12 +10,12 @@ import { runSeed } from '../run-seed';
 import type { Schedule } from './schedule';
 import { FAULT_KINDS, type FaultKind, type Swarm } from './swarm';
 
-/** How the runs went. */
+/** The totals of all power-cut runs. */
 export interface PowerCuts {
   /** Runs in which the power failed. */
   readonly cuts: number;
   readonly answered: number;
-  /** Where something was wrong, and what. */
+  /** Each failure, with the engine event at which the power was cut. */
   readonly failures: readonly string[];
 }
 
@@ -48,7 +48,7 @@ const SWARM: Swarm = {
   requestTimeoutMs: 500,
 };
 
-/** Cuts at each `every`-th event of each member, until there are no more. */
+/** Cuts the power at every `every`-th engine event of each member, until the events run out. */
 export async function cutPowerEverywhere(
   every: number,
   say: (line: string) => void,
@@ -73,7 +73,7 @@ export async function cutPowerEverywhere(
   return { cuts, answered, failures };
 }
 
-/** A member misses so much that it is sent a snapshot; at one of its engine events all is dark. */
+/** Isolates r3 until it needs a snapshot, and cuts all power at an engine event of `member`. */
 function schedule(member: string, after: number): Schedule {
   const awayMs = 50;
   const links = MEMBERS.slice(0, 2).flatMap((each) => [

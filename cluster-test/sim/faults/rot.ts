@@ -1,15 +1,15 @@
 /**
- * Damage at rest in the files of a log, as data and as a deed. The model's one exception (spec:
- * raft 4.5): nothing tells a lost write of the newest batch from one that a power cut tore, so only
- * what a later write proves is ever lost; a bit may flip anywhere.
+ * Describes and applies damage at rest in log files. The fault model has one exception: a lost
+ * write of the newest batch is indistinguishable from a torn write, so only data that a later write
+ * proves durable is ever lost. A bit may flip anywhere.
  */
 import type { Random } from '../../../base/ports/random';
 import type { SimDisk } from '../devices/sim-disk';
 import { SECTOR_BYTES, type Inode } from '../devices/sim-inode';
 
-/** What happens to stored bytes; places are parts of the whole, in [0, 1). */
+/** Damage to stored bytes. Positions are fractions in [0, 1). */
 export interface Rot {
-  /** Bits flip; sectors were never written; sectors were written to the wrong place. */
+  /** A bit flip, sectors that were never written, or sectors written to the wrong offset. */
   readonly how: 'flip' | 'lose' | 'misdirect';
   readonly file: number;
   readonly where: number;
@@ -18,7 +18,7 @@ export interface Rot {
   readonly size: number;
 }
 
-/** Draws. */
+/** Draws random damage; half of all draws are bit flips. */
 export function drawRot(random: Random): Rot {
   return {
     how: random.pick(['flip', 'flip', 'lose', 'misdirect']),
@@ -29,7 +29,7 @@ export function drawRot(random: Random): Rot {
   };
 }
 
-/** Damages a file of `directory`; false if there is nothing that could be. */
+/** Damages a file in `directory`; false if there is nothing to damage. */
 export function rotFile(disk: SimDisk, directory: string, rot: Rot): boolean {
   const files = disk.paths().filter((path) => path.startsWith(`${directory}/`));
   const path = files[Math.floor(rot.file * files.length)];
@@ -41,7 +41,7 @@ export function rotFile(disk: SimDisk, directory: string, rot: Rot): boolean {
 function flip(inode: Inode, { where, size }: Rot): boolean {
   const { length } = inode;
   if (length === 0) return false;
-  // Files are full of zeros behind what was written: where nothing is, nothing rots noticeably.
+  // Files are zero-filled after the last write, where a flip would go unnoticed.
   const end = Math.min(length, Math.max(1, inode.lastWrite.to));
   inode.damage(Math.floor(where * end), 1, (bytes) => {
     bytes[0] = (bytes[0] as number) ^ (1 << (size - 1));

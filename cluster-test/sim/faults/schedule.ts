@@ -1,8 +1,8 @@
 /**
- * A run as an explicit list: limits, faults with their times, who is healed. It says the same as
- * the seed it came from, but what it breaks no longer depends on what a later version would draw,
- * so it is what a found bug leaves behind (spec: testing 1.7). The seed still gives the streams of
- * everything that is not a fault: delays, clients, elections.
+ * A run as an explicit list: limits, timed faults and the members to heal. It is equivalent to the
+ * seed that it came from, but its faults do not depend on what a later version would draw, so it
+ * can serve as a regression test. The seed still drives everything else: delays, clients,
+ * elections.
  */
 import type { Fault } from './fault';
 import type { Healing } from './fault-plan';
@@ -12,7 +12,7 @@ import type { Swarm } from './swarm';
 export interface Schedule {
   /** What went wrong, as a file name. */
   readonly name: string;
-  /** Why it is kept: the bug, and what keeps it away. */
+  /** Why it is kept: the bug, and what prevents it now. */
   readonly why: string;
   readonly seed: string;
   readonly swarm: Swarm;

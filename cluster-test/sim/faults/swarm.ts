@@ -12,7 +12,7 @@ import {
   type SnapshotStreamSettings,
 } from '../../../raft';
 
-/** Those of all links. */
+/** Faults that affect all links. */
 export const NETWORK_FAULTS = [
   'lossyNetwork',
   'slowNetwork',
@@ -23,7 +23,7 @@ export const NETWORK_FAULTS = [
   'staleFrames',
 ] as const;
 
-/** One of those. */
+/** The name of a fault that affects all links. */
 export type NetworkFault = (typeof NETWORK_FAULTS)[number];
 
 /** The kinds of faults, each with a weight that a seed draws; 0 leaves it out. */
@@ -63,10 +63,10 @@ export const FAULT_KINDS = [
   'blackout',
 ] as const;
 
-/** One of them. */
+/** The name of a fault. */
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** Kinds that end much: all at once, or a member for good. */
+/** Weight factors for drastic faults, which stop all members at once or one permanently. */
 const RARITY: Readonly<Record<string, number>> = {
   powerCutAll: 0.25,
   logRot: 0.6,
@@ -77,49 +77,48 @@ const RARITY: Readonly<Record<string, number>> = {
 };
 
 /**
- * How fast time passes in a cluster. Most of what happens to a busy one happens within seconds; a
- * calm one shows in hours what needs hours, and costs no more events for it.
+ * The pace of a cluster. A busy one shows most behaviour within seconds; a calm one covers
+ * behaviour that takes hours, at no greater cost in events.
  */
 const PACES = ['busy', 'busy', 'calm', 'calm', 'idle'] as const;
 
 /**
- * What a busy seed is mostly about, so that rare states of one kind meet: snapshots are sent all
- * the time and little helps them; members come and go while leaders do; the disks of a minority
- * rot.
+ * The focus of a busy seed, which makes related rare states coincide: constant snapshot transfers
+ * under faults, membership changes during leader changes, or rot on a minority's disks.
  */
 const FOCUSES = ['none', 'none', 'snapshots', 'snapshots', 'members', 'rot'] as const;
 
-/** One of them. */
+/** The name of a focus. */
 export type Focus = (typeof FOCUSES)[number];
 
 /** Everything that a seed decides before the first event. */
 export interface Swarm {
   readonly size: number;
   readonly pace: (typeof PACES)[number];
-  /** Not in schedules of earlier days. */
+  /** Absent in older schedules. */
   readonly focus?: Focus;
   readonly raft: RaftSettings;
   /** A member with half the election timeout of the others. */
   readonly hasty: string | undefined;
   readonly walSegmentBytes: number;
   readonly walBatchEntriesMax: number;
-  /** Tiny, so that snapshots are sent all the time, or as it is by default. */
+  /** Either tiny, so that snapshots are sent constantly, or the default. */
   readonly retention: LogRetention;
-  /** Not in schedules of earlier days. */
+  /** Absent in older schedules. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   readonly historyKeptMs: number;
-  /** How often leases are recorded and idle watches told. Not in schedules of earlier days. */
+  /** Intervals of lease checkpoints and watch progress notifications. Absent in older schedules. */
   readonly periods?: { readonly leaseCheckpointMs: number; readonly watchProgressMs: number };
   /** Tiny, so that client sessions expire all the time, or the default. */
   readonly sessionsMax?: number | undefined;
   readonly flushEveryEntries: number;
-  /** Clocks drift by up to this part. */
+  /** Maximum clock drift, as a fraction. */
   readonly driftMax: number;
-  /** A power cut may keep any unsynced change of names. */
+  /** A power cut may keep any subset of the unsynced directory changes. */
   readonly isForgettingNames: boolean;
-  /** Whose stored bytes may be damaged: never a majority, so nothing committed may be lost. */
+  /** Members whose storage may be damaged: never a majority, so no committed entry may be lost. */
   readonly damageable: readonly string[];
-  /** Mean time between two changes of the membership; 0 for none. */
+  /** Mean time between membership changes; 0 for none. */
   readonly churnEveryMs: number;
   /** Virtual time under faults. */
   readonly safetyMs: number;
@@ -135,7 +134,9 @@ export interface Swarm {
   readonly requestTimeoutMs: number;
 }
 
-/** Draws. A seed whose name begins with a focus and a dot, as `rot.17`, is busy and about that. */
+/**
+ * Draws a seed's swarm. A seed prefixed with a focus, such as `rot.17`, is busy with that focus.
+ */
 export function drawSwarm(seed: string): Swarm {
   const random = new SeededRandom(`${seed}/swarm`);
   const wanted = FOCUSES.find((each) => seed.startsWith(`${each}.`));
@@ -172,7 +173,7 @@ function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swar
     flushEveryEntries: draw.pick([0, 1, 20, 200]),
     driftMax: faults.pick([0, 0.001, 0.05]),
     isForgettingNames: faults.unit() < 0.5,
-    // Of members that come and go nobody can say which ones are a minority.
+    // With membership churn, no fixed set of members is sure to remain a minority.
     damageable: churnEveryMs > 0 ? [] : drawMinority(faults, names),
     churnEveryMs,
     safetyMs: isBusy ? 20_000 + work.below(60_000) : 300_000 + work.below(1_500_000),
@@ -276,7 +277,7 @@ function drawSnapshotStream(random: Random): Partial<SnapshotStreamSettings> {
   };
 }
 
-/** Mostly so short that leases and watches of a few seconds meet them. */
+/** Mostly short enough to elapse during leases and watches that last a few seconds. */
 function drawPeriods(random: Random): NonNullable<Swarm['periods']> {
   return {
     leaseCheckpointMs: random.pick([100, 1_000, 300_000]),
@@ -284,7 +285,7 @@ function drawPeriods(random: Random): NonNullable<Swarm['periods']> {
   };
 }
 
-/** Sometimes nobody, never so many that the others are no majority. */
+/** Draws a possibly empty set of members whose complement is a majority. */
 function drawMinority(random: Random, names: readonly string[]): string[] {
   const left = [...names];
   const size = random.below(Math.floor((names.length - 1) / 2) + 1);
@@ -310,7 +311,7 @@ function drawRaft(draw: Random, pace: Swarm['pace']): RaftSettings {
   };
 }
 
-/** Some kinds are left out of a seed, so that the others meet states they would never see. */
+/** Each seed omits some fault kinds, so that the others reach states they otherwise would not. */
 function drawWeights(faults: Random): Record<FaultKind, number> {
   const isQuiet = faults.unit() < 0.05;
   const drawn = FAULT_KINDS.map((kind) => {

@@ -1,37 +1,37 @@
 /**
- * Why a member may end by itself: only for what was done to its disk, and only with the error that
- * is made for it. Anything else that ends a member is a bug.
+ * Classifies member exits. A member may exit only because of an injected disk fault or its removal,
+ * and only with the matching error. Any other exit is a bug.
  */
 
-/** What was done to a member so far. */
+/** What has been done to a member so far. */
 export interface Injuries {
-  /** Stored bytes were changed: it may refuse its log, or end when it reads its state (S7, R66). */
+  /** Its storage was damaged: it may reject its log, or exit on reading its state (S7, R66). */
   isDamaged: boolean;
-  /** It has refused, and counts as failed from then on. */
+  /** It is permanently out of service and is not restarted. */
   isFailed: boolean;
-  /** The operator has asked for its removal: when it hears of that it ends (R55, R56). */
+  /** The operator has requested its removal; it exits when it learns of that (R55, R56). */
   isToLeave: boolean;
-  /** It lost all that it had, and was started as if it were new: nobody may hear it (R66). */
+  /** It lost all its data and was restarted under its old id; peers must reject it (R66). */
   isWiped: boolean;
 }
 
-/** What an ending means: the member is lost, was removed, or its supervisor starts it again. */
+/** The meaning of an exit: the member is lost, was removed, is to be restarted, or hit a bug. */
 export type Ending = 'refused' | 'left' | 'restart' | 'bug';
 
-/** Judges the error with which a member ended; `isOpening` if it had not begun to serve. */
+/** Classifies the error that ended a member. `isOpening` means it was not serving yet. */
 export function judgeEnding(error: unknown, injuries: Injuries, isOpening: boolean): Ending {
   const codes = codesOf(error);
   if (codes.includes('RAFT_LOG_DAMAGED')) return injuries.isDamaged ? 'refused' : 'bug';
-  // Its next start takes a new state from the others.
+  // On restart it rebuilds its state from its peers.
   if (codes.includes('STORE_CORRUPT')) return injuries.isDamaged ? 'restart' : 'bug';
   if (codes.includes('STORE_MEMBER_REMOVED')) return injuries.isToLeave ? 'left' : 'bug';
-  // Only the simulated disk gives these, where it was told to.
+  // Only an injected disk fault produces EIO.
   if (codes.includes('EIO')) return 'restart';
-  // A running member waits for space (R67), a starting one has nothing to wait for.
+  // A running member waits for free space (R67); a starting one exits.
   return codes.includes('ENOSPC') && isOpening ? 'restart' : 'bug';
 }
 
-/** The code of an error and of everything that caused it. */
+/** The codes of an error and its chain of causes. */
 function codesOf(error: unknown): string[] {
   const codes: string[] = [];
   for (let each = error; each instanceof Error; each = each.cause) {

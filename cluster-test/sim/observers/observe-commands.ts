@@ -1,4 +1,4 @@
-/** Tells the checkers what the commands of an applied batch did. */
+/** Reports the effects of an applied batch's commands to the checkers. */
 import type { LeaseTimes } from '../../check/lease-times';
 import type { RaftObserver } from '../../check/raft-observer';
 import type { Simulator } from '../engine/simulator';
@@ -18,7 +18,7 @@ export function observeCommands(observers: CommandObservers, batch: AppliedBatch
     const result = batch.outcome.results[i];
     if (command === undefined || result === undefined) return;
     const { memberId, incarnation, counter } = command.requestId;
-    // A change of the members carries a command that no request waits for by its number.
+    // A membership change carries a command with counter 0, which identifies no request.
     if (counter > 0) raft.requested(index, `${memberId} ${incarnation} ${counter}`);
     const { writeId } = command;
     if (writeId !== undefined && result.kind !== 'repeat' && result.kind !== 'failed') {

@@ -1,6 +1,6 @@
 /**
- * The cluster of a simulated run: real replicas on simulated edges, watched by the all-knowing
- * observers of `cluster-test/check`. Starts and ends members in the middle of anything; nothing
+ * The cluster of a simulated run: real replicas on a simulated clock, network and disk, checked by
+ * the observers in `cluster-test/check`. Members can be started and killed at any point; nothing
  * here waits for one.
  */
 import { fromUtf8 } from '../../../base/encoding/bytes';
@@ -40,7 +40,7 @@ import type { AppliedBatch, TapSink } from './taps';
 import { sayMessage, sayStatus, Trace } from './trace';
 
 const CLUSTER_ID = '00000000000000c1';
-/** A member whose sync has failed is gone by then. */
+/** A member must exit within this time after a failed sync. */
 const FAILED_SYNC_NOTICE_MS = 10_000;
 
 /** All members, clients and observers of a run. */
@@ -57,13 +57,13 @@ export class ObservedCluster implements TapSink {
   readonly leases: LeaseTimes;
   readonly trace: Trace;
   digest = 0;
-  /** Events so far, as the run counts them. */
+  /** The number of events run so far. */
   eventNumber = 0;
-  /** Called when a member crashes by itself at a step that was chosen. */
+  /** Called when an armed crash triggers. */
   onCrashed: (member: ObservedMember, kind: FaultKind) => void = () => undefined;
-  /** Called when somebody is the first to apply a change of the membership. */
+  /** Called when the first member applies a configuration change. */
   onChangeApplied: (member: ObservedMember) => void = () => undefined;
-  /** Called when a member ended by itself, as it should after what was done to it. */
+  /** Called when a member exits as expected after a fault or its removal. */
   onEnded: (member: ObservedMember) => void = () => undefined;
 
   constructor(seed: string, swarm: Swarm) {
@@ -105,7 +105,7 @@ export class ObservedCluster implements TapSink {
     return new MemoryHome(options);
   }
 
-  /** A member that is yet to join: not started. */
+  /** Creates a member that has yet to join, without starting it. */
   addMember(): ObservedMember {
     const number = this.members.length + 1;
     const member = this.#member(`r${number}`, number + 16);
@@ -114,15 +114,16 @@ export class ObservedCluster implements TapSink {
   }
 
   /**
-   * Where clients look. Where members come and go they know all places, as from a name service: one
-   * that was cut off while everybody it knew was replaced could not find the others again.
+   * The endpoints for clients. With membership churn they include every possible address, as a name
+   * service would; otherwise a client that was partitioned while all the members it knew were
+   * replaced could not reconnect.
    */
   endpoints(): string[] {
     const count = this.swarm.churnEveryMs > 0 ? MEMBERS_MAX : this.swarm.size;
     return Array.from({ length: count }, (_, i) => addressOf(`r${i + 1}`));
   }
 
-  /** Those who vote in the newest configuration that anybody applied. */
+  /** The voters of the newest configuration that any member has applied. */
   voters(): ObservedMember[] {
     const { current } = this.configurations;
     const { swarm, members } = this;
@@ -135,14 +136,14 @@ export class ObservedCluster implements TapSink {
     return member.process?.isAlive === true;
   }
 
-  /** Starts a life through the real way of opening. */
+  /** Starts a new process for a member, through `Replica.open`. */
   start(member: ObservedMember): void {
     const { simulator, network, swarm } = this;
     member.lives += 1;
     const process = new FaultyProcess(simulator, member.name);
     member.process = process;
     this.note(`${member.name} starts, incarnation ${member.lives}`);
-    // The next process finds all that the system was given: opening makes it durable.
+    // After a kill, the OS still has all unsynced writes; opening makes them durable.
     if (member.hasDied) member.engines = member.engines.killed();
     member.hasDied = false;
     const fail = (error: unknown): void => {
@@ -170,7 +171,7 @@ export class ObservedCluster implements TapSink {
       clock: process.clock,
       random: simulator.random.fork(`${member.name} life ${member.lives}`),
       disk: observeLog(member.disk.of(process), (batch) => {
-        // What a wiped one once held stays what it was counted for.
+        // A wiped member's earlier log still counts toward the quorums that it was part of.
         if (!member.injuries.isWiped) this.logs.synced(member.memberId, batch);
       }),
       network: network.of(process),
@@ -202,10 +203,10 @@ export class ObservedCluster implements TapSink {
     this.onEnded(member);
   }
 
-  /** A failed sync is a reason to end, and none to go on (R61). */
+  /** Checks that the process exits after a failed sync (R61). */
   #mustEnd(member: ObservedMember, process: SimProcess): void {
     this.note(`${member.name} sync failed`);
-    // Closing takes its turns on the disk, however slow that is.
+    // Closing needs several disk operations, which may be slow.
     const noticeMs = FAILED_SYNC_NOTICE_MS + 10 * member.disk.conditions.latencyMaxMs;
     this.simulator.schedule(noticeMs, () => {
       if (!process.isAlive || member.process?.isPaused === true) return;
@@ -214,8 +215,8 @@ export class ObservedCluster implements TapSink {
   }
 
   /**
-   * Ends a life; with `isPowerCut` what was not synced is lost. To be called as an event of its
-   * own: a process that was killed within another event still runs to the end of that.
+   * Kills a member's process; with `isPowerCut`, unsynced data is lost. Call it from its own event:
+   * a process killed during another event still runs to the end of that event.
    */
   crash(member: ObservedMember, isPowerCut: boolean): void {
     if (member.process === undefined) return;
@@ -235,7 +236,7 @@ export class ObservedCluster implements TapSink {
     if (isPowerCut) this.cutPower(member);
   }
 
-  /** The power of a member that does not run fails: what was not synced is lost. */
+  /** Cuts the power of a stopped member, losing unsynced data. */
   cutPower(member: ObservedMember): void {
     member.disk.powerCut();
     member.engines = member.engines.powerCut(member.disk.random);
@@ -256,14 +257,14 @@ export class ObservedCluster implements TapSink {
     return { kv, process };
   }
 
-  /** Looks at every running member. */
+  /** Checks the status of every running member. */
   look(): void {
     for (const member of this.members) {
       if (member.node !== undefined && this.isUp(member)) this.#look(member, member.node);
     }
   }
 
-  /** Takes from a member all that it had, and starts it under its old id. */
+  /** Erases a member's data and restarts it under its old id. */
   wipe(member: ObservedMember): void {
     this.note(`${member.name} is wiped`);
     this.crash(member, true);
@@ -274,12 +275,12 @@ export class ObservedCluster implements TapSink {
   }
 
   #look(member: ObservedMember, node: RaftNode): void {
-    // Of an earlier life its observers know more than it does.
+    // The observers still hold its state from before the wipe.
     if (member.injuries.isWiped) return;
     const status = node.status();
     this.raft.status(status);
     if (status.role === 'leader') this.#lookAtLeader(member, status);
-    // The note of a flush may get lost in a power cut, what it made durable does not.
+    // A power cut may lose the record of a flush, but not the data that it made durable.
     const durable = Math.max(member.state?.durableAppliedIndex() ?? 0, member.openedIndex);
     if (member.state !== undefined && status.firstIndex > durable + 1) {
       this.complaints.add('only what the state holds durably is released', {
@@ -305,8 +306,8 @@ export class ObservedCluster implements TapSink {
   }
 
   /**
-   * A step at which a life may end. The turn in which a batch became durable is let to its end, so
-   * that the observers know of everything that the engine holds; nothing of it leaves the member.
+   * A crash point. The turn in which a batch became durable runs to completion, so that the
+   * observers see everything that the engine holds; none of its output leaves the member.
    */
   #step(member: ObservedMember, process: FaultyProcess, step: string): Promise<void> | void {
     const isDue = process.isAlive && member.crashInSteps > 0 && --member.crashInSteps === 0;
@@ -361,7 +362,7 @@ export class ObservedCluster implements TapSink {
       if (!sender.isCrashingAfterVote || message.kind !== 'requestVoteResponse') continue;
       if (!message.isGranted) continue;
       sender.isCrashingAfterVote = false;
-      // The vote leaves, and reaches its candidate.
+      // Crash in a later event, so that the vote is sent and reaches the candidate.
       this.simulator.schedule(0, () => this.onCrashed(sender, 'crashAfterVote'));
     }
   }
@@ -371,14 +372,14 @@ export class ObservedCluster implements TapSink {
     if (member !== undefined && this.isUp(member)) member.node = node;
   }
 
-  /** Adds to the digest of the run, with the moment. */
+  /** Adds a timestamped line to the trace and to the digest of the run. */
   note(text: string): void {
     const who = text.slice(0, Math.max(0, text.indexOf(' ')));
     this.trace.add(this.#moment(), who, text);
     this.digest = digestOf(`${this.simulator.nowMs} ${text}`, this.digest);
   }
 
-  /** Everything stored, as clients see it, of one member. */
+  /** Lists all of one member's keys with a serializable read. */
   async stored(member: ObservedMember): Promise<Map<string, KeyState>> {
     const kv = member.replica?.kv;
     const range = { start: new Uint8Array(0), end: undefined };

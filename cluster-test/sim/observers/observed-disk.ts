@@ -1,10 +1,10 @@
-/** A disk that tells what was synced into the log: what an observer takes for the truth. */
+/** A disk wrapper that reports synced log batches, which the observers take as ground truth. */
 import type { Disk, DiskFile } from '../../../base/ports/disk';
 
 /** Segments begin with a header of this size; batches follow it. */
 const HEADER_BYTES = 4096;
 
-/** Tells `synced` of each batch of the log in `wal/`, as soon as its sync has returned. */
+/** Calls `synced` with each batch written under `wal/`, as soon as its sync has returned. */
 export function observeLog(disk: Disk, synced: (batch: Uint8Array) => void): Disk {
   return wrapped(disk, {
     open: async (path: string, options: { readonly create: boolean }) => {
@@ -17,7 +17,7 @@ export function observeLog(disk: Disk, synced: (batch: Uint8Array) => void): Dis
 function observeFile(file: DiskFile, synced: (batch: Uint8Array) => void): DiskFile {
   return wrapped(file, {
     writeAndSync: async (offset: number, bytes: Uint8Array) => {
-      // The writer uses its buffer again afterwards.
+      // Copy the bytes, because the writer reuses its buffer.
       const batch = offset >= HEADER_BYTES ? bytes.slice() : undefined;
       await file.writeAndSync(offset, bytes);
       if (batch !== undefined) synced(batch);

@@ -1,4 +1,4 @@
-/** The members of a simulated run: what outlives their processes, and how they differ. */
+/** The per-member state and settings of a simulated run. */
 import type { RaftNode, RaftSettings } from '../../../raft';
 import { decodeBatch } from '../../../raft/transport/codec';
 import type { MemoryHome } from '../../../store/engine';
@@ -8,7 +8,7 @@ import type { Injuries } from './endings';
 import type { FaultyProcess } from '../engine/faulty-process';
 import type { SimDisk } from '../devices/sim-disk';
 
-/** Each is a disk, an engine and a log of its own. */
+/** Limit on members per run; each costs a disk, an engine and a log. */
 export const MEMBERS_MAX = 24;
 
 /** One member; its disk and engines outlive its processes. */
@@ -22,24 +22,24 @@ export interface ObservedMember {
   node: RaftNode | undefined;
   state: StateStore | undefined;
   replica: Replica | undefined;
-  /** What its state had applied when it was opened: no later power cut takes that back. */
+  /** The applied index when its state was opened, which no later power cut can undo. */
   openedIndex: number;
   lives: number;
-  /** The life ends at the so-manieth step or change of the disk from now. */
+  /** Countdowns to a crash, in steps and in disk changes; 0 if not armed. */
   crashInSteps: number;
   crashInWrites: number;
-  /** The life ends as soon as its next vote is on its way. */
+  /** Crash as soon as the next granted vote is sent. */
   isCrashingAfterVote: boolean;
-  /** Its life, or that of all, ends at the so-manieth write or flush of its engines from now. */
+  /** Countdown to a power cut of all members, in writes and flushes of this member's engines. */
   crashInEngineWrites: number;
-  /** Each write and flush of its engines takes up to so long. */
+  /** Maximum latency of an engine write or flush. */
   engineLatencyMaxMs: number;
-  /** So many writes of a snapshot that is being received fail. */
+  /** The number of incoming snapshot writes still to fail. */
   sinkFailures: number;
-  /** What its last status said. */
+  /** Its last status line in the trace. */
   said: string;
   readonly injuries: Injuries;
-  /** Its process has died since it was started last, and nobody has opened its engines since. */
+  /** Its process was killed without a power cut, and its engines have not been reopened since. */
   hasDied: boolean;
 }
 
@@ -78,20 +78,20 @@ export function addressOf(name: string): string {
   return `${name}:1`;
 }
 
-/** What a member is told of others: the first know each other, a joiner whoever is there. */
+/** Converts members to the `peers` of a replica's configuration. */
 export function peersOf(
   members: readonly ObservedMember[],
 ): { memberId: string; name: string; address: string }[] {
   return members.map(({ memberId, name, address }) => ({ memberId, name, address }));
 }
 
-/** Limits of a member that loses patience before the others. */
+/** Raft settings with half the election timeout, so that this member campaigns first. */
 export function hasty(raft: RaftSettings): RaftSettings {
   const half = Math.floor(raft.electionTimeoutTicks / 2);
   return { ...raft, electionTimeoutTicks: Math.max(half, raft.heartbeatTicks + 1) };
 }
 
-/** A doubled question for work would be two, and links of the real world double nothing. */
+/** Whether a frame has no proposal. A duplicate would apply twice, and real links make none. */
 export function asksForNothing(frame: Uint8Array): boolean {
   return decodeBatch(frame).messages.every(({ kind }) => kind !== 'propose');
 }

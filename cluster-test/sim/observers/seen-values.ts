@@ -1,11 +1,11 @@
-/** The store's answers in the words of the checkers. */
+/** Converts store responses to the checkers' types. */
 import { fromUtf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, WatchEvent } from '../../../store/kv';
 import type { KeyState, WatchedEvent } from '../../check/revision-order';
 
-/** A key's state as the checkers know it. */
+/** Converts a `KeyValue` to the checkers' `KeyState`. */
 export function seenState(keyValue: KeyValue): KeyState;
-/** Nothing stays nothing. */
+/** Passes undefined through. */
 export function seenState(keyValue: KeyValue | undefined): KeyState | undefined;
 export function seenState(keyValue: KeyValue | undefined): KeyState | undefined {
   if (keyValue === undefined) return undefined;
@@ -13,7 +13,7 @@ export function seenState(keyValue: KeyValue | undefined): KeyState | undefined 
   return { value: fromUtf8(value), createRevision, modRevision, version };
 }
 
-/** Events as the checkers know them. */
+/** Converts watch events to the checkers' `WatchedEvent`. */
 export function seenEvents(events: readonly WatchEvent[]): WatchedEvent[] {
   return events.map(({ kind, keyValue, previous }) => ({
     kind,

@@ -1,24 +1,23 @@
 /**
- * Where the observer of a simulated cluster listens: the applied batches of a state, the messages
- * that a member sends, the node of a member. The product is not changed for it: the methods of the
- * running classes are wrapped, for the length of a run.
+ * Hooks through which the observers see applied batches, sent messages and started Raft nodes. They
+ * wrap methods of the product's classes for the length of a run, so the product needs no changes.
  */
 import { PeerTransport, RaftNode, type Message } from '../../../raft';
 import { OverlayEngine, type KvEngine } from '../../../store/engine';
 import { StateStore, type ApplyOutcome, type StateEntry } from '../../../store/state';
 import type { SeenConfiguration } from '../../check/configuration-observer';
 
-/** Told of everything, in the turn in which it happens. Must not throw. */
+/** Receives each event synchronously. Must not throw. */
 export interface TapSink {
   opened(engine: KvEngine, state: StateStore): void;
   /** The batch has just become visible. */
   applied(engine: KvEngine, state: StateStore, batch: AppliedBatch): void;
-  /** Before the messages leave. */
+  /** Called before the messages are sent. */
   sent(messages: readonly Message[]): void;
   running(node: RaftNode): void;
 }
 
-/** What went into an apply and what came out. */
+/** The input and outcome of one apply. */
 export interface AppliedBatch {
   readonly entries: readonly StateEntry[];
   readonly outcome: ApplyOutcome;
@@ -26,7 +25,7 @@ export interface AppliedBatch {
   readonly confState: SeenConfiguration;
 }
 
-/** Wraps; returns what unwraps. */
+/** Installs the hooks, and returns a function that removes them. */
 export function installTaps(sink: TapSink): () => void {
   const undo = [tapStates(sink), tapTransport(sink), tapNodes(sink)];
   return () => {

@@ -1,11 +1,11 @@
 /**
- * The last events of a run, one lane for each member and one for everybody else: what a person
- * reads first after a failure. Texts are made only when somebody reads them.
+ * The last events of a run, for diagnosing a failure: one lane per member, and one for all other
+ * processes. Lines are formatted lazily.
  */
 
 import type { Message, RaftNode } from '../../../raft';
 
-/** A text, or what makes it. */
+/** A text, or a function that produces it on demand. */
 export type TraceText = string | (() => string);
 
 interface TraceEvent {
@@ -15,17 +15,17 @@ interface TraceEvent {
   readonly text: TraceText;
 }
 
-/** Everybody who is no member. */
+/** The lane of all processes that are not members. */
 const OTHERS = 'others';
 const LANE_COLUMNS = 34;
 
-/** A ring of the newest events. */
+/** A ring buffer of the newest events. */
 export class Trace {
   readonly #lanes: readonly string[];
   readonly #limit: number;
   readonly #ring: TraceEvent[] = [];
   #next = 0;
-  /** Given each line as it is made; makes a run slow. */
+  /** Called with each line as it is added. This slows a run down. */
   onLine: ((line: string) => void) | undefined;
 
   constructor(members: readonly string[], limit = 200) {
@@ -33,7 +33,7 @@ export class Trace {
     this.#limit = limit;
   }
 
-  /** What happened in the lane of `who`. */
+  /** Adds an event to the lane of `who`. */
   add(now: { readonly event: number; readonly atMs: number }, who: string, text: TraceText): void {
     const lane = this.#lanes.includes(who) ? who : OTHERS;
     const event = { ...now, lane, text };
@@ -63,7 +63,7 @@ export class Trace {
   }
 }
 
-/** A message as a line: whom it goes to, its kind and the numbers that matter. */
+/** Formats a message for the trace: recipient, kind, term and key indexes. */
 export function sayMessage(message: Message): string {
   const { kind, to, term } = message;
   const short = kind.replace('Response', ' answer');
@@ -96,7 +96,7 @@ function numbersOf(message: Message): string {
   }
 }
 
-/** A status as a line that changes when something of interest does. */
+/** Formats a status for the trace: role, term and configuration size. */
 export function sayStatus({ role, term, confState }: ReturnType<RaftNode['status']>): string {
   const { voters, votersOutgoing, learners } = confState;
   const outgoing = votersOutgoing.length > 0 ? `/${votersOutgoing.length}` : '';

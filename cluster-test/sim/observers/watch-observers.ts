@@ -1,4 +1,4 @@
-/** Clients that watch for the whole length of a run, each a range of its own, fast or slow. */
+/** Clients that each watch a key range for a whole run, some of them as slow consumers. */
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import type { Random } from '../../../base/ports/random';
@@ -18,7 +18,7 @@ export class WatchObserver {
   readonly #process: FaultyProcess;
   #isSlow: boolean;
   #watch: KvWatch | undefined;
-  /** The first revision it does not have. */
+  /** The first revision not received yet. */
   next = 2;
   batches = 0;
   compacted = 0;
@@ -33,7 +33,7 @@ export class WatchObserver {
     this.#process = process;
   }
 
-  /** Asks again and again for word that everything until now has arrived. */
+  /** Stops being slow, and requests progress notifications until the run ends. */
   async catchUp(): Promise<void> {
     this.#isSlow = false;
     for (;;) {
@@ -78,7 +78,7 @@ export class WatchObserver {
     }
   }
 
-  /** At the compact revision itself a watch works, so that is where it starts again (S30). */
+  /** Restarts at the compact revision, which is itself still watchable (S30). */
   #compactedAt(error: unknown, next: number): void {
     this.compacted += 1;
     const { details } = error as { readonly details?: Readonly<Record<string, unknown>> };

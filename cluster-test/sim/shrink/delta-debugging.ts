@@ -1,8 +1,8 @@
 /** Delta debugging (Zeller and Hildebrandt 2002): the smallest part of a list that still fails. */
 
 /**
- * A part of `items`, in their order, that still fails and of which no single item can be left out.
- * `stillFails` holds for `items` itself, and is asked often: it must cost little.
+ * Returns a subsequence of `items` that still fails and from which no single item can be removed.
+ * `stillFails` must hold for `items` itself. It is called often, so it should be cheap.
  */
 export async function minimise<T>(
   items: readonly T[],
@@ -28,7 +28,7 @@ async function withoutOnePiece<T>(
   size: number,
   stillFails: (part: readonly T[]) => Promise<boolean>,
 ): Promise<readonly T[] | undefined> {
-  // From the end: what happens late is more often without effect.
+  // Start from the end, because late items are more often irrelevant.
   for (let to = items.length; to > 0; to -= size) {
     const rest = [...items.slice(0, Math.max(0, to - size)), ...items.slice(to)];
     if (await stillFails(rest)) return rest;

@@ -1,11 +1,11 @@
-/** Replays kept schedules: what a found bug leaves behind must go well for ever. */
+/** Replays saved schedules, the regression tests for bugs that the simulator found. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { runSeed } from '../run-seed';
 import type { Schedule } from '../faults/schedule';
 import { shrink } from './shrink';
 
-/** Replays a file or all of a folder, and says how each went; how many failed. */
+/** Replays a schedule file or a folder of them, printing each result. Returns the failure count. */
 export async function replayAll(
   path: string,
   isShrinking: boolean,
@@ -24,7 +24,7 @@ export async function replayAll(
   return failed;
 }
 
-/** Reads a schedule; its name is that of its file. */
+/** Reads a schedule, and throws unless its name matches the file name. */
 export function readSchedule(file: string): Schedule {
   const schedule = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
   if (schedule.name !== basename(file, '.json')) {

@@ -12,13 +12,13 @@ import { runSeed, type SeedReport } from '../run-seed';
 import type { Schedule } from '../faults/schedule';
 import type { Swarm } from '../faults/swarm';
 
-/** A schedule that fails, and with what. */
+/** A failing schedule and its report. */
 interface Failing {
   readonly schedule: Schedule;
   readonly report: SeedReport;
 }
 
-/** How much a shrinker may do. */
+/** The shrinker's budget of simulator runs. */
 export interface ShrinkLimits {
   readonly runsMax: number;
 }
@@ -98,7 +98,7 @@ class Shrinker {
     for (const fault of faults) this.#say(`  at ${fault.atMs} ms: ${sayFault(fault)}`);
   }
 
-  /** Takes a smaller schedule over if it breaks the same. */
+  /** Adopts the changed schedule if it violates the same invariant. */
   async #try(change: Partial<Schedule>, what: string): Promise<boolean> {
     if (this.#runs-- <= 0) return false;
     const schedule = { ...this.best, ...change };
@@ -120,7 +120,7 @@ class Shrinker {
     }
   }
 
-  /** No longer than until it breaks; then by halves. */
+  /** Cuts the run off at the violation, then halves it while it still fails. */
   async #shorten(): Promise<void> {
     const atMs = this.#failing.report.failure?.violations[0]?.atMs ?? Infinity;
     const { safetyMs } = this.best.swarm;
