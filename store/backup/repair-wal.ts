@@ -17,7 +17,7 @@ export async function repairWal(member: OfflineMember): ReturnType<typeof repair
   return repairLog({ ...walOptions(member), applied: await readApplied(member) });
 }
 
-/** What the store surely holds, with the members as it knows them. */
+/** The state's applied position and membership, from which the repaired WAL can start. */
 async function readApplied(member: OfflineMember): Promise<SnapshotMeta> {
   const { disk, engines, location, clusterId } = member;
   if (!(await disk.list('')).includes('state')) {

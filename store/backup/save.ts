@@ -24,16 +24,18 @@ export interface CheckedSnapshot {
   readonly check: SnapshotCheck;
 }
 
-/** A replica confirms what it gives with the leader first, through an election if it has to. */
+/**
+ * The idle timeout. A replica first confirms its state with the leader, maybe after an election.
+ */
 const SILENCE_MS = 20_000;
 
-/** Saves the state of the store as a file. */
+/** Saves a snapshot from the first endpoint that delivers a complete one. */
 export async function downloadSnapshot(
   path: string,
   options: SaveOptions,
 ): Promise<CheckedSnapshot> {
   const reasons: string[] = [];
-  // One after the other, each from the begin: two replicas' snapshots are of two moments.
+  // Each attempt starts over, because two replicas' snapshots are at different revisions.
   for (const address of options.endpoints) {
     try {
       return await saveFrom(address, path, options);
@@ -68,7 +70,7 @@ async function saveFrom(
   }
 }
 
-/** What arrives is checked before the file gets its name. */
+/** Verifies the stream, so that a corrupt snapshot never gets the final file name. */
 async function* checkedPieces(
   reading: SnapshotReading,
   check: SnapshotCheck,

@@ -4,14 +4,15 @@
  *   0     8 bytes   "keelsnap"
  *   8     u32       version of the format: 1, or 2 with padding
  *   12    u32       length n of the state's header
- *   16    u64       when it was made: milliseconds since 1970
+ *   16    u64       creation time: milliseconds since 1970
  *   24    n bytes   the state's header (snapshot-format.ts), with its own checksum
  *   24+n  u32       crc32 of all before
  *   28+n            the state: records, each with its own checksum
  *         p bytes   with padding: zeros, the last two bytes are u16 p
  *   -32   32 bytes  SHA-256 of all before
  *
- * It gets its name when it is whole and on the disk: what a broken transfer leaves has another one.
+ * The file is renamed into place once it is complete and synced, so an interrupted transfer never
+ * leaves a file under the final name.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
@@ -31,17 +32,17 @@ const PADDED_VERSION = 2;
 const PADDING_LENGTH_BYTES = 2;
 const FIXED_BYTES = 24;
 const TRAILER_BYTES = 32;
-/** Headers are a few hundred bytes; more is damage, and must not be allocated. */
+/** Headers are a few hundred bytes. A huge length is corruption, and must not be allocated. */
 const HEADER_BYTES_MAX = 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
-/** What stands before the state. */
+/** The fields that precede the state in a snapshot file. */
 export interface SnapshotFileHead {
   readonly madeMs: number;
   readonly header: Uint8Array;
 }
 
-/** A file that can be read, at least its begin. */
+/** A snapshot file whose header has been verified. The rest has not. */
 export interface SnapshotFile extends SnapshotFileHead {
   readonly path: string;
   readonly bytes: number;
@@ -49,13 +50,13 @@ export interface SnapshotFile extends SnapshotFileHead {
   readonly paddingBytes: number;
 }
 
-/** Writes a file; resolves with its size when it is whole and on the disk. */
+/** Writes a snapshot file atomically, and resolves with its size once it is durable. */
 export async function writeSnapshotFile(
   path: string,
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<number> {
-  // Another backup to the same file may be under way.
+  // Another backup to the same path may be running.
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
   const file = await open(partial, 'w', 0o600);
   try {
@@ -76,7 +77,7 @@ export async function writeSnapshotFile(
   }
 }
 
-/** The bytes of a file; with a `sizeStep` padding makes all but its trailer a multiple of it. */
+/** Encodes a snapshot file. With `sizeStep`, pads all but the trailer to a multiple of it. */
 export async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
@@ -114,7 +115,7 @@ function isBbolt(start: Uint8Array): boolean {
   return equalBytes(start.subarray(16, 20), BBOLT_MAGIC);
 }
 
-/** Reads the begin of a file. */
+/** Reads and verifies the header of a snapshot file. */
 export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
   return withFile(path, async (file) => {
     const { size } = await file.stat();
@@ -171,7 +172,7 @@ export async function* readState({
   }
 }
 
-/** Reads all of a file; fails with the place of the first damage. */
+/** Verifies a whole file. The error gives the offset of the first corruption. */
 export async function checkSnapshotFile(
   file: SnapshotFile,
   onProgress?: OnProgress,
@@ -206,7 +207,7 @@ function versionOf({ paddingBytes }: SnapshotFile): number {
   return paddingBytes === 0 ? VERSION : PADDED_VERSION;
 }
 
-/** What is damaged there makes the checksums wrong. */
+/** A corrupt length is detected later, by the checksums. */
 async function readPaddingLength(file: FileHandle, size: number): Promise<number> {
   const at = size - TRAILER_BYTES - PADDING_LENGTH_BYTES;
   const length = await read(file, Math.max(0, at), PADDING_LENGTH_BYTES);

@@ -40,7 +40,7 @@ export async function verifyMember(
 
 interface SoundState {
   readonly index: number;
-  /** Of the snapshot that it was installed from, if it was. */
+  /** The index of the snapshot that the state was installed from; 0 for none. */
   readonly installedIndex: number;
   readonly revision: number;
   readonly keys: number;
@@ -50,7 +50,7 @@ async function verifyState(
   { disk, engines, clusterId }: OfflineMember,
   onProgress?: OnProgress,
 ): Promise<SoundState> {
-  // Opening would make a new one.
+  // Opening a missing database would create an empty one.
   if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) {
     throw damagedState('the database is missing');
   }
@@ -69,7 +69,7 @@ async function verifyState(
   }
 }
 
-/** As a snapshot would be taken and received: every record, and all of them together. */
+/** Runs a snapshot export through the receiver's checks, which cover every record. */
 async function readAll(store: StateStore, onProgress?: OnProgress): Promise<SnapshotCheck> {
   const source = store.export();
   const check = new SnapshotCheck(source.header);
@@ -88,7 +88,7 @@ function checkBothFit(
   { log }: LogReport,
   { index: appliedIndex, installedIndex }: SoundState,
 ): void {
-  // A snapshot may be ahead of the log: a crash came before its mark there, and a start adds that.
+  // An installed snapshot may be ahead of the log after a crash. The next start adds its mark.
   if (appliedIndex > log.lastIndex() && appliedIndex > installedIndex) {
     throw new CommandError(
       `CORRUPT WAL: last index ${log.lastIndex()} is below applied index ${appliedIndex}; ` +

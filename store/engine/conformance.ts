@@ -1,4 +1,4 @@
-/** What every engine must pass (`engine.ts`): run on a factory of fresh, empty engines. */
+/** The conformance suite for `engine.ts`. It runs on a factory of empty engines. */
 import type { Test } from 'tap';
 import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
@@ -148,7 +148,7 @@ export async function engineConformance<Engine extends KvEngine>(
     },
   );
 
-  await t.test('what was written is there after closing and opening', async (t) => {
+  await t.test('data survives closing and reopening', async (t) => {
     const engine = await factory.create();
     await put(engine, { a: '1', b: '2' }, true);
     await put(engine, { b: '3' });

@@ -1,4 +1,4 @@
-/** Both homes run the same suite; then what is special to each. */
+/** Runs the conformance suite on both homes, then tests what is specific to each. */
 import { mkdtempSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -73,7 +73,7 @@ t.test('a power cut within a switch leaves the old engine or the new one (R43)',
   }
 });
 
-t.test('a home without its pointer, or with a damaged one, is refused', async (t) => {
+t.test('a home with a missing or corrupt pointer fails to open', async (t) => {
   const home = levelHome();
   await home.open();
   await home.close();
@@ -92,7 +92,7 @@ t.test('a home without its pointer, or with a damaged one, is refused', async (t
   t.same(await readdir(home.location), ['1'], 'and nothing was removed');
 });
 
-t.test('a directory that the pointer names and that is not there is refused', async (t) => {
+t.test('a home whose pointer names a missing directory fails to open', async (t) => {
   const home = levelHome();
   await home.open();
   await home.switchTo(await home.create());
@@ -104,7 +104,7 @@ t.test('a directory that the pointer names and that is not there is refused', as
   });
 });
 
-t.test('the layout of an earlier keelson is refused with a clear message', async (t) => {
+t.test('a pre-release layout is rejected with a clear message', async (t) => {
   const home = levelHome();
   await mkdir(home.location, { recursive: true });
   await writeFile(join(home.location, 'CURRENT'), 'MANIFEST-000001\n');

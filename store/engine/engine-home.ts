@@ -1,41 +1,40 @@
 /**
- * Where the engines of a replica live (R43, R46): one that is in use, named by a durable pointer,
- * and beside it those that a snapshot is being received into, which no start ever sees. Directories
- * on a disk in production (`level-home.ts`), a model of them in the simulator (`memory-home.ts`);
- * `home-conformance.ts` is what every home must pass.
+ * Holds a replica's engines (R43, R46): the active one, named by a durable pointer, and any that
+ * are receiving a snapshot, which a restart ignores. Production uses directories (`level-home.ts`),
+ * and the simulator a model of them (`memory-home.ts`). Both must pass `home-conformance.ts`.
  *
  *   open() ── in use ──(create, write, flush)── beside it ──switchTo── in use ──dropOthers── alone
  */
 import type { KvEngine } from './engine';
 
-/** The place of a replica's state. It closes every engine that it has opened. */
+/** The storage of a replica's state. It closes every engine that it has opened. */
 export interface EngineHome {
   /** For messages: the directory, or a name. */
   readonly location: string;
   /**
-   * The engine that the pointer names; an empty one at the very first start. What was being
-   * received when the process ended is removed (R46). Once per life of the process.
+   * Opens the engine that the pointer names, or an empty one at the first start. Removes partly
+   * received snapshots (R46). Call it once per process.
    */
   open(): Promise<KvEngine>;
   /**
-   * Instead of {@link open}, or after it: what is in use is damaged (S7). Closes it and gives an
-   * empty engine beside it; until {@link switchTo} a start finds the damaged one again.
+   * Closes the corrupt active engine and returns an empty one beside it (S7). Call it instead of or
+   * after {@link open}. Until {@link switchTo}, a restart still finds the corrupt engine.
    */
   replaceDamaged(): Promise<KvEngine>;
-  /** A new, empty engine beside the one in use; invisible to every later start. */
+  /** Creates an empty engine beside the active one. A restart discards it. */
   create(): Promise<KvEngine>;
   /** Closes and removes an engine that was created and is not in use. */
   discard(engine: KvEngine): Promise<void>;
   /**
-   * Makes a created engine the one in use, durably and atomically: a start finds the old one or
-   * this one, whole. Everything in it must have been flushed before. The old one stays open.
+   * Activates a created engine, durably and atomically: a restart finds either the old one or this
+   * one, complete. The engine must have been flushed. The old one stays open.
    */
   switchTo(engine: KvEngine): Promise<void>;
-  /** Closes and removes what was in use before; engines created since the switch stay. */
+  /** Closes and removes previously active engines. Those created since the switch stay. */
   dropOthers(): Promise<void>;
   /**
-   * Instead of {@link dropOthers}, after the switch away from a damaged engine: it is put aside for
-   * whoever wants to look into it. Only the last one is kept.
+   * Like {@link dropOthers}, after switching away from a corrupt engine, but keeps that engine's
+   * files for inspection. Only the most recent corrupt engine is kept.
    */
   putAside(): Promise<void>;
   /** Closes every engine. May be called twice. */

@@ -1,4 +1,4 @@
-/** Both engines run the same suite; then what is special to each. */
+/** Runs the conformance suite on both engines, then tests what is specific to each. */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -58,7 +58,7 @@ t.test('a crash of the memory engine loses a suffix of unsynced batches', async 
   }
 });
 
-t.test('a LevelDB directory that is open is refused with a clear message', async (t) => {
+t.test('opening a locked LevelDB directory fails with a clear message', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });
   await t.rejects(openLevelEngine({ directory }), {
@@ -68,7 +68,7 @@ t.test('a LevelDB directory that is open is refused with a clear message', async
   await engine.close();
 });
 
-t.test('who still reads when the engine is closed hears just that', async (t) => {
+t.test('reads on a closed engine fail with STORE_STOPPED', async (t) => {
   const engine = await openLevelEngine({ directory: freshDirectory() });
   const batch = engine.batch();
   for (const key of ['a', 'b', 'c']) batch.put(utf8(key), utf8(key));
@@ -84,7 +84,7 @@ t.test('who still reads when the engine is closed hears just that', async (t) =>
   t.throws(() => engine.snapshot(), stopped);
 });
 
-t.test('a damaged LevelDB directory is refused with a clear message', async (t) => {
+t.test('opening a corrupt LevelDB directory fails with a clear message', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });
   const batch = engine.batch();
@@ -108,7 +108,7 @@ t.test('a damaged LevelDB directory is refused with a clear message', async (t) 
   }
 });
 
-t.test('a table file that was cut short is damage to every kind of read', async (t) => {
+t.test('every kind of read reports a truncated table file as corruption', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });
   const batch = engine.batch();
@@ -130,7 +130,7 @@ t.test('a table file that was cut short is damage to every kind of read', async 
 t.test('a flush writes its own table, and waits for no merge with others (R92)', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });
-  // LevelDB merges by itself from four on.
+  // LevelDB starts a merge on its own at four tables.
   for (let i = 1; i <= 3; i++) {
     const batch = engine.batch();
     batch.put(utf8('a'), utf8(String(i)));
@@ -142,7 +142,7 @@ t.test('a flush writes its own table, and waits for no merge with others (R92)',
   await engine.close();
 });
 
-t.test('writes go on beside a flush as soon as LevelDB has a new log (S4)', async (t) => {
+t.test('writes resume during a flush as soon as LevelDB has a new log (S4)', async (t) => {
   const directory = freshDirectory();
   const disk = new RealDisk(root);
   const files = new LevelFiles({ disk, directory: basename(directory), location: directory });

@@ -1,37 +1,37 @@
 /**
- * The ordered byte map under the store, as an injected thing: LevelDB in production
- * (`level-engine.ts`), a map in memory for the simulator and tests
- * (`memory-engine.ts`). `conformance.ts` is what every engine must pass.
+ * The ordered byte map under the store, as an injected dependency: LevelDB in production
+ * (`level-engine.ts`), a map in memory for the simulator and tests (`memory-engine.ts`).
+ * `conformance.ts` is what every engine must pass.
  *
- * Promises an engine must keep: a batch is atomic; batches written one after the other survive a
- * crash as a prefix (S3, S4), so only the newest unsynced ones can be lost; iterators and snapshots
- * see one moment and nothing that came later; keys are ordered bytewise.
+ * An engine guarantees that a batch is atomic; that a prefix of the written batches survives a
+ * crash (S3, S4), so only the newest unsynced ones can be lost; that iterators and snapshots see a
+ * fixed point in time; and that keys are ordered bytewise.
  */
 
-/** Keys from `start` up to but without `end`; without `end`, up to the last key. */
+/** Keys from `start` (inclusive) to `end` (exclusive), or to the last key. */
 export interface EngineRange {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;
 }
 
-/** One pair. The bytes are the receiver's, and nobody changes them. */
+/** A key and its value. The receiver may keep the bytes, which must never be modified. */
 export interface EngineEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** The state at one moment. Costs the engine memory and space until closed. */
+/** A point-in-time view. It pins memory and disk space until it is closed. */
 export interface EngineSnapshot {
   close(): void;
 }
 
-/** How to read. */
+/** Options of every engine read. */
 export interface EngineReadOptions {
-  /** Read the state of that moment instead of the latest. */
+  /** Read from this snapshot instead of the latest state. */
   readonly snapshot?: EngineSnapshot | undefined;
 }
 
-/** How to iterate. */
+/** Options of a range scan. */
 export interface EngineIterateOptions extends EngineReadOptions {
   /** From the last key to the first. */
   readonly reverse?: boolean;
@@ -43,13 +43,13 @@ export interface EngineIterateOptions extends EngineReadOptions {
 
 /** Walks a range, in chunks because each call may cross into another thread. */
 export interface EngineIterator {
-  /** The next pairs, at most `count`; none at the end, and only then. */
+  /** The next pairs, at most `count`. Empty only at the end. */
   next(count: number): Promise<readonly EngineEntry[]>;
-  /** Ends the walk; may be called again and after the end. */
+  /** Releases the iterator. Idempotent, and allowed after the end. */
   close(): Promise<void>;
 }
 
-/** Changes that become visible and durable together. Spent once written. */
+/** Changes that become visible and durable atomically. A batch can be written only once. */
 export interface EngineBatch {
   /** Number of changes collected. */
   readonly length: number;
@@ -60,45 +60,45 @@ export interface EngineBatch {
   write(options?: { readonly sync?: boolean }): Promise<void>;
 }
 
-/** An ordered map of byte strings on one medium. One owner writes; reads may run beside it. */
+/** An ordered map of byte strings. It has a single writer, and reads may run concurrently. */
 export interface KvEngine {
   /** For messages: the directory, or a name. */
   readonly location: string;
   /**
-   * About the memory that holds what was written since the last {@link KvEngine.flush}: the owner
-   * flushes well before the engine would start a log file of its own accord (S4).
+   * The approximate memory used by writes since the last {@link KvEngine.flush}. The owner flushes
+   * well before the engine would start a new log file on its own (S4).
    */
   readonly unflushedBytes: number;
-  /** One value at once, undefined if there is none. For point reads of a few microseconds. */
+  /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */
   getMany(
     keys: readonly Uint8Array[],
     options?: EngineReadOptions,
   ): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Sees the state of the moment of the call (or the snapshot's), whatever is written later. */
+  /** Iterates over the state at the time of the call, or over the given snapshot. */
   iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator;
   batch(): EngineBatch;
   snapshot(): EngineSnapshot;
   /**
-   * Moves everything written so far out of the engine's log into files that are synced and never
-   * change. No write may be in flight; `onRoom` tells when writes may go on beside the rest of it.
-   * One flush at a time.
+   * Moves all writes so far from the engine's log into synced, immutable files. No write may be in
+   * flight; `onRoom` is called when writes may resume while the flush finishes. One flush at a
+   * time.
    */
   flush(onRoom?: () => void): Promise<void>;
   /**
-   * Gives back the space of what was deleted or replaced in a range, but for what snapshots still
-   * show. Takes as long as writing the range anew; reads and writes go on meanwhile.
+   * Frees the space of deleted and overwritten data in a range, except what snapshots pin. Takes as
+   * long as rewriting the range. Reads and writes continue meanwhile.
    */
   reclaim(range: EngineRange): Promise<void>;
   /**
-   * Reads its files, beside everything else, and fails with `STORE_CORRUPT` for damage that reads
-   * would not see. `pause` is called after each piece; resolves with the number of bytes.
+   * Verifies the engine's files in the background, and fails with `STORE_CORRUPT` on corruption
+   * that reads would miss. Calls `pause` after each piece, and resolves with the bytes read.
    */
   checkFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
   /** The same for the files that were read or merged since the last call. One call at a time. */
   checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
-  /** About what it occupies on its medium. */
+  /** The approximate storage size. */
   sizeBytes(): Promise<number>;
   /** May be called twice. Does not flush. */
   close(): Promise<void>;

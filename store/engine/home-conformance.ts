@@ -1,4 +1,4 @@
-/** What every home of engines must pass (`engine-home.ts`, R43, R46). */
+/** The conformance suite for `engine-home.ts` (R43, R46). */
 import type { Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { KvEngine } from './engine';
@@ -6,9 +6,9 @@ import type { EngineHome } from './engine-home';
 
 /** Makes homes for the suite. */
 export interface HomeFactory<Home extends EngineHome> {
-  /** A home at a place where nothing is yet. */
+  /** Creates a home at an empty location. */
   readonly create: () => Home;
-  /** The home that the next process finds at the same place. */
+  /** The home as the next process finds it at the same location. */
   readonly next: (home: Home) => Promise<Home>;
   /** How many engines take up space there. */
   readonly count: (home: Home) => Promise<number>;
@@ -19,7 +19,7 @@ export async function homeConformance<Home extends EngineHome>(
   t: Test,
   { create, next, count }: HomeFactory<Home>,
 ): Promise<void> {
-  await t.test('the first start gives an empty engine, later ones what it holds', async (t) => {
+  await t.test('the first start opens an empty engine, later ones its data', async (t) => {
     const home = create();
     const engine = await home.open();
     t.equal(read(engine), undefined);
@@ -32,7 +32,7 @@ export async function homeConformance<Home extends EngineHome>(
   });
 
   await t.test(
-    'what was received and not switched to is gone at the next start (R46)',
+    'an engine that was never switched to is removed at the next start (R46)',
     async (t) => {
       let home = create();
       await write(await home.open(), 'old');
@@ -50,7 +50,7 @@ export async function homeConformance<Home extends EngineHome>(
   );
 
   await t.test(
-    'a switch is found by the next start, and drops what was before (R43)',
+    'a switch survives a restart, and the previous engine is dropped (R43)',
     async (t) => {
       const home = create();
       const old = await home.open();
@@ -87,7 +87,7 @@ export async function homeConformance<Home extends EngineHome>(
     await after.close();
   });
 
-  await t.test('a damaged engine is there until another one takes its place (S7)', async (t) => {
+  await t.test('a corrupt engine is kept until its replacement is active (S7)', async (t) => {
     let home = create();
     await write(await home.open(), 'damaged');
     for (let i = 0; i < 3; i++) {

@@ -1,14 +1,14 @@
 /**
  * LevelDB as an engine, and the only importer of `level`.
  *
- * Ownership of LevelDB's log switches (S3, S4): LevelDB closes a full log file without syncing it,
- * so a later synced write would prove nothing about it, and a power cut could leave a hole. The
- * owner therefore flushes while `unflushedBytes` is at most half of `writeBufferBytes`, so that
- * LevelDB never switches by itself; a flush is one synced write and then a compaction of an empty
- * range, which moves the memory table into a synced table file before a new log begins.
+ * keelson controls when LevelDB switches logs (S3, S4). LevelDB closes a full log file without
+ * syncing it, so a later synced write would prove nothing about it, and a power cut could leave a
+ * hole. The owner therefore flushes while `unflushedBytes` is at most half of `writeBufferBytes`,
+ * so that LevelDB never switches by itself; a flush is one synced write and then a compaction of an
+ * empty range, which moves the memory table into a synced table file before a new log begins.
  *
  * Neither of LevelDB's checksum options can be reached from here: each record carries its own
- * (`mvcc/checked-record.ts`), and `level-files.ts` looks at LevelDB's.
+ * (`mvcc/checked-record.ts`), and `level-files.ts` verifies LevelDB's.
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
@@ -34,33 +34,33 @@ type Database = Level<Uint8Array, Uint8Array> & {
 
 /** LevelDB's skip list and record headers take about this much beside key and value. */
 const CHANGE_OVERHEAD_BYTES = 48;
-/** Above every key: deleted only to have something to sync. */
+/** Sorts above every key. It is deleted only to have a write to sync. */
 const FLUSH_KEY = new Uint8Array(32).fill(0xff);
 /**
- * Above that one too, so no table file has it: LevelDB merges all files that overlap the range it
- * is asked to compact, and a flush would wait for a merge of everything new, 1.3 s at times.
+ * Sorts above `FLUSH_KEY`, so no table file covers it. LevelDB merges all files that overlap the
+ * range to compact, and a flush would otherwise wait for a merge of all new data, up to 1.3 s.
  */
 const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
 /**
- * New keys and log records come at the ends of their parts of the key space, so they meet the files
- * in which one part ends and the next begins, and a merge writes these again each time: half as
- * large, they cost half as much. Larger blocks save calls of the system (docs/performance.md).
+ * New keys and log records are appended to their namespaces, so each merge rewrites the files where
+ * one namespace ends and the next begins. Halving the file size halves that cost. Larger blocks
+ * save system calls (docs/performance.md).
  */
 const TABLES = { maxFileSize: 1024 * 1024, blockSize: 16 * 1024 } as const;
 /** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
 const ITERATOR_BYTES = 1024 * 1024;
 
 /**
- * After so much that was written, one write is synced: a flush, which syncs the rest while all
- * writes wait, then has little left.
+ * One write is synced after this many bytes, so that a flush, which blocks all writes while it
+ * syncs the rest, has little to do.
  */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
-/** How often a flush looks for LevelDB's new log before it waits for all: some 10 ms. */
+/** How often a flush polls for LevelDB's new log (about 10 ms) before waiting for its own end. */
 const LOOKS_MAX = 100;
-/** While a flush runs, its end is looked for after so much that was written. */
+/** A running flush is checked for completion each time this many bytes were written. */
 const BYTES_PER_LOOK = 1024 * 1024;
 
-/** How to open a directory. */
+/** The directory and tuning of a LevelDB engine. */
 export interface LevelEngineOptions {
   readonly directory: string;
   /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
@@ -68,14 +68,14 @@ export interface LevelEngineOptions {
   /** Memory for blocks that were read. */
   readonly cacheBytes?: number;
   /**
-   * The same directory. With it damaged tables are seen, and a flush lets writes go on as soon as
-   * LevelDB has begun a new log, and is done when the old one is gone; without it, when LevelDB
-   * says so, which is after the merge that happens to run.
+   * Direct access to the same directory, which enables table checks. With it, a flush lets writes
+   * resume once LevelDB has started a new log, and finishes when the old log is deleted. Without
+   * it, a flush waits for LevelDB's callback, which comes only after any running merge.
    */
   readonly files?: LevelFiles;
   /** The process's limit on file descriptors, of which `checkUsedFiles` holds a share. */
   readonly openFilesLimit?: number;
-  /** Called when a batch is written; the function it returns, when that is done. */
+  /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
 }
 
@@ -110,7 +110,7 @@ function openError(directory: string, error: unknown): StoreError {
     );
   }
   const reason = cause instanceof Error ? cause.message : String(error);
-  // A file that LevelDB's own files name, and not the directory, which its owner makes.
+  // A missing file is corruption. A missing LOCK means that the owner did not create the directory.
   const isFileMissing = /(?<!\/LOCK): No such file or directory$/.test(reason);
   if (code === 'LEVEL_CORRUPTION' || code === 'LEVEL_NOT_FOUND' || isFileMissing) {
     return damaged(directory, reason, error);
@@ -148,7 +148,7 @@ class LevelEngine implements KvEngine {
   #unflushedBytes = 0;
   #unsyncedBytes = 0;
   #writesInFlight = 0;
-  /** Set while a flush runs beside writes: looks whether it is done. */
+  /** Set during a flush that overlaps writes: checks whether the flush has finished. */
   #lookForEnd: (() => void) | undefined;
   #nextLookBytes = 0;
 
@@ -254,7 +254,7 @@ class LevelEngine implements KvEngine {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(this.#lookForEnd === undefined, 'one flush at a time');
     const before = await this.#logs();
-    // What a closed log lacks after a power cut would be missing from the middle (S3).
+    // Sync the log before it is closed, or a power cut could leave a gap in the history (S3).
     await this.#database.del(FLUSH_KEY, { sync: true } as object);
     const compacted = this.#database.compactRange(EMPTY_RANGE_KEY, EMPTY_RANGE_KEY);
     await Promise.race([compacted, this.#newLog(before)]);
@@ -265,7 +265,7 @@ class LevelEngine implements KvEngine {
     this.#lookForEnd = undefined;
   }
 
-  /** LevelDB writes to a new log. Never resolves if that cannot be seen, or takes long. */
+  /** Resolves once LevelDB writes to a new log; never, if that is unobservable or takes long. */
   async #newLog(before: readonly string[]): Promise<void> {
     for (let looks = 0; looks < LOOKS_MAX && before.length > 0; looks++) {
       const logs = await this.#logs();
@@ -323,8 +323,8 @@ class LevelEngine implements KvEngine {
   }
 
   /**
-   * LevelDB's own finds (a block that does not decompress) are damage like any other. And a long
-   * read may still go on while its member stops.
+   * Maps corruption that LevelDB detects itself, such as a block that does not decompress, to
+   * `STORE_CORRUPT`. A long read may also outlast its member's shutdown: that is `STORE_STOPPED`.
    */
   #readError(error: unknown): unknown {
     if (!(error instanceof Error)) return error;
@@ -332,7 +332,7 @@ class LevelEngine implements KvEngine {
     if (code === 'LEVEL_ITERATOR_NOT_OPEN' || code === 'LEVEL_DATABASE_NOT_OPEN') {
       return storeError('STORE_STOPPED', 'Read failed: the store is closed', { cause: error });
     }
-    // What getSync throws has LevelDB's words and no code.
+    // Errors from getSync have LevelDB's message but no code.
     const isDamage =
       code === undefined
         ? /^(IO error|Corruption): /.test(error.message)

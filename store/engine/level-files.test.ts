@@ -1,6 +1,6 @@
 /**
- * LevelDB's files, as LevelDB itself writes them: whatever bit of a table rots is found, and what
- * is no damage is not taken for any.
+ * Checks files that LevelDB wrote: any flipped bit in a table is detected, and intact files are
+ * never reported as corrupt.
  */
 import { mkdtempSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -50,7 +50,7 @@ function* flips(bytes: Uint8Array): Generator<Uint8Array> {
 
 t.test('every single flipped bit of a table file is found', async (t) => {
   const engine = await open('flips');
-  // Three data blocks: two compressed, one of chance.
+  // Three data blocks: two compressed, and one random.
   const chance = new SeededRandom('table').bytes(60);
   const pairs = ['a', 'b'].map((key) => [key, new Uint8Array(16_384).fill(7)] as const);
   await write(engine, [...pairs, ['d', chance]]);
@@ -73,7 +73,7 @@ t.test('every single flipped bit of a table file is found', async (t) => {
     if ((await check(flipped)) !== 'damaged') missed.push(bit);
     bit += 1;
   }
-  // It says that the last number of the footer goes on, and then comes a zero: the same number.
+  // This bit continues the footer's last varint into a zero byte, which leaves its value unchanged.
   const footerAt = table.length - 48;
   const harmless = 8 * (footerAt + table.subarray(footerAt).indexOf(0)) - 1;
   t.same(missed, [harmless]);
@@ -82,7 +82,7 @@ t.test('every single flipped bit of a table file is found', async (t) => {
   }
 });
 
-t.test('a flipped bit of the list of tables is found, or only the end is missing', async (t) => {
+t.test('a flipped bit in the manifest is detected, or only truncates it', async (t) => {
   const engine = await open('list');
   for (let i = 0; i < 6; i++) await write(engine, [[`key ${i}`, utf8('value')]]);
   await engine.reclaim({ start: utf8('key') });
@@ -116,7 +116,7 @@ t.test('a flipped bit of the list of tables is found, or only the end is missing
   t.throws(() => tablesIn(hole), RangeError);
 });
 
-t.test('tables of any size are sound, beside merges too', async (t) => {
+t.test('tables of any size pass the check, also during merges', async (t) => {
   const engine = await open('large');
   const random = new SeededRandom('large');
   for (let round = 0; round < 3; round++) {
@@ -143,7 +143,7 @@ t.test('tables of any size are sound, beside merges too', async (t) => {
   await (await open('large')).close();
 });
 
-t.test('a damaged directory is refused before LevelDB changes it (S7)', async (t) => {
+t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async (t) => {
   const engine = await open('damaged');
   await write(engine, [['a', utf8('1')]]);
   await engine.close();
@@ -172,7 +172,7 @@ t.test('a damaged directory is refused before LevelDB changes it (S7)', async (t
     code: 'STORE_CORRUPT',
     message: /file MANIFEST-\d+: disk read error/,
   });
-  // As a crash leaves it, in the middle of a merge.
+  // A partial table, as left by a crash during a merge.
   await writeFile(at('000999.ldb'), 'torn');
   const again = await open('damaged');
   t.equal(fromUtf8(again.getSync(utf8('a'))!), '1');

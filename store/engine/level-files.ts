@@ -1,10 +1,10 @@
 /**
- * LevelDB's files as we read them beside it. Its reads and merges do not look at the checksums of
- * its tables, and classic-level has no switch for that. So all tables are checked before a
- * directory is opened, since a merge would give damage new checksums, and again by the scrubber.
- * `level-guard.ts` checks those in use far more often.
+ * Reads LevelDB's files directly. Its reads and merges skip the table checksums, and classic-level
+ * has no option to enable them. All tables are therefore verified before a directory is opened,
+ * since a merge would give corrupt data new checksums, and again by the scrubber. `level-guard.ts`
+ * verifies those in use far more often.
  *
- * What is missing from its logs, the journal shows (S3).
+ * The journal detects batches missing from LevelDB's logs (S3).
  */
 import { bytesId } from '../../base/encoding/bytes';
 import type { Disk, DiskFile } from '../../base/ports/disk';
@@ -12,16 +12,16 @@ import { damagedState } from '../errors';
 import { LevelManifest, MANIFEST_BLOCK_BYTES, type LevelTable } from './level-manifest';
 import { checkTable } from './level-table';
 
-/** Where the files are. */
+/** The location of a LevelDB directory. */
 export interface LevelFilesOptions {
   readonly disk: Disk;
   /** The directory on `disk`. */
   readonly directory: string;
-  /** For messages: where that really is. */
+  /** The real path, for messages. */
   readonly location: string;
 }
 
-/** The files of one LevelDB directory, which need not be there yet. */
+/** The files of one LevelDB directory, which need not exist yet. */
 export class LevelFiles {
   readonly #options: LevelFilesOptions;
 
@@ -35,9 +35,8 @@ export class LevelFiles {
   }
 
   /**
-   * Reads all tables that are in use and fails with `STORE_CORRUPT` if one is not what LevelDB
-   * wrote. May run beside it: tables never change. `pause` is called after each piece; resolves
-   * with the number of bytes.
+   * Verifies all live tables, and fails with `STORE_CORRUPT` on a mismatch. Tables are immutable,
+   * so LevelDB may be running. Calls `pause` after each piece, and resolves with the bytes read.
    */
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
     let bytes = 0;
@@ -69,7 +68,7 @@ export class LevelFiles {
     const { disk, directory, location } = this.#options;
     const current = await disk.readFile(`${directory}/CURRENT`);
     if (current === undefined) {
-      // LevelDB would begin anew, and remove what it does not know.
+      // LevelDB would create a new database and delete the existing tables.
       const isLost = (await this.#names()).some((name) => name.endsWith('.ldb'));
       if (isLost) throw damagedState(location, 'file CURRENT is missing');
       return manifest.tables;
@@ -86,7 +85,7 @@ export class LevelFiles {
     return manifest.tables;
   }
 
-  /** Does nothing for a file that is gone: merged by now, or missed by LevelDB when it opens. */
+  /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
   async #read(
     name: string,
     read: (file: DiskFile) => Promise<void>,

@@ -7,7 +7,7 @@
  *
  * The pointer is replaced by a rename of a synced file and a sync of the directory; before that,
  * the new directory and its name are synced. It is written before the very first directory is made,
- * so that directories without a pointer are never taken for what a crash has left over.
+ * so that directories without a pointer are never mistaken for leftovers of a crash.
  */
 import { join } from 'node:path';
 import { assert } from '../../base/assert';
@@ -26,11 +26,11 @@ export const POINTER_FILE = 'CURRENT-STATE';
 const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 
-/** How to open a home. */
+/** The location of a home, and the options of its engines. */
 export interface LevelHomeOptions extends Omit<LevelEngineOptions, 'directory' | 'files'> {
   /** The disk of the data directory. */
   readonly disk: Disk;
-  /** Where the root of `disk` really is: LevelDB opens its files itself. */
+  /** The real path of the root of `disk`, because LevelDB opens its files itself. */
   readonly root: string;
   /** The home's directory on `disk`. Default `state`. */
   readonly directory?: string;
@@ -44,7 +44,7 @@ export class LevelHome implements EngineHome {
   readonly #directory: string;
   readonly #engines = new Map<number, KvEngine>();
   #pointer = 0;
-  /** The newest generation of this life. */
+  /** The newest generation that this process created. */
   #newest = 0;
 
   constructor(options: LevelHomeOptions) {
@@ -63,7 +63,7 @@ export class LevelHome implements EngineHome {
     for (const generation of generations) {
       if (generation !== this.#pointer) await this.#remove(generation);
     }
-    // Only the first one may be missing: the pointer is there before it.
+    // Only the first generation may be missing, because its pointer is written first.
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
       throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
     }
@@ -72,7 +72,7 @@ export class LevelHome implements EngineHome {
 
   async replaceDamaged(): Promise<KvEngine> {
     const generations = await this.#generations();
-    // It may be the pointer that is damaged, and then the newest was in use.
+    // If the pointer itself is corrupt, assume that the newest generation was active.
     if (this.#pointer === 0) this.#pointer = Math.max(FIRST_GENERATION, ...generations);
     await this.#engines.get(this.#pointer)?.close();
     for (const generation of generations) {
@@ -139,7 +139,7 @@ export class LevelHome implements EngineHome {
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** The first start: nothing is there, not even what a keelson of another layout left. */
+  /** Initializes the home at the first start. Fails if the directory holds anything else. */
   async #begin(): Promise<number> {
     const names = await this.#disk.list(this.#directory);
     const found = names.filter((name) => !name.startsWith(POINTER_FILE));
@@ -160,7 +160,7 @@ export class LevelHome implements EngineHome {
   async #readPointer(): Promise<number | undefined> {
     const bytes = await this.#disk.readFile(`${this.#directory}/${POINTER_FILE}`);
     if (bytes === undefined) return undefined;
-    // Damaged bytes may be no UTF-8.
+    // Corrupt bytes may not be valid UTF-8.
     const text = bytesId(bytes);
     const generation = Number(text.split(' ')[0]);
     const isWhole = Number.isSafeInteger(generation) && generation >= FIRST_GENERATION;

@@ -1,8 +1,8 @@
 /**
- * Which table files LevelDB uses: `CURRENT` names a `MANIFEST-*`, which has every change of that
- * set since it was begun. What a crash has left beside them may be torn, and is nobody's.
+ * Reads the set of live table files. `CURRENT` names a `MANIFEST-*`, which logs every change to
+ * that set. Other tables are leftovers of a crash, and may be torn.
  *
- *   file     blocks of 32 KiB; a record goes on in the next block where it does not fit
+ *   file     blocks of 32 KiB; a record continues in the next block where it does not fit
  *   record   u32 checksum of what follows the length, u16 length, u8 kind (1 whole, 2 first,
  *            3 middle, 4 last part), part of a change; none begins in a block's last 6 bytes
  *   change   fields, each after its tag
@@ -43,30 +43,30 @@ export class LevelManifest {
     return this.#offset;
   }
 
-  /** Takes the next block; the last one may be shorter. Fails with a `RangeError` for damage. */
+  /** Adds the next block; the last one may be shorter. Throws a `RangeError` on corruption. */
   add(block: Uint8Array): void {
     const changeBefore = this.#change;
     const zerosAt = this.#isAtEnd ? 0 : this.#read(block);
-    // A power cut may leave zeros at the end. LevelDB skips them anywhere, and what follows in
-    // the block with them.
+    // A power cut may leave trailing zeros. LevelDB skips zeros anywhere, along with the rest of
+    // their block, so records after them would be lost silently.
     const isEmpty = block.subarray(zerosAt).every((byte) => byte === 0);
     if (!isEmpty) throw new RangeError('records follow zero padding');
     if (block.length === MANIFEST_BLOCK_BYTES) this.#offset += block.length;
     else this.#change = changeBefore;
   }
 
-  /** Returns where zeros take the place of records. */
+  /** Reads a block's records, and returns the offset at which zero padding starts. */
   #read(block: Uint8Array): number {
     const view = viewOf(block);
     for (let at = 0; at + HEADER_BYTES <= block.length;) {
       const end = at + HEADER_BYTES + view.getUint16(at + LENGTH_AT, true);
       if (end === at + HEADER_BYTES && block[at + KIND_AT] === 0) {
         this.#isAtEnd = true;
-        // They may begin within the checksum, which then has a rest of what was to be written.
+        // The zeros may start inside the checksum, whose first bytes were still written.
         return at + LENGTH_AT;
       }
-      // The process ended while it wrote this, or the length is damaged: then the state lacks its
-      // last flush, which its own open check sees (S5).
+      // Either a torn write or a corrupt length. In the second case the state lacks its last flush,
+      // which the check at open detects (S5).
       if (end > block.length && block.length < MANIFEST_BLOCK_BYTES) break;
       const checked = block.subarray(at + KIND_AT, end);
       if (end > block.length || levelChecksum(checked) !== view.getUint32(at, true)) {
@@ -101,7 +101,7 @@ export class LevelManifest {
         skipBytes();
         continue;
       }
-      // The level of a file or a pointer; of all others the value itself.
+      // The level, for a file or a compact pointer; the value, for any other tag.
       change.next();
       if (tag === TAG.compactPointer) skipBytes();
       if (tag === TAG.deletedFile) this.tables.delete(change.next());

@@ -10,7 +10,7 @@
  *   handle   varint offset, varint length of the content
  *   footer   handle of the metaindex, handle of the index, zeros up to byte 40, magic number
  *
- * So each byte is covered: by the checksum of its block, or by being the only one that fits.
+ * So each byte is covered: by the checksum of its block, or by having only one valid value.
  */
 import { viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
@@ -21,7 +21,7 @@ const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
 const MAGIC_AT = 40;
 const MAGIC = 0xdb47_7524_8b80_fb57n;
-/** Read at once, if no block is larger. */
+/** The size of one read, unless a block is larger. */
 const PIECE_BYTES = 256 * 1024;
 
 /** Where a block lies, its trailer included. */
@@ -34,8 +34,8 @@ interface Block {
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 
 /**
- * Reads a table of `size` bytes and checks all of it; `pause` is called after each piece. Fails
- * with a `RangeError` that says what is wrong.
+ * Verifies a table of `size` bytes, calling `pause` after each piece. Throws a `RangeError` that
+ * describes the defect.
  */
 export async function checkTable(
   readAt: ReadAt,
@@ -91,9 +91,9 @@ function contentOf(stored: Uint8Array, block: Block): Uint8Array {
 }
 
 /**
- * The handles in an index. Its entries are: varints for the length of what the key has in common
- * with the one before, of the rest of the key and of the value; that rest; the value. Behind them
- * are u32 positions of entries, and their count.
+ * The handles in an index block. Each entry has three varint lengths (shared key prefix, key
+ * suffix, value), the suffix and the value. The block ends with u32 restart offsets and their
+ * count.
  */
 function blocksIn(index: Uint8Array): Block[] {
   const positions = viewOf(index).getUint32(index.length - 4, true);

@@ -1,7 +1,7 @@
 /**
- * An engine in memory, for the simulator and tests. It behaves towards a crash
- * as `level-engine.ts` is made to: batches that were not synced may be lost, but only as a suffix
- * (S3, S4). `crash` gives what a process would find after one, `fork` a copy in O(1).
+ * An in-memory engine for the simulator and tests, with the crash semantics of `level-engine.ts`:
+ * only a suffix of the unsynced batches can be lost (S3, S4). `crash` returns what the next process
+ * would find, and `fork` a copy in O(1).
  */
 import { assert } from '../../base/assert';
 import { copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
@@ -26,19 +26,19 @@ interface Change {
   readonly value: Uint8Array | undefined;
 }
 
-/** Bytes that a change takes beside its key and value, as LevelDB's memory has it. */
+/** The overhead per change beyond key and value, as in LevelDB's memory table. */
 const CHANGE_OVERHEAD_BYTES = 48;
 
-/** Told before each batch becomes visible; a throw stands for a crash there. */
+/** Called before each batch becomes visible. A throw simulates a crash at that point. */
 export type WriteObserver = (batch: { readonly length: number; readonly sync: boolean }) => void;
 
-/** Asked before each write and flush: they wait for it, as for a slow disk, or fail with it. */
+/** Called before each write and flush, which wait for its promise and fail if it rejects. */
 export type EngineGate = (work: {
   readonly operation: 'write' | 'flush';
   readonly location: string;
 }) => Promise<void> | undefined;
 
-/** How to make one. */
+/** The name of a memory engine, and its hooks for fault injection. */
 export interface MemoryEngineOptions {
   readonly location?: string;
   readonly gate?: EngineGate;
@@ -53,7 +53,7 @@ class MemorySnapshot implements EngineSnapshot {
   }
 
   close(): void {
-    // Memory is given back when nobody refers to the pairs any more.
+    // The garbage collector frees the pairs once they are unreferenced.
   }
 }
 
@@ -63,7 +63,7 @@ export class MemoryEngine implements KvEngine {
   readonly #onWrite: WriteObserver | undefined;
   readonly #gate: EngineGate | undefined;
   #pairs: Pairs;
-  /** The state that a power cut cannot take back, and the batches since. */
+  /** The state that survives a power cut, and the batches written since. */
   #durable: Pairs;
   #unsynced: (readonly Change[])[] = [];
   #unflushedBytes = 0;
@@ -86,7 +86,7 @@ export class MemoryEngine implements KvEngine {
     return this.#isClosed;
   }
 
-  /** How many batches a crash may take back now. */
+  /** The number of batches that a crash could lose now. */
   get unsyncedBatches(): number {
     return this.#unsynced.length;
   }
@@ -100,7 +100,7 @@ export class MemoryEngine implements KvEngine {
     return new MemoryEngine({ location: this.location, ...options }, pairs);
   }
 
-  /** An engine of its own that holds what this one holds now. */
+  /** Returns an independent copy of the current contents. */
   fork(options: MemoryEngineOptions = {}): MemoryEngine {
     return new MemoryEngine({ location: this.location, ...options }, this.#pairs.fork());
   }
@@ -140,7 +140,7 @@ export class MemoryEngine implements KvEngine {
     keys: readonly Uint8Array[],
     options: EngineReadOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    // A real engine reads in another thread: callers must not rely on an answer in the same turn.
+    // A real engine reads in another thread, so callers must not expect a result in the same turn.
     const pairs = options.snapshot === undefined ? this.#pairs.snapshot() : this.#pairsOf(options);
     await Promise.resolve();
     return keys.map((key) => pairs.get(key));
@@ -214,12 +214,12 @@ export class MemoryEngine implements KvEngine {
     await this.#wait('flush');
   }
 
-  /** What was deleted takes no memory. */
+  /** A no-op: deleted data takes no memory. */
   reclaim(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** It has none. */
+  /** A no-op: there are no files. */
   checkFiles(): Promise<number> {
     return Promise.resolve(0);
   }

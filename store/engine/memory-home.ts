@@ -1,9 +1,8 @@
 /**
- * A home of engines in memory, for the simulator and tests, with the crash semantics of the one on
- * a disk: engines survive the process as far as they were synced (`memory-engine.ts`), a switch of
- * the pointer may be taken back by a power cut until it has been synced, and what was created and
- * not removed is still there at the next start. `killed` and `powerCut` give the home that the next
- * process finds; the one they are called on is dead from then on.
+ * An in-memory home for the simulator and tests, with the crash semantics of the one on disk.
+ * Synced data survives the process (`memory-engine.ts`), a power cut may undo an unsynced pointer
+ * switch, and engines that were not removed are still there at the next start. `killed` and
+ * `powerCut` return the home that the next process finds, and disable this one.
  */
 import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
@@ -55,12 +54,12 @@ export class MemoryHome implements EngineHome {
     return [...this.#engines.values()].some((each) => each === engine);
   }
 
-  /** What the next process finds after this one died: the system has kept all that was written. */
+  /** What the next process finds after a kill: the operating system has kept every write. */
   killed(): MemoryHome {
     return this.#remains(this.#pointer, (engine) => engine.unsyncedBatches);
   }
 
-  /** What the next process finds after a power cut: some first part of what was not synced. */
+  /** What the next process finds after a power cut: a random prefix of the unsynced writes. */
   powerCut(random: Random): MemoryHome {
     const pointer = random.below(2) === 0 ? this.#durablePointer : this.#pointer;
     return this.#remains(pointer, (engine) => random.below(engine.unsyncedBatches + 1));
@@ -73,7 +72,7 @@ export class MemoryHome implements EngineHome {
       this.#engines.delete(generation);
       await engine.close();
     }
-    // As a directory: what was closed in order is opened anew.
+    // Like a directory, a cleanly closed engine can be reopened.
     if (this.current.isClosed) this.#engines.set(this.#pointer, this.current.fork());
     return this.current;
   }
@@ -120,7 +119,7 @@ export class MemoryHome implements EngineHome {
     }
   }
 
-  /** Nobody looks into an engine in memory. */
+  /** An in-memory engine is not worth keeping for inspection. */
   putAside(): Promise<void> {
     return this.dropOthers();
   }
@@ -141,7 +140,7 @@ export class MemoryHome implements EngineHome {
     return home;
   }
 
-  /** Takes a turn, as a disk would; never ends for a process that is dead. */
+  /** Yields, as a disk operation would. Never resolves once the process is dead. */
   async #step(operation: string): Promise<void> {
     await this.#alive();
     this.beforeChange(operation, this.location);

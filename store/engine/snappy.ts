@@ -1,7 +1,7 @@
 /**
- * Reads what Snappy has compressed, which LevelDB does with blocks that get smaller by it:
+ * Decompresses Snappy, which LevelDB uses for blocks that it makes smaller:
  *
- *   varint length of the result, then literals and copies of what is there already
+ *   varint length of the result, then literals and copies of earlier output
  *   xxxxxx00  literal of x + 1 bytes; for x from 60 on the next x - 59 bytes hold the length - 1
  *   yyyxxx01  copy of x + 4 bytes from `y ‖ next byte` back
  *   xxxxxx10  copy of x + 1 bytes from u16 back; xxxxxx11 the same from u32 back
@@ -10,7 +10,7 @@ import { VarintReader } from '../../base/encoding/varint';
 
 const LONG_LITERAL = 60;
 
-/** The bytes as they were. `compressed` must have been proven whole by a checksum. */
+/** Decompresses a block. The input is trusted, so verify its checksum first. */
 export function uncompressSnappy(compressed: Uint8Array): Uint8Array {
   const reader = new VarintReader(compressed);
   const result = new Uint8Array(reader.next());
@@ -34,7 +34,7 @@ export function uncompressSnappy(compressed: Uint8Array): Uint8Array {
     }
     const length = kind === 1 ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1;
     const back = kind === 1 ? (tag >>> 5) * 256 + little(1) : little(kind === 2 ? 2 : 4);
-    // Byte by byte: a copy may go on into what it has just written.
+    // Byte by byte, because a copy may overlap its own output.
     for (const end = at + length; at < end; at++) result[at] = result[at - back] as number;
   }
   return result;

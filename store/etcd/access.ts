@@ -1,7 +1,6 @@
 /**
- * Who makes a call, as in etcd: the user of its token; else the user that its certificate names;
- * else nobody. The certificate of the store's own client stands for the store itself, with every
- * right, as it does on keelson's own wire.
+ * Authenticates calls as etcd does: by token, else by client certificate, else as anonymous. The
+ * certificate of the store's own client has full access, as it does on the native protocol.
  */
 import { NOBODY, type AuthTable, type Caller } from '../auth';
 import type { ServedStore } from '../wire';
@@ -11,7 +10,7 @@ import { UserStore, type Calling, type Identification } from './user-store';
 
 const BEARER = 'Bearer ';
 
-/** Recognises callers. */
+/** Identifies the caller of each call. */
 export class Access implements Identification {
   readonly tokens: Tokens;
   readonly unnamed: ServedStore;
@@ -25,7 +24,7 @@ export class Access implements Identification {
     this.unnamed = store.as(NOBODY);
   }
 
-  /** The store as whoever makes this call may use it. */
+  /** The store, restricted to the permissions of this call's user. */
   storeOf(call: Calling): UserStore {
     return new UserStore(this.#store, this, call);
   }

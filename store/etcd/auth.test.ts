@@ -1,4 +1,4 @@
-/** Users, their passwords, tokens and certificates, as clients of etcd meet them. */
+/** Users, passwords, tokens and certificates, as etcd clients use them. */
 import { once } from 'node:events';
 import { credentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
@@ -14,7 +14,7 @@ import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from '
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
 
-/** Goes on by as much as it is told, beside real time. */
+/** A real clock that a test can shift forward. */
 class ShiftedClock implements Clock {
   readonly #real = new RealClock();
   shiftMs = 0;
@@ -56,7 +56,7 @@ async function logIn(
 
 const key = utf8('own/a');
 
-t.test('a token is its user for 300 s after each use, and as long as the password', async (t) => {
+t.test('a token expires 300 s after its last use, or when the password changes', async (t) => {
   const clock = new ShiftedClock();
   const { caller } = await withEtcd(t, { clock });
   await addUsers(caller);
@@ -91,7 +91,7 @@ t.test('a token is its user for 300 s after each use, and as long as the passwor
   await caller.ask(KV.put, { key }, await logIn(caller, 'eve', 'fig'));
 });
 
-t.test('a hash takes the place of a password; what is none is refused', async (t) => {
+t.test('a bcrypt hash can replace a password, and an invalid hash is rejected', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
   const root = await logIn(caller, 'root', 'secret');
@@ -105,7 +105,7 @@ t.test('a hash takes the place of a password; what is none is refused', async (t
   await t.rejects(logIn(caller, 'cn', ''), { code: 2, details: /no password user/ });
 });
 
-t.test('a watch ends when the right to it goes, others go on (S51)', async (t) => {
+t.test('a watch ends when its permission is revoked, and others continue (S51)', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
   const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
@@ -134,7 +134,7 @@ t.test('a watch ends when the right to it goes, others go on (S51)', async (t) =
   closeTheirs();
 });
 
-t.test('a write that meets a change of users is looked at again, not refused (S51)', async (t) => {
+t.test('a write that races with an auth change is reauthorized, not rejected (S51)', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
   const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
@@ -146,7 +146,7 @@ t.test('a write that meets a change of users is looked at again, not refused (S5
   t.match(await caller.ask(KV.range, { key }, eve), { kvs: [{ version: 30 }] });
 });
 
-t.test('leases and the member’s own affairs', async (t) => {
+t.test('lease and maintenance calls are authorized', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
   const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
@@ -168,31 +168,37 @@ t.test('leases and the member’s own affairs', async (t) => {
   await caller.ask(Lease.revoke, { leaseId }, root);
 });
 
-t.test('who may not end a lease does not even propose it: renewals would wait (S43)', async (t) => {
-  const random = new SeededRandom('revokes');
-  const engine = new MemoryEngine();
-  const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
-  const proposed: string[] = [];
-  const store = double(local.kv, {
-    as: (user) => {
-      const own = local.kv.as(user);
-      const revokeLease = (leaseId: string): ReturnType<typeof own.revokeLease> => {
-        proposed.push(user.user);
-        return own.revokeLease(leaseId);
-      };
-      return double(own, { revokeLease });
-    },
-  });
-  const { caller } = await withEtcd(t, { store });
-  t.teardown(() => local.close());
-  await addUsers(caller);
-  const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
-  const { leaseId } = await caller.ask(Lease.grant, { ttl: 100 }, root);
-  await caller.ask(KV.put, { key: utf8('x'), leaseId }, root);
-  await t.rejects(caller.ask(Lease.revoke, { leaseId }, eve), { code: 7 });
-  await caller.ask(Lease.revoke, { leaseId }, root);
-  t.same(proposed, ['root']);
-});
+t.test(
+  'an unauthorized revoke is not proposed, since renewals would wait for it (S43)',
+  async (t) => {
+    const random = new SeededRandom('revokes');
+    const engine = new MemoryEngine();
+    const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
+    const proposed: string[] = [];
+    const store = double(local.kv, {
+      as: (user) => {
+        const own = local.kv.as(user);
+        const revokeLease = (leaseId: string): ReturnType<typeof own.revokeLease> => {
+          proposed.push(user.user);
+          return own.revokeLease(leaseId);
+        };
+        return double(own, { revokeLease });
+      },
+    });
+    const { caller } = await withEtcd(t, { store });
+    t.teardown(() => local.close());
+    await addUsers(caller);
+    const [eve, root] = [
+      await logIn(caller, 'eve', 'apple'),
+      await logIn(caller, 'root', 'secret'),
+    ];
+    const { leaseId } = await caller.ask(Lease.grant, { ttl: 100 }, root);
+    await caller.ask(KV.put, { key: utf8('x'), leaseId }, root);
+    await t.rejects(caller.ask(Lease.revoke, { leaseId }, eve), { code: 7 });
+    await caller.ask(Lease.revoke, { leaseId }, root);
+    t.same(proposed, ['root']);
+  },
+);
 
 t.test('the JSON gateway takes a token as Authorization, with or without Bearer', async (t) => {
   const { caller, address } = await withEtcd(t);
@@ -211,7 +217,7 @@ t.test('the JSON gateway takes a token as Authorization, with or without Bearer'
   t.match(await post('auth/user/list', {}, token), { code: 7 });
 });
 
-/** A member with TLS; callers by the names in their certificates. */
+/** Starts a member with TLS, and returns a factory of callers by certificate name. */
 async function withCertificates(t: Test): Promise<(name: string) => Promise<EtcdCaller>> {
   const dates = { nowMs: Date.now(), validDays: 10 };
   const authority = await createAuthority({ commonName: 'store', ...dates });

@@ -1,6 +1,6 @@
 /**
- * Etcd's API on a replica: its services over gRPC and as JSON. Connections come from whoever
- * listens; what is asked goes to the replica's own store, as every client's request does.
+ * Serves etcd's API on a replica, over gRPC and as JSON. The listener hands connections over, and
+ * requests go to the replica's own store like those of any other client.
  */
 import type { Socket } from 'node:net';
 import { STORE_LIMITS } from '../limits';
@@ -21,11 +21,11 @@ import type { ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
 import { webPages } from './gateway/web-pages';
 
-/** What a message may have beside keys and values, as in etcd. */
+/** The allowance for a message beyond keys and values, as in etcd. */
 const OVERHEAD_BYTES = 512 * 1024;
 const STOP_GRACE_MS = 1_000;
 
-/** Serves one member. */
+/** The etcd API server of one member. */
 export class EtcdServer {
   readonly #grpc: GrpcServer;
   readonly #gateway: Gateway;
@@ -48,7 +48,7 @@ export class EtcdServer {
     const messageBytesMax = STORE_LIMITS.requestBytesMax + OVERHEAD_BYTES;
     this.#gateway = new Gateway({
       implementations,
-      // Base64 makes four bytes of three.
+      // Base64 encodes three bytes as four.
       bodyBytesMax: 2 * messageBytesMax,
       memory,
       onAnswer,
@@ -65,7 +65,7 @@ export class EtcdServer {
     });
   }
 
-  /** How often each method has ended in which way: `ok`, or the name of a code of gRPC. */
+  /** Completed calls by method and outcome: `ok`, or the name of a gRPC code. */
   get answers(): readonly RequestCount[] {
     return this.#answers.list().map(({ kind, ...rest }) => ({
       kind: kind.slice(kind.lastIndexOf('.') + 1),
@@ -78,12 +78,12 @@ export class EtcdServer {
     this.#grpc.accept(socket);
   }
 
-  /** Answers a request of HTTP/1.1. */
+  /** Serves an HTTP/1.1 request. */
   onRequest(...exchange: Parameters<typeof exchangeOfHttp1>): void {
     this.#gateway.serve(exchangeOfHttp1(...exchange));
   }
 
-  /** Lets requests end, tells streams that the member stops, and hangs up. */
+  /** Lets unary calls finish, ends streams with "server stopped", and closes the connections. */
   close(): Promise<void> {
     return this.#grpc.close(STOP_GRACE_MS, refusal('stopped'));
   }

@@ -1,17 +1,17 @@
 /**
- * What a member holds for all its clients of etcd's API together: requests that have come in part,
- * ranges that are being read, answers that wait for their reader. Without a bound some clients that
- * ask for everything and do not read would end the process, and the member with it.
+ * Bounds the memory that a member holds for all etcd API clients together: partial requests, ranges
+ * being read, and unsent responses. Otherwise a few clients that request everything and never read
+ * could exhaust the member's memory.
  */
 import type { Call, HeldBytes } from './grpc';
 import { refusal } from './refusals';
 
-/** Twice the largest answer. */
+/** Twice the largest response. */
 const BYTES_MAX = 512 * 1024 * 1024;
-/** Lists that the store reads at a time, each up to `listBytesMax`; others wait for their turn. */
+/** Concurrent list reads, each of up to `listBytesMax`. Further ones are queued. */
 const READS_MAX = 32;
 
-/** Of one member. */
+/** The memory budget and read queue of one member. */
 export class HeldMemory implements HeldBytes {
   readonly #bytesMax: number;
   #bytes = 0;
@@ -26,7 +26,7 @@ export class HeldMemory implements HeldBytes {
     return this.#bytes >= this.#bytesMax;
   }
 
-  /** None if it is full. */
+  /** 0 if it is full. */
   get bytesLeft(): number {
     return Math.max(0, this.#bytesMax - this.#bytes);
   }
@@ -40,7 +40,7 @@ export class HeldMemory implements HeldBytes {
     this.#bytes += bytes;
   }
 
-  /** Runs `read` when it is its turn, if its caller still waits for it then. */
+  /** Runs `read` once a read slot is free, unless the call was aborted meanwhile. */
   async inTurn<T>(call: Pick<Call<never>, 'signal'>, read: () => Promise<T>): Promise<T> {
     if (this.#reads < READS_MAX) this.#reads += 1;
     else await new Promise<void>((resolve) => this.#line.push(resolve));
@@ -48,7 +48,7 @@ export class HeldMemory implements HeldBytes {
       call.signal.throwIfAborted();
       return await read();
     } finally {
-      // Whoever is next takes the place over.
+      // Pass the slot directly to the next waiter.
       const next = this.#line.shift();
       if (next === undefined) this.#reads -= 1;
       else next();

@@ -1,4 +1,4 @@
-/** Etcd's API, v3: a replica serves it to everybody who has a client of etcd. */
+/** etcd's v3 API, which a replica serves to any etcd client. */
 export { EtcdServer } from './etcd-server';
 export { HeldMemory } from './held-memory';
 export type { WebPages } from './gateway/gateway';

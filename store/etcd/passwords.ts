@@ -1,15 +1,15 @@
 /**
- * Passwords of users. A hash takes a processor for some 60 ms, on one of the threads that read for
- * LevelDB: so one is worked out at a time, and only so many may wait.
+ * Password hashing. A hash takes about 60 ms of CPU on the thread pool that LevelDB reads with, so
+ * hashes run one at a time, from a bounded queue.
  */
 import type { Credentials } from '../../base/ports/credentials';
 import { refusal } from './refusals';
 
 const WAITING_MAX = 64;
-/** Bcrypt's form, with a cost that a login can wait for: 15 takes two seconds. */
+/** A bcrypt hash with a cost that a login can afford: 15 takes two seconds. */
 const HASH = /^\$2[abxy]\$(0[4-9]|1[0-5])\$[./A-Za-z0-9]{53}$/;
 
-/** Hashes and checks them. */
+/** Hashes and verifies passwords, one at a time. */
 export class Passwords {
   readonly #credentials: Credentials;
   #last: Promise<unknown> = Promise.resolve();
@@ -19,7 +19,7 @@ export class Passwords {
     this.#credentials = credentials;
   }
 
-  /** What is kept of a password; clients may send that, in base64, in its place. */
+  /** The hash to store. A client may send one, in base64, instead of the password. */
   async hash(password: string, hashed: string): Promise<string> {
     if (password !== '' || hashed === '') {
       return this.#inTurn(() => this.#credentials.hashPassword(password));
@@ -29,7 +29,7 @@ export class Passwords {
     return hash;
   }
 
-  /** Whether it is the password that `hash` was made of. */
+  /** Whether the password matches `hash`. */
   isRight(password: string, hash: string): Promise<boolean> {
     return this.#inTurn(() => this.#credentials.isPassword(password, hash));
   }

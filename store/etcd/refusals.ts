@@ -1,13 +1,13 @@
 /**
- * What etcd's clients are told when something does not work: they match the code and the exact
- * text. The one table of both, and what a failure of the store is in their words.
+ * The errors that etcd clients receive. Clients match on the code and the exact text, so both are
+ * in one table here, along with the mapping from store errors.
  */
 import { InvariantError } from '../../base/assert';
 import type { AuthRefusal } from '../auth';
 import { isStoreError, type StoreError, type StoreErrorCode } from '../errors';
 import { GrpcError, type GrpcErrorCode } from './grpc';
 
-/** Every text that this face can say, without the `etcdserver: ` before it. */
+/** Each error's code and text, without the `etcdserver: ` prefix. */
 const REFUSALS = {
   keyNotProvided: ['invalidArgument', 'key is not provided'],
   keyNotFound: ['invalidArgument', 'key not found'],
@@ -71,20 +71,20 @@ const REFUSALS = {
   corrupt: ['dataLoss', 'corrupt cluster'],
 } as const satisfies Record<string, readonly [GrpcErrorCode, string]>;
 
-/** The name of a refusal. */
+/** The name of an etcd error. */
 export type Refusal = keyof typeof REFUSALS;
 
-/** Has reasons of its own, which are named as here. */
+/** This code carries a reason, whose name is a key of `REFUSALS`. */
 type AuthCode = 'STORE_AUTH_REFUSED';
 
 const REFUSALS_OF_STORE: Readonly<Record<Exclude<StoreErrorCode, AuthCode>, Refusal>> = {
   STORE_COMPACTED: 'compacted',
   STORE_FUTURE_REVISION: 'futureRevision',
   STORE_TOO_LARGE: 'requestTooLarge',
-  // Over this API answers are measured where they are made, and refused in gRPC's own words.
+  // This API checks response sizes itself, and rejects with gRPC's own message.
   STORE_ANSWER_TOO_LARGE: 'connectionLost',
   STORE_TOO_MANY_OPERATIONS: 'tooManyOperations',
-  // All else that is invalid was refused before the store was asked.
+  // Other invalid requests are rejected before they reach the store.
   STORE_INVALID: 'duplicateKey',
   STORE_KEY_NOT_FOUND: 'keyNotFound',
   STORE_NO_SPACE: 'noSpace',
@@ -107,15 +107,15 @@ const REFUSALS_OF_STORE: Readonly<Record<Exclude<StoreErrorCode, AuthCode>, Refu
   RAFT_LEADER_CHANGED: 'leaderChanged',
 };
 
-/** Makes a refusal. */
+/** Creates the etcd error of this name. */
 export function refusal(name: Refusal): GrpcError {
   const [code, text] = REFUSALS[name];
   return new GrpcError(code, `etcdserver: ${text}`);
 }
 
 /**
- * What a failure is to a client. Words of our own never reach one: whoever matches texts could take
- * them for something else. A broken assertion is no failure, and ends the process (R95).
+ * Converts an error for the client. Store errors get etcd's texts, because a client that matches on
+ * text could misread ours. A failed assertion is rethrown, and ends the process (R95).
  */
 export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
@@ -124,7 +124,7 @@ export function toGrpcError(error: unknown): GrpcError {
   return new GrpcError('unknown', String(error), { cause: error });
 }
 
-/** Where a refusal is a text in an answer, etcd gives the whole error as Go prints it. */
+/** Formats an error as Go prints it, which etcd does for errors inside a response. */
 export function shownByGo({ code, message }: GrpcError): string {
   return `rpc error: code = ${code.charAt(0).toUpperCase()}${code.slice(1)} desc = ${message}`;
 }

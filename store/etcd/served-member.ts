@@ -1,4 +1,4 @@
-/** What the services of this face need of the replica that they speak for. */
+/** What the etcd services need from the replica that they serve. */
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
@@ -10,7 +10,7 @@ import type { Call } from './grpc';
 import type { Of, ResponseHeader } from './proto';
 import { refusal } from './refusals';
 
-/** The version of etcd whose API this is: clients look whether a server can do what they want. */
+/** The etcd version to report. Clients check it to decide which features they can use. */
 export const ETCD_VERSION = '3.6.0';
 
 /** The replica, as it is assembled by its owner. */
@@ -21,22 +21,22 @@ export interface ServedMember {
   readonly health: LeaderHealth;
   readonly term: () => number;
   readonly quotaBytes: number;
-  /** Of the addresses of members: `http` or `https`. */
+  /** The scheme of member URLs: `http` or `https`. */
   readonly scheme: string;
-  /** The members as this one knows them; changes go to whoever leads. */
+  /** The members as this one knows them. Changes are forwarded to the leader. */
   readonly membership: Membership;
   /** A snapshot in the form that `keelson snapshot restore` takes. */
   readonly snapshotFile: () => AsyncIterable<Uint8Array>;
-  /** What the member shows on this port beside etcd's own pages. */
+  /** The member's own pages on this port, besides etcd's. */
   readonly pages: WebPages;
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;
-  /** The name in the certificate of the store's own client, who may do everything. */
+  /** The certificate name of the store's own client, which has full access. */
   readonly ownClient?: string;
 }
 
-/** The header of an answer: without a revision, that of now. */
+/** Builds a response header, by default with the current local revision. */
 export function headerOf(
   { store, clusterId, memberId, term }: ServedMember,
   revision: Revision = store.localRevision(),
@@ -44,7 +44,7 @@ export function headerOf(
   return { clusterId, memberId, revision, raftTerm: term() };
 }
 
-/** Refuses callers who only want a member that has a leader, while there is none (S53). */
+/** Rejects a call with `hasleader` metadata while the member has no leader (S53). */
 export function requireLeader({ health }: ServedMember, { metadata }: Call<never>): void {
   if (metadata['hasleader'] === 'true' && !health.hasLeader()) throw refusal('noLeader');
 }

@@ -1,4 +1,4 @@
-/** The services of etcd's API as gRPC's own library sees them, on a real port. */
+/** Tests the etcd services with the official gRPC client library, on a real port. */
 import { EventEmitter, once } from 'node:events';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
@@ -31,7 +31,7 @@ import type { ServedMember } from './served-member';
 import { queueRange } from '../lock';
 import { takeTurn } from './services/lock';
 
-t.test('reads and writes have etcd’s answers', async (t) => {
+t.test('reads and writes return etcd’s responses', async (t) => {
   const { caller } = await withEtcd(t);
   const put = (key: string, value: string, more = {}): ReturnType<typeof caller.ask> =>
     caller.ask(KV.put, { key: utf8(key), value: utf8(value), ...more });
@@ -75,7 +75,7 @@ t.test('reads and writes have etcd’s answers', async (t) => {
 });
 
 t.test(
-  'a range that the store gives in pieces is one answer, also sorted; or a stream',
+  'a range that spans store pages is one response, also when sorted, or a stream',
   async (t) => {
     const { caller } = await withEtcd(t);
     const value = new Uint8Array(1024 * 1024);
@@ -83,7 +83,7 @@ t.test(
     for (const key of keys) await caller.ask(KV.put, { key: utf8(key), value });
     const shown = ({ kvs }: { readonly kvs: readonly { readonly key: Uint8Array }[] }): string =>
       kvs.map(({ key }) => fromUtf8(key)).join('');
-    // Larger than the library takes by default, as an etcd client may have it.
+    // Larger than the library's default limit, which etcd clients may raise.
     const stream = caller.open(KV.rangeStream);
     stream.end(ALL_KEYS);
     let streamed = '';
@@ -100,23 +100,26 @@ t.test(
   },
 );
 
-t.test('an answer that a member cannot hold is refused, and the write stands', async (t) => {
-  const { caller } = await withEtcd(t, {}, 1024 * 1024);
-  await caller.ask(KV.put, { key: utf8('a'), value: new Uint8Array(1024 * 1024) });
-  const reads = (count: number) =>
-    Array.from({ length: count }, () => ({ requestRange: ALL_KEYS }));
-  const put = { requestPut: { key: utf8('b'), value: utf8('1') } };
-  const fits = await caller.ask(KV.txn, { success: reads(3) });
-  t.equal(fits.responses.length, 3);
-  await t.rejects(caller.ask(KV.txn, { success: [put, ...reads(4)] }), {
-    code: 8,
-    details: /^grpc: trying to send message larger than max \(\d+ vs. 4194304\)$/,
-  });
-  t.match(await caller.ask(KV.range, { key: utf8('b') }), { count: 1 });
-  t.match(await caller.ask(KV.deleteRange, { ...ALL_KEYS, prevKv: true }), { deleted: 2 });
-});
+t.test(
+  'a response too large for the member is rejected, and the write stays applied',
+  async (t) => {
+    const { caller } = await withEtcd(t, {}, 1024 * 1024);
+    await caller.ask(KV.put, { key: utf8('a'), value: new Uint8Array(1024 * 1024) });
+    const reads = (count: number) =>
+      Array.from({ length: count }, () => ({ requestRange: ALL_KEYS }));
+    const put = { requestPut: { key: utf8('b'), value: utf8('1') } };
+    const fits = await caller.ask(KV.txn, { success: reads(3) });
+    t.equal(fits.responses.length, 3);
+    await t.rejects(caller.ask(KV.txn, { success: [put, ...reads(4)] }), {
+      code: 8,
+      details: /^grpc: trying to send message larger than max \(\d+ vs. 4194304\)$/,
+    });
+    t.match(await caller.ask(KV.range, { key: utf8('b') }), { count: 1 });
+    t.match(await caller.ask(KV.deleteRange, { ...ALL_KEYS, prevKv: true }), { deleted: 2 });
+  },
+);
 
-t.test('refusals have etcd’s codes and exact texts', async (t) => {
+t.test('errors have etcd’s codes and exact texts', async (t) => {
   const { caller } = await withEtcd(t);
   const key = utf8('a');
   for (let i = 0; i < 4; i++) await caller.ask(KV.put, { key });
@@ -196,7 +199,7 @@ t.test('refusals have etcd’s codes and exact texts', async (t) => {
   }
 });
 
-t.test('a member that cannot be added is told why', async (t) => {
+t.test('a rejected member add reports the reason', async (t) => {
   let reason: string | undefined;
   const memberAdd = (): Promise<MemberList> => {
     const details = reason === undefined ? {} : { reason };
@@ -215,7 +218,7 @@ t.test('a member that cannot be added is told why', async (t) => {
   }
 });
 
-t.test('leases: renewals in their order, what is left, and who is unknown', async (t) => {
+t.test('leases: ordered renewals, remaining TTL, and unknown IDs', async (t) => {
   const { caller } = await withEtcd(t);
   const { leaseId, ttl } = await caller.ask(Lease.grant, { ttl: 60 });
   t.not(leaseId, NO_ID);
@@ -239,7 +242,7 @@ t.test('leases: renewals in their order, what is left, and who is unknown', asyn
   t.ok((await caller.ask(Lease.grant, { ttl: -4 })).ttl > 0, 'raised to the shortest');
 });
 
-t.test('renewals of one stream are under way together, and answered in their order', async (t) => {
+t.test('renewals on one stream run concurrently, and respond in order', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('renewals')];
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
@@ -275,7 +278,7 @@ t.test('renewals of one stream are under way together, and answered in their ord
   );
 });
 
-t.test('a lock goes to one after the other, and to nobody who has left (S47)', async (t) => {
+t.test('a lock goes to waiters in order, and skips one that has left (S47)', async (t) => {
   const { caller } = await withEtcd(t);
   const name = utf8('lock');
   const leases = [idOf(1), idOf(2), idOf(3)];
@@ -300,7 +303,7 @@ t.test('a lock goes to one after the other, and to nobody who has left (S47)', a
   t.match(fromUtf8(own.key), /^lock\/[0-9a-f]+$/, 'with a lease of the server');
 });
 
-t.test('who fails to wait for its turn is in nobody’s way (S47)', async (t) => {
+t.test('a failed wait for a lock removes the waiter from the queue (S47)', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('turn')];
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
@@ -313,7 +316,7 @@ t.test('who fails to wait for its turn is in nobody’s way (S47)', async (t) =>
   t.equal((await store.count(queueRange(wanted.name))).count, 0);
 });
 
-t.test('who never came to stand in line does not renew its lease for ever', async (t) => {
+t.test('a waiter that fails to enqueue stops renewing its lease', async (t) => {
   const simulator = new Simulator('refused');
   let renewals = 0;
   const store = {
@@ -328,7 +331,7 @@ t.test('who never came to stand in line does not renew its lease for ever', asyn
   t.equal(renewals, 0);
 });
 
-t.test('an election has one leader, whose words all observers hear', async (t) => {
+t.test('an election has one leader, and observers see all its proclamations', async (t) => {
   const { caller } = await withEtcd(t);
   const name = utf8('office');
   await t.rejects(caller.ask(Election.leader, { name }), {
@@ -357,7 +360,7 @@ t.test('an election has one leader, whose words all observers hear', async (t) =
   call.cancel();
 });
 
-t.test('a member tells about itself', async (t) => {
+t.test('a member reports its status, hashes and snapshot', async (t) => {
   const { caller } = await withEtcd(t);
   await caller.ask(KV.put, { key: utf8('a') });
   const status = await caller.ask(Maintenance.status, {});

@@ -1,4 +1,4 @@
-/** Streams and connections of etcd's API: watches, what is wrong or too much, and plain HTTP. */
+/** Streams and connections of the etcd API: watches, bad input, memory limits and plain HTTP. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
@@ -19,13 +19,13 @@ installNativeCrc32();
 
 const NO_WATCH = 'ffffffffffffffff';
 
-/** The answers of a stream, one after the other. */
+/** Returns a function that reads the stream's next response. */
 function answersOf(call: WatchCall): () => Promise<WatchResponse> {
   const answers = call[Symbol.asyncIterator]() as AsyncIterator<WatchResponse>;
   return async () => (await answers.next()).value as WatchResponse;
 }
 
-t.test('watches: ids, filters, previous values, progress of all, and their end', async (t) => {
+t.test('watches: IDs, filters, previous values, stream progress and cancellation', async (t) => {
   const { caller } = await withEtcd(t);
   const call = caller.open(Watch.watch) as WatchCall;
   const next = answersOf(call);
@@ -35,7 +35,7 @@ t.test('watches: ids, filters, previous values, progress of all, and their end',
   t.match(await next(), { created: true, watchId: idOf(0), header: { revision: 1 } });
   call.write({ createRequest: { key, filters: [0], watchId: idOf(7) } });
   t.match(await next(), { created: true, watchId: idOf(7) });
-  // It has nothing to say yet, and does not keep the others from telling how far they are.
+  // A watch from a future revision must not block progress for the others.
   call.write({ createRequest: { key, watchId: idOf(8), startRevision: 100 as Revision } });
   t.match(await next(), { created: true, watchId: idOf(8) });
   await put();
@@ -91,7 +91,7 @@ t.test('an event at the compact revision has no previous value', async (t) => {
   call.on('error', () => undefined);
 });
 
-t.test('a reader that stops holds up nobody, and misses nothing', async (t) => {
+t.test('a paused reader blocks no other client, and misses no event', async (t) => {
   const { caller, address } = await withEtcd(t);
   const slow = new EtcdCaller(address);
   t.teardown(() => slow.close());
@@ -116,37 +116,40 @@ t.test('a reader that stops holds up nobody, and misses nothing', async (t) => {
   call.cancel();
 });
 
-t.test('who wants a leader is refused without one, and hears when it is gone', async (t) => {
-  let hasLeader = false;
-  let tell: (hasLeader: boolean) => void = () => undefined;
-  let listeners = 0;
-  const health: LeaderHealth = {
-    hasLeader: () => hasLeader,
-    onChange: (told) => {
-      tell = told;
-      listeners += 1;
-      return () => void (listeners -= 1);
-    },
-  };
-  const { caller } = await withEtcd(t, { health });
-  const wanted = { hasleader: 'true' };
-  const noLeader = { code: 14, details: 'etcdserver: no leader' };
-  await t.rejects(caller.ask(KV.range, ALL_KEYS, wanted), noLeader);
-  await t.resolves(caller.ask(KV.range, ALL_KEYS));
-  const refused = caller.open(Watch.watch, wanted);
-  t.match(await new Promise((resolve) => refused.once('error', resolve)), noLeader);
-  t.equal(listeners, 0, 'nothing is left of it');
-  hasLeader = true;
-  const call = caller.open(Watch.watch, wanted) as WatchCall;
-  call.write({ createRequest: ALL_KEYS });
-  t.match(await answersOf(call)(), { created: true });
-  const failed = new Promise((resolve) => call.once('error', resolve));
-  hasLeader = false;
-  tell(false);
-  t.match(await failed, noLeader);
-});
+t.test(
+  'a call that requires a leader is rejected without one, and ends when it is lost',
+  async (t) => {
+    let hasLeader = false;
+    let tell: (hasLeader: boolean) => void = () => undefined;
+    let listeners = 0;
+    const health: LeaderHealth = {
+      hasLeader: () => hasLeader,
+      onChange: (told) => {
+        tell = told;
+        listeners += 1;
+        return () => void (listeners -= 1);
+      },
+    };
+    const { caller } = await withEtcd(t, { health });
+    const wanted = { hasleader: 'true' };
+    const noLeader = { code: 14, details: 'etcdserver: no leader' };
+    await t.rejects(caller.ask(KV.range, ALL_KEYS, wanted), noLeader);
+    await t.resolves(caller.ask(KV.range, ALL_KEYS));
+    const refused = caller.open(Watch.watch, wanted);
+    t.match(await new Promise((resolve) => refused.once('error', resolve)), noLeader);
+    t.equal(listeners, 0, 'nothing is left of it');
+    hasLeader = true;
+    const call = caller.open(Watch.watch, wanted) as WatchCall;
+    call.write({ createRequest: ALL_KEYS });
+    t.match(await answersOf(call)(), { created: true });
+    const failed = new Promise((resolve) => call.once('error', resolve));
+    hasLeader = false;
+    tell(false);
+    t.match(await failed, noLeader);
+  },
+);
 
-t.test('bad input has a status of its own, and the server lives', async (t) => {
+t.test('bad input gets a specific status, and the server survives', async (t) => {
   const { caller, address } = await withEtcd(t);
   const session = connectHttp2(`http://${address}`);
   t.teardown(() => session.destroy());
@@ -182,7 +185,7 @@ t.test('bad input has a status of its own, and the server lives', async (t) => {
   await t.resolves(caller.ask(KV.range, ALL_KEYS));
 });
 
-t.test('answers that nobody reads take no more memory than there is for them', async (t) => {
+t.test('unread responses stay within the memory limit', async (t) => {
   const { caller, address } = await withEtcd(t, {}, 8 * 1024 * 1024);
   const value = new Uint8Array(1024 * 1024);
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f'])
@@ -206,7 +209,7 @@ t.test('answers that nobody reads take no more memory than there is for them', a
   t.match([json.status, await json.json()], [429, { code: 8 }]);
   await t.resolves(caller.ask(KV.put, { key: utf8('g') }), 'small ones are served');
   unread.destroy();
-  // The server hears of it after the client.
+  // The server notices the disconnect later than the client.
   const isRefused = async (): Promise<boolean> => {
     const [headers] = (await once(ask().resume(), 'response')) as [Record<string, string>];
     return headers['grpc-status'] !== undefined;
@@ -214,7 +217,7 @@ t.test('answers that nobody reads take no more memory than there is for them', a
   while (await isRefused()) continue;
 });
 
-t.test('requests that never come to their end take no more memory either', async (t) => {
+t.test('incomplete requests stay within the memory limit', async (t) => {
   const { address } = await withEtcd(t, {}, 4 * 1024 * 1024);
   const session = connectHttp2(`http://${address}`);
   t.teardown(() => session.destroy());
@@ -231,9 +234,9 @@ t.test('requests that never come to their end take no more memory either', async
   ]);
 });
 
-t.test('nor do those in JSON, nor bodies that nobody wants', async (t) => {
+t.test('JSON requests and unused bodies stay within the memory limit', async (t) => {
   const { caller, address } = await withEtcd(t, {}, 4 * 1024 * 1024);
-  // Answers are not read: the requests last as long as the connection.
+  // Responses are not read, so the requests last as long as the connection.
   const session = connectHttp2(`http://${address}`, { settings: { initialWindowSize: 0 } });
   t.teardown(() => session.destroy());
   const post = (path: string, body: Uint8Array): ClientHttp2Stream => {
@@ -245,14 +248,14 @@ t.test('nor do those in JSON, nor bodies that nobody wants', async (t) => {
   const streams = [1, 2, 3].map(() => post('/v3/kv/put', new Uint8Array(2 * 1024 * 1024)));
   const refused = await Promise.race(streams.map((stream) => once(stream, 'response')));
   t.match(refused, [{ ':status': 429 }], 'there is no room for all of them');
-  // More than its window: it is taken, and thrown away.
+  // Larger than the flow control window, so it completes only if the server discards it.
   const unwanted = post('/nothing', new Uint8Array(1024 * 1024));
   unwanted.end();
   await once(unwanted, 'finish');
   await t.resolves(caller.ask(KV.put, { key: utf8('a') }));
 });
 
-t.test('very many idle watches on one stream are nobody’s burden', async (t) => {
+t.test('a stream with very many idle watches stays responsive', async (t) => {
   const { caller, address } = await withEtcd(t);
   const count = isLongRun ? 100_000 : 10_000;
   const session = connectHttp2(`http://${address}`);
@@ -282,19 +285,22 @@ t.test('very many idle watches on one stream are nobody’s burden', async (t) =
   t.match(answers[1], { watchId: NO_WATCH, header: { revision: 2 } });
 });
 
-t.test('what the gateway cannot answer is an error, and not the end of the member', async (t) => {
-  const { address } = await withEtcd(t, {
-    clusterId: 'no id, and so no number',
-    pages: () => Promise.reject(new Error('the state is closed')),
-  });
-  const body = JSON.stringify({ key: 'YQ==' });
-  const answer = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
-  t.match([answer.status, await answer.json()], [500, { code: 2 }]);
-  const page = await fetch(`http://${address}/metrics`);
-  t.match([page.status, await page.json()], [500, { message: 'Error: the state is closed' }]);
-});
+t.test(
+  'a failure in the gateway is an error response, and does not crash the member',
+  async (t) => {
+    const { address } = await withEtcd(t, {
+      clusterId: 'no id, and so no number',
+      pages: () => Promise.reject(new Error('the state is closed')),
+    });
+    const body = JSON.stringify({ key: 'YQ==' });
+    const answer = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
+    t.match([answer.status, await answer.json()], [500, { code: 2 }]);
+    const page = await fetch(`http://${address}/metrics`);
+    t.match([page.status, await page.json()], [500, { message: 'Error: the state is closed' }]);
+  },
+);
 
-t.test('the same port speaks JSON, in HTTP of either version', async (t) => {
+t.test('the same port serves JSON over HTTP/1.1 and HTTP/2', async (t) => {
   const { caller, address } = await withEtcd(t);
   const post = async (path: string, body: unknown): Promise<unknown> => {
     const text = typeof body === 'string' ? body : JSON.stringify(body);

@@ -1,12 +1,12 @@
 /**
- * Tokens of users who have given their password. Nothing of them is stored: a token names its user
- * and when it was made, and is signed with the secret that all members know, together with the hash
- * of the password. So every member takes it at once, and a new password, the end of the user or
- * switching authentication off ends it everywhere.
+ * Stateless auth tokens. A token names its user and creation time, and is signed with the
+ * replicated secret and the user's password hash. Every member therefore accepts it at once, and
+ * changing the password, deleting the user or disabling authentication revokes it everywhere.
  *
  *   user (base64url) . milliseconds since 1970 (base 36) . signature
  *
- * It is good for 300 s, and on a member that sees it for 300 s after each use there, as in etcd.
+ * A token is valid for 300 s. As in etcd, each use extends that to 300 s on the member that sees
+ * it.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials } from '../../base/ports/credentials';
@@ -16,12 +16,12 @@ const LIFETIME_MS = 300_000;
 
 interface UsedToken {
   readonly user: string;
-  /** With what it was signed. */
+  /** The secret that signed it. */
   readonly secret: string;
   usedMs: number;
 }
 
-/** Makes tokens, and knows those that are in use here. */
+/** Issues and verifies tokens, and tracks their last use on this member. */
 export class Tokens {
   readonly #clock: Clock;
   readonly #credentials: Credentials;
@@ -32,13 +32,13 @@ export class Tokens {
     this.#credentials = credentials;
   }
 
-  /** A new one for a user of the table. */
+  /** Issues a token for an existing user. */
   make(auth: AuthTable, user: string): string {
     const text = `${Buffer.from(user).toString('base64url')}.${this.#clock.wallMs().toString(36)}`;
     return `${text}.${this.#credentials.sign(text, secretOf(auth, user))}`;
   }
 
-  /** Whose it is; undefined for one that is not good, or not any more. */
+  /** The token's user; undefined if it is invalid or has expired. */
   userOf(auth: AuthTable, token: string): string | undefined {
     const nowMs = this.#clock.monotonicMs();
     const used = this.#used.get(token);
@@ -53,7 +53,7 @@ export class Tokens {
     const user = Buffer.from(name, 'base64url').toString();
     if (more.length > 0 || !auth.users.has(user)) return undefined;
     const ageMs = this.#clock.wallMs() - Number.parseInt(madeAt, 36);
-    // Members have clocks of their own: it may seem to come from the future.
+    // Members' clocks differ, so the creation time may be in the future.
     if (!(Math.abs(ageMs) < LIFETIME_MS)) return undefined;
     const secret = secretOf(auth, user);
     if (!this.#credentials.isSigned(`${name}.${madeAt}`, secret, signature)) return undefined;

@@ -1,9 +1,9 @@
 /**
- * The store as the maker of a call may use it. While authentication is on, what is outside of its
- * rights is refused: reads before and after, as a right may go meanwhile; commands before, and
- * where they are applied (S51).
+ * The store, restricted to a caller's permissions while authentication is enabled. Reads are
+ * authorized before and after, because a permission may be revoked meanwhile. Commands are
+ * authorized before they are proposed, and again at apply (S51).
  *
- * A member may lag behind and not know yet of a user or a right: it catches up before it refuses.
+ * A lagging member may not know a user or permission yet, so it catches up before it rejects.
  */
 import type { Alarm } from '../alarm';
 import {
@@ -41,27 +41,27 @@ import type { ServedStore } from '../wire';
 import type { Call } from './grpc';
 import { refusal, type Refusal } from './refusals';
 
-/** What a call is made with. */
+/** The credentials of a call. */
 export type Calling = Pick<Call<never>, 'metadata' | 'certifiedName'>;
 
-/** Whoever recognises callers. */
+/** Authenticates calls. */
 export interface Identification {
-  /** For the commands of those who need not say who they are. */
+  /** The store for anonymous commands, while authentication is disabled. */
   readonly unnamed: ServedStore;
-  /** Who it is now: a token that was good may have ended. */
+  /** Identifies the caller by the current table. A token that was valid may have expired. */
   identify(auth: AuthTable, call: Calling): Caller | 'trusted' | 'invalid';
 }
 
-/** Whether rights are enough for something. */
+/** Whether a user's permissions suffice for an operation. */
 type Need = (rights: Rights) => boolean;
 
-/** Also nobody; a wrong token is refused all the same. */
+/** Admits anonymous callers too. An invalid token is still rejected. */
 const everybody: Need = () => true;
 const anyUser: Need = () => true;
-/** Who has the role root needs no other right. */
+/** Admits only users with the root role, which bypasses the check. */
 const rootAlone: Need = () => false;
 
-/** What clients of etcd can ask for. */
+/** The store's operations, each authorized for one caller. */
 export class UserStore {
   readonly #store: ServedStore;
   readonly #access: Identification;
@@ -99,7 +99,7 @@ export class UserStore {
     return this.#command(anyUser, (store) => store.grantLease(ttlSeconds, options));
   }
 
-  /** Asked before, too: renewals wait while an end is proposed, also for one that is refused. */
+  /** Authorized before proposing too, because renewals wait even for a revoke that will fail. */
   async revokeLease(leaseId: string): Promise<{ readonly revision: Revision }> {
     await this.#requireLease(leaseId);
     return this.#command(anyUser, (store) => store.revokeLease(leaseId));
@@ -119,7 +119,7 @@ export class UserStore {
     return lease;
   }
 
-  /** For those who may read all that belongs to leases. */
+  /** Requires read access to all keys attached to any lease. */
   async leaseList(): Promise<LeaseList> {
     const list = await this.#read(anyUser, () => this.#store.leaseList());
     if (this.#refusedTo(rootAlone) === undefined) return list;
@@ -139,24 +139,24 @@ export class UserStore {
     return this.#command(rootAlone, (store) => store.changeAuth(change));
   }
 
-  /** Users and roles as they are now, for those whom `need` admits; root without it. */
+  /** Reads the auth table linearizably, for callers that `need` admits; by default only root. */
   async auth(need = rootAlone): Promise<AuthTable> {
     await this.#store.currentRevision();
     await this.#admit(need);
     return this.#store.auth();
   }
 
-  /** The same for everybody: who signs tokens needs the revision. */
+  /** The same for any caller, because clients that sign tokens need the auth revision. */
   authForAll(): Promise<AuthTable> {
     return this.auth(everybody);
   }
 
-  /** Refuses everybody but root, for what is not the store's own affair. */
+  /** Rejects every caller but root. For operations that do not go through the store. */
   requireRoot(): Promise<void> {
     return this.#admit(rootAlone);
   }
 
-  /** Refuses who is not a user. */
+  /** Rejects anonymous and unknown callers. */
   requireUser(): Promise<void> {
     return this.#admit(anyUser);
   }
@@ -166,14 +166,14 @@ export class UserStore {
     return this.#refusedTo(reading(range)) === undefined;
   }
 
-  /** Refuses who may not read a range. */
+  /** Rejects a caller that may not read the range. */
   requireReading(range: KeyRange): Promise<void> {
     return this.#admit(reading(range));
   }
 
   /**
-   * For what goes on for long: tells whether who may read a range now still may. Its token may end
-   * meanwhile, its rights may not.
+   * For long-lived reads: returns a check that the caller may still read the range. An expired
+   * token does not fail it, but a revoked permission does.
    */
   lastingReader(range: KeyRange): () => boolean {
     let known = this.#store.auth();
@@ -192,7 +192,7 @@ export class UserStore {
     };
   }
 
-  /** Ends with a refusal when the right to read is gone. */
+  /** Fails with "permission denied" once the read permission is revoked. */
   async *watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch> {
     await this.requireReading(range);
     const mayRead = this.lastingReader(range);
@@ -202,7 +202,7 @@ export class UserStore {
     }
   }
 
-  /** Whoever keeps or ends a lease does so with its keys. */
+  /** Renewing or revoking a lease requires write access to all its keys. */
   async #requireLease(leaseId: string): Promise<void> {
     if (this.#refusedTo(rootAlone) === undefined) return;
     const { keys } = await this.#store.leaseTimeToLive(leaseId, { withKeys: true });
@@ -216,15 +216,15 @@ export class UserStore {
     return answer;
   }
 
-  /** No `async`: most stores have no users, and a write would have one promise more. */
+  /** Not `async`, which would add a promise to every write, although most stores have no users. */
   #command<T>(need: Need, give: (store: ServedStore) => Promise<T>): Promise<T> {
     if (!this.#store.auth().isEnabled) return give(this.#access.unnamed);
     return this.#commandOfUser(need, give);
   }
 
   /**
-   * Users or roles may change before the command is applied. Then it had no effect, and this member
-   * knows them now: the caller is looked at again, where etcd leaves that to its client.
+   * If users or roles change before the command is applied, it has no effect. This then authorizes
+   * the caller again and retries, whereas etcd leaves that to the client.
    */
   async #commandOfUser<T>(need: Need, give: (store: ServedStore) => Promise<T>): Promise<T> {
     for (;;) {
@@ -247,7 +247,7 @@ export class UserStore {
     if (refused !== undefined) throw refusal(refused);
   }
 
-  /** Why the caller is refused, going by what this member knows. */
+  /** Why the caller is rejected, by this member's local state. */
   #refusedTo(need: Need): Refusal | undefined {
     const auth = this.#store.auth();
     if (!auth.isEnabled) return undefined;
@@ -261,7 +261,7 @@ export class UserStore {
     return rights.isRoot || need(rights) ? undefined : 'permissionDenied';
   }
 
-  /** The store that takes commands of the caller. */
+  /** The store that proposes commands as the caller. */
   #named(): ServedStore {
     const auth = this.#store.auth();
     if (!auth.isEnabled) return this.#access.unnamed;

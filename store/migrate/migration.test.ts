@@ -22,7 +22,7 @@ async function put(kv: TxnKv, key: string, value: string, leaseId = NO_ID): Prom
   await kv.optimisticPut(utf8(key), utf8(value), NEW, { leaseId });
 }
 
-/** A source with a past: 2,000 objects, some that are gone, one with a lease. */
+/** Fills a source with 2,000 objects, deletes some, and attaches one to a lease. */
 async function fill(source: TxnKv): Promise<string> {
   for (let i = 0; i < 2_000; i++) await put(source, `/registry/pods/ns/p${i}`, `pod ${i}`);
   for (let i = 0; i < 50; i++) {
@@ -61,22 +61,25 @@ t.test('a copy has all objects, at revisions above all that clients have seen', 
   await t.rejects(old, { code: 'STORE_COMPACTED' }, 'who knows the old one is told to read anew');
 });
 
-t.test('a target with objects is refused; one of an interrupted copy, unless told', async (t) => {
-  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
-  await fill(source);
-  const interrupt = ({ name, done }: MigrationStep): void => {
-    if (name === 'copying' && done > 0) throw new Error('interrupted');
-  };
-  await t.rejects(run(source, target, { onStep: interrupt }), /interrupted/);
-  await t.rejects(run(source, target), /interrupted migration left 1000 keys.*--begin-anew/);
-  target.compact = () => Promise.reject(new Error('no answer at the very end'));
-  await t.rejects(run(source, target, { isAnew: true }), /no answer/);
-  delete (target as Partial<TxnKv>).compact;
-  t.equal((await run(source, target, { isAnew: true })).keys, 1_951);
-  await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys under \/registry/);
-});
+t.test(
+  'a non-empty target is rejected; an interrupted copy is restarted only on request',
+  async (t) => {
+    const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+    await fill(source);
+    const interrupt = ({ name, done }: MigrationStep): void => {
+      if (name === 'copying' && done > 0) throw new Error('interrupted');
+    };
+    await t.rejects(run(source, target, { onStep: interrupt }), /interrupted/);
+    await t.rejects(run(source, target), /interrupted migration left 1000 keys.*--begin-anew/);
+    target.compact = () => Promise.reject(new Error('no answer at the very end'));
+    await t.rejects(run(source, target, { isAnew: true }), /no answer/);
+    delete (target as Partial<TxnKv>).compact;
+    t.equal((await run(source, target, { isAnew: true })).keys, 1_951);
+    await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys under \/registry/);
+  },
+);
 
-t.test('a source that is written to is refused, one whose leases end is not', async (t) => {
+t.test('a write to the source fails the migration, but a lease expiry does not', async (t) => {
   const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
   const leaseId = await fill(source);
   let change: (() => Promise<unknown>) | undefined = () => source.revokeLease(leaseId);

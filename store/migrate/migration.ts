@@ -1,14 +1,14 @@
 /**
  * Copies the objects of a cluster into another store, for API servers that then use that one.
  *
- *   claim    the target has none, or what an interrupted migration left
- *   raise    writes of no meaning, until the target's revision is the source's
+ *   claim    check that the target is empty, or clear an interrupted migration
+ *   raise    write a marker until the target's revision reaches the source's
  *   copy     each object, so that its new revision is above all that clients have seen
- *   expire   what leases have ended in the source meanwhile
- *   compare  counts and hashes, at one revision each; then once more what came meanwhile
- *   forget   the target's history: who asks for an old revision is told to read anew
+ *   expire   delete keys whose leases expired in the source meanwhile
+ *   compare  counts and hashes, at one revision each; then expire once more
+ *   forget   compact the target, so that clients at an old revision must relist
  *
- * Nobody may write to the source meanwhile, or what he writes could be lost.
+ * The source must not be written to meanwhile, or those writes could be lost.
  */
 import { equalBytes, fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -25,14 +25,14 @@ import {
 import { CommandError } from '../../base/failure';
 import { differences, digestOf, pagesOf } from './registry-digest';
 
-/** What a migration does now, and how far it is. */
+/** The current step of a migration, and its progress. */
 export interface MigrationStep {
   readonly name: 'raising the revision' | 'copying' | 'comparing';
   readonly done: number;
   readonly total: number;
 }
 
-/** From where to where. */
+/** The source and target of a migration. */
 export interface MigrationOptions {
   readonly source: TxnKv;
   readonly target: TxnKv;
@@ -41,7 +41,7 @@ export interface MigrationOptions {
   readonly onStep: (step: MigrationStep) => void;
 }
 
-/** A migration that is complete. */
+/** The result of a completed migration. */
 export interface Migrated {
   readonly keys: number;
   readonly sourceRevision: Revision;
@@ -50,18 +50,18 @@ export interface Migrated {
 
 const PREFIX = utf8('/registry/');
 const REGISTRY = { start: PREFIX, end: prefixRangeEnd(PREFIX) };
-/** Outside of the registry. It is there while a migration is under way, and counts the revision. */
+/** A key outside the registry that marks a running migration. Writing it raises the revision. */
 const MARK = utf8('keelson/migration');
 const IN_FLIGHT = 128;
-/** History of the mark alone: it is let go now and then, as it takes space. */
+/** The marker's history is compacted after this many writes, to free its space. */
 const RAISED_AT_ONCE = 50_000;
-/** An hour of writes, more or less: there are better ways to begin a store that far up. */
+/** About an hour of writes. Beyond that, restoring with `--bump-revision` is the better way. */
 const RAISED_MAX = 20_000_000;
 const ATTEMPTS = 5;
-/** A copied lease ends later than its original, or the two could not be compared. */
+/** A copied lease must outlive its original, or the stores could not be compared. */
 const GRACE_SECONDS = 60;
 
-/** Copies everything, or fails and says what to do. */
+/** Copies and verifies all objects. On failure the error names the remedy. */
 export async function migrate(options: MigrationOptions): Promise<Migrated> {
   const { source, target, onStep } = options;
   await claim(options);
@@ -81,7 +81,7 @@ export async function migrate(options: MigrationOptions): Promise<Migrated> {
   }
   const { count, revision: targetRevision } = await target.count(REGISTRY);
   await target.compact(targetRevision);
-  // The last of all: without it the copy is taken for a complete one.
+  // The marker goes last, because its absence means that the copy is complete.
   await remove(target, { key: MARK });
   return { keys: count, sourceRevision, targetRevision };
 }
@@ -106,7 +106,7 @@ async function claim({ target, isAnew }: MigrationOptions): Promise<void> {
   }
 }
 
-/** A revision rises by one for each write, and in no other way. */
+/** Raises the target's revision, which is only possible by one write per revision. */
 async function raise({ target, onStep }: MigrationOptions, revision: Revision): Promise<void> {
   const first = await target.currentRevision();
   const total = Math.max(0, revision - first);
@@ -127,7 +127,7 @@ async function raise({ target, onStep }: MigrationOptions, revision: Revision): 
 
 async function mark(target: TxnKv): Promise<void> {
   const put = { kind: 'put', key: MARK, value: utf8('under way') } as const;
-  // Twice is as good as once.
+  // The write is safe to repeat.
   await repeated(() => target.txn(only({ ...put, leaseId: NO_ID, withPrevious: false })));
 }
 
@@ -148,20 +148,20 @@ async function copy({ source, target, onStep }: MigrationOptions): Promise<numbe
 
 async function create(target: TxnKv, { key, value }: KeyValue, leaseId: string): Promise<void> {
   const result = await repeated(() => target.optimisticPut(key, value, 0 as Revision, { leaseId }));
-  // An attempt of unknown outcome may have done it.
+  // An earlier attempt with an unknown outcome may have written it.
   if (result.succeeded || equalBytes(result.keyValue?.value ?? new Uint8Array(), value)) return;
   throw new CommandError(
     `Migration failed: another client wrote ${fromUtf8(key)} in the target. Stop its API servers.`,
   );
 }
 
-/** What happens in the source; read step by step, as a loop that ends would end the watch. */
+/** The watch on the source. It is iterated manually, because leaving a loop would close it. */
 interface Changes {
   readonly watch: KvWatch;
   readonly batches: AsyncIterator<WatchBatch>;
 }
 
-/** Deletes what leases have ended in the source; returns the revision that was looked at last. */
+/** Deletes the keys whose leases ended in the source. Returns the last revision examined. */
 async function expire(
   { target }: MigrationOptions,
   { watch, batches }: Changes,
@@ -196,7 +196,7 @@ async function compare({ source, target }: MigrationOptions, read: Revision): Pr
   );
 }
 
-/** Leases of the source as the target has them, under ids of its own. */
+/** Maps the source's leases to copies in the target, which have different IDs. */
 class LeaseCopies {
   readonly #source: TxnKv;
   readonly #target: TxnKv;
@@ -209,7 +209,7 @@ class LeaseCopies {
     this.#target = target;
   }
 
-  /** Undefined if it has ended: what hangs on it is gone. */
+  /** The ID of the copy; undefined if the lease has ended, and its keys with it. */
   copyOf(leaseId: string): Promise<string | undefined> {
     const copy = this.#copies.get(leaseId) ?? this.#grant(leaseId);
     this.#copies.set(leaseId, copy);
@@ -236,7 +236,7 @@ function only(operation: Operation): Parameters<TxnKv['txn']>[0] {
   return { compare: [], success: [operation], failure: [] };
 }
 
-/** For what may be done twice: a member that dies costs an attempt. */
+/** Retries an idempotent operation, so that a member failure costs only one attempt. */
 async function repeated<T>(attempt: () => Promise<T>): Promise<T> {
   for (let attempts = 1; ; attempts++) {
     try {

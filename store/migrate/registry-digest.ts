@@ -1,4 +1,4 @@
-/** What two stores are compared by: for each resource, how many keys it has and a hash of them. */
+/** Digests for comparing two stores: a key count and a hash for each resource. */
 import { fromUtf8, keyAfter } from '../../base/encoding/bytes';
 import {
   addHash128,
@@ -10,16 +10,16 @@ import {
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, Revision } from '..';
 
-/** What a store has of one resource. */
+/** The count and hash of one resource's keys. */
 export interface ResourceDigest {
   readonly count: number;
-  /** Of keys, values, and whether a lease ends them. */
+  /** Covers keys, values, and whether each has a lease. */
   readonly hash: string;
 }
 
 const PAGE_KEYS = 1_000;
 
-/** All pairs of a range, page by page: of one revision, or each page of its moment. */
+/** Yields a range page by page: at `revision`, or else each page at the latest revision. */
 export async function* pagesOf(
   kv: Kv,
   range: KeyRange,
@@ -36,7 +36,7 @@ export async function* pagesOf(
   }
 }
 
-/** Reads a range at one revision; by the first part of the keys behind the range's start. */
+/** Digests a range at one revision, grouped by the first path segment after the range's start. */
 export async function digestOf(
   kv: Kv,
   range: KeyRange,
@@ -60,7 +60,7 @@ export async function digestOf(
   );
 }
 
-/** The resources that two stores have not alike, with what each has of them. */
+/** Describes the resources whose digests differ, with their key counts in both stores. */
 export function differences(
   source: ReadonlyMap<string, ResourceDigest>,
   target: ReadonlyMap<string, ResourceDigest>,

@@ -1,4 +1,4 @@
-/** Alarms: replicated state, asked by apply alone (S27), kept over restarts and in snapshots. */
+/** Alarms are replicated state that apply enforces (S27), and survive restarts and snapshots. */
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -41,7 +41,7 @@ const COMMANDS: readonly CommandBody[] = [
   { kind: 'compact', revision: at(3) },
 ];
 
-t.test('without space what grows is refused, the rest admitted (S27)', async (t) => {
+t.test('a NOSPACE alarm rejects commands that add data, and allows the rest (S27)', async (t) => {
   const bench = await seeded();
   await bench.apply(change({ kind: 'noSpace', memberId: A }));
   const outcomes: string[] = [];
@@ -56,7 +56,7 @@ t.test('without space what grows is refused, the rest admitted (S27)', async (t)
   t.equal(outcome(await bench.one(put('a', '1'))), 'put');
 });
 
-t.test('while the members disagree nothing is written (S52)', async (t) => {
+t.test('a CORRUPT alarm rejects all writes (S52)', async (t) => {
   const bench = await seeded();
   await bench.apply(change({ kind: 'corrupt', memberId: A }));
   const outcomes: string[] = [];
@@ -66,7 +66,7 @@ t.test('while the members disagree nothing is written (S52)', async (t) => {
   t.equal(await bench.keys(), 'a=3 b=2');
 });
 
-t.test('alarms survive a restart, but not their member', async (t) => {
+t.test('alarms survive a restart, and are cleared when their member is removed', async (t) => {
   const bench = await seeded();
   const mine: Alarm = { kind: 'noSpace', memberId: A };
   const other: Alarm = { kind: 'corrupt', memberId: B };

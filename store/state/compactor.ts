@@ -1,7 +1,7 @@
 /**
- * Removes what the compact revision allows, in slices between applies, resumable after a crash: due
- * records of the revision log with the versions they superseded, then `meta.compactDone` says so.
- * Never changes an answer: reads look at the compact revision, not at what is still there (S20).
+ * Removes compacted history in slices between applies, and resumes after a crash. It deletes the
+ * due revision log records and the versions they superseded, then advances `meta.compactDone`.
+ * Results never depend on its progress, because reads check the compact revision (S20).
  */
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { EngineEntry, KvEngine } from '../engine';
@@ -16,13 +16,13 @@ import {
   type Bounds,
 } from '../mvcc';
 
-/** Removes old records; its owner never runs it beside an apply. */
+/** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
   readonly #writer = new RecordWriter();
   #compactDone: Revision;
-  /** Where the last slice stopped: LevelDB would walk over all that was deleted before it. */
+  /** Where the last slice stopped. Starting earlier would scan all of LevelDB's tombstones. */
   #from: Uint8Array | undefined;
 
   constructor(options: {
@@ -35,7 +35,7 @@ export class Compactor {
     this.#faults = options.faults;
   }
 
-  /** Up to here, without this revision itself, all is removed. */
+  /** All history below this revision has been removed. */
   get compactDone(): Revision {
     return this.#compactDone;
   }

@@ -1,7 +1,7 @@
 /**
- * Moves `durableAppliedIndex` (S4): the engine moves all that was written into files that no power
- * cut takes back, then `meta.flushed` says up to where; the log may be released up to there (R40).
- * The open check starts at `meta.flushed`, so the journal is kept from the flush before it.
+ * Advances `durableAppliedIndex` (S4). The engine moves all writes into files that survive a power
+ * cut, then `meta.flushed` records the index, up to which the Raft log may be released (R40). The
+ * check at open starts at `meta.flushed`, so the journal is kept from the previous flush on.
  */
 import { assert } from '../../base/assert';
 import type { FaultPoint } from '../../base/ports/fault-point';
@@ -17,7 +17,7 @@ import {
 /** Journal records removed at once: 1 ms. */
 const JOURNAL_TRIM = 500;
 
-/** Flushes: begins between two applies, and goes on beside them. */
+/** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
 export class Flusher {
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
@@ -42,14 +42,15 @@ export class Flusher {
     return this.#flushed;
   }
 
-  /** Up to where the last flush goes, be it done or not. */
+  /** The applied index of the latest flush, finished or not. */
   get begunIndex(): number {
     return this.#begunIndex;
   }
 
   /**
-   * Begins a flush of all that is applied, and resolves when applies may go on. Waits for the one
-   * before: the engine has room for what comes during one. Fails if that one failed.
+   * Starts a flush of everything applied, and resolves when applies may resume. It first waits for
+   * the previous flush, since the engine has room for the writes of only one, and fails if that
+   * did.
    */
   async begin(applied: AppliedRecord): Promise<void> {
     assert(applied.index >= this.#begunIndex, 'the applied index never falls');
@@ -62,7 +63,7 @@ export class Flusher {
     });
   }
 
-  /** Resolves when all that was begun is done. */
+  /** Resolves when the running flush, if any, has finished. */
   async idle(): Promise<void> {
     await this.#ending;
   }

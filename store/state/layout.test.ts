@@ -1,10 +1,10 @@
 /**
- * Goal: the keyspace answers as a store that keeps all history would (spec: store 2.4), whatever
- * was compacted, in whatever slices, and across restarts.
- * Method: random transactions on keys with NUL bytes, compaction in random slices; after each step
- * a range at a random readable revision and a watch with previous values are compared with a model
- * that keeps every state. What it must catch: no history for versions older than the compact
- * revision, and `<=` in place of `<` in either bound of the compaction plan.
+ * Goal: the keyspace returns the same results as a store that keeps all history, whatever was
+ * compacted, in whatever slices, and across restarts. Method: random transactions on keys with NUL
+ * bytes, compaction in random slices; after each step a range at a random readable revision and a
+ * watch with previous values are compared with a model that keeps every state. What it must catch:
+ * no history for versions older than the compact revision, and `<=` in place of `<` in either bound
+ * of the compaction plan.
  */
 import t from 'tap';
 import { bytesId } from '../../base/encoding/bytes';
@@ -23,7 +23,7 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 
 type ModelState = ReadonlyMap<string, KeyValue>;
 
-/** Everything that ever was: one state and one list of events per revision. */
+/** The full history: one state and one list of events per revision. */
 class Model {
   readonly states = new Map<number, ModelState>([[1, new Map()]]);
   readonly events = new Map<number, WatchEvent[]>();
@@ -141,7 +141,7 @@ class Run {
     if (random.below(20) === 0) await store.flush();
   }
 
-  /** Compares answers at a random revision; throws at the first difference. */
+  /** Compares results at a random revision, and throws at the first difference. */
   async compare(store: StateStore): Promise<void> {
     const { random, model } = this;
     const first = Math.max(1, this.compactRevision);
@@ -171,7 +171,7 @@ class Run {
   }
 }
 
-/** Deep equality of answers; byte strings by their bytes. (A test library's would take minutes.) */
+/** Deep equality, comparing byte strings by content. The test library's would take minutes. */
 function same(a: unknown, b: unknown): boolean {
   if (a instanceof Uint8Array && b instanceof Uint8Array) return Buffer.compare(a, b) === 0;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;

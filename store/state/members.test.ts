@@ -1,4 +1,4 @@
-/** The members table: written by apply alone, kept over restarts, ids never used again. */
+/** The member table: only apply writes it, it survives restarts, and IDs are never reused. */
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -59,7 +59,7 @@ const names = ({ store }: Bench): string[] =>
   [...store.members().members.values()].map(({ name }) => name);
 
 t.test(
-  'a new state begins with its first members as voters, a joining one with nobody',
+  'a new state starts with its initial members as voters, and a joining one with none',
   async (t) => {
     const bench = await open();
     t.same(names(bench), ['replica-1', 'replica-2', 'replica-3']);
@@ -70,21 +70,18 @@ t.test(
   },
 );
 
-t.test(
-  'members come from the table after a restart, not from what is given then (R59)',
-  async (t) => {
-    const bench = await open();
-    await change(bench, conf([A, B, C], [D]), [NEW]);
-    await change(bench, conf([A, C], [D]));
-    await bench.store.close();
-    const engine = bench.engine.fork();
-    const again = await StateStore.open({ engine, clusterId: CLUSTER, initialMembers: INITIAL });
-    t.same(again.members(), bench.store.members());
-    t.same([...again.members().members.keys()].sort(), [A, C, D]);
-    t.same([...again.members().removed.values()], [{ memberId: B, name: 'replica-2' }]);
-    t.same(again.applied().confState, conf([A, C], [D]));
-  },
-);
+t.test('after a restart, members come from the table and not from the options (R59)', async (t) => {
+  const bench = await open();
+  await change(bench, conf([A, B, C], [D]), [NEW]);
+  await change(bench, conf([A, C], [D]));
+  await bench.store.close();
+  const engine = bench.engine.fork();
+  const again = await StateStore.open({ engine, clusterId: CLUSTER, initialMembers: INITIAL });
+  t.same(again.members(), bench.store.members());
+  t.same([...again.members().members.keys()].sort(), [A, C, D]);
+  t.same([...again.members().removed.values()], [{ memberId: B, name: 'replica-2' }]);
+  t.same(again.applied().confState, conf([A, C], [D]));
+});
 
 t.test(
   'a member of the outgoing half stays until the joint configuration is left (R59)',
@@ -100,40 +97,37 @@ t.test(
   },
 );
 
-t.test('a refused change leaves the table as it was', async (t) => {
+t.test('a rejected change leaves the table unchanged', async (t) => {
   const bench = await open();
   await change(bench, conf([A, B, C]), [NEW]);
   t.same(names(bench), ['replica-1', 'replica-2', 'replica-3']);
 });
 
-t.test('the id of a removed member never comes back (R56)', async (t) => {
+t.test('the ID of a removed member is never reused (R56)', async (t) => {
   const bench = await open();
   await change(bench, conf([A, B]));
   await t.rejects(change(bench, conf([A, B], [C]), [{ ...NEW, memberId: C }]), InvariantError);
 });
 
-t.test(
-  'the log id of first contact stays, and starts are only counted upwards (R66)',
-  async (t) => {
-    const bench = await open();
-    const of = (memberId: string) => bench.store.members().members.get(memberId);
-    t.match(of(B), { logId: NO_ID, incarnation: 0 });
-    const seen = { kind: 'logId' as const, memberId: B, logId: LOG, incarnation: 2 };
-    await command(bench, seen);
-    t.match(of(B), { logId: LOG, incarnation: 2 });
-    await command(bench, { ...seen, logId: '00000000000000f2', incarnation: 9 });
-    t.match(of(B), { logId: LOG, incarnation: 2 }, 'another log never becomes the known one');
-    await command(bench, { ...seen, incarnation: 1 });
-    t.match(of(B), { incarnation: 2 });
-    await command(bench, { ...seen, incarnation: 3 });
-    t.match(of(B), { incarnation: 3 });
-    await command(bench, { ...seen, memberId: D });
-    t.equal(of(D), undefined, 'nobody joins by being seen');
-    await bench.store.close();
-    const again = await open(bench.engine.fork());
-    t.match(again.store.members().members.get(B), { logId: LOG, incarnation: 3 });
-  },
-);
+t.test('the first log ID is kept, and the incarnation only increases (R66)', async (t) => {
+  const bench = await open();
+  const of = (memberId: string) => bench.store.members().members.get(memberId);
+  t.match(of(B), { logId: NO_ID, incarnation: 0 });
+  const seen = { kind: 'logId' as const, memberId: B, logId: LOG, incarnation: 2 };
+  await command(bench, seen);
+  t.match(of(B), { logId: LOG, incarnation: 2 });
+  await command(bench, { ...seen, logId: '00000000000000f2', incarnation: 9 });
+  t.match(of(B), { logId: LOG, incarnation: 2 }, 'another log never becomes the known one');
+  await command(bench, { ...seen, incarnation: 1 });
+  t.match(of(B), { incarnation: 2 });
+  await command(bench, { ...seen, incarnation: 3 });
+  t.match(of(B), { incarnation: 3 });
+  await command(bench, { ...seen, memberId: D });
+  t.equal(of(D), undefined, 'nobody joins by being seen');
+  await bench.store.close();
+  const again = await open(bench.engine.fork());
+  t.match(again.store.members().members.get(B), { logId: LOG, incarnation: 3 });
+});
 
 t.test('an update of an address never changes a role (R58)', async (t) => {
   const bench = await open();

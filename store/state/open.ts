@@ -1,4 +1,4 @@
-/** Opens a state (spec: store 3.3): creates an empty one, or checks what is there. */
+/** Opens a state: initializes an empty engine, or checks and loads an existing one. */
 import type { Alarms } from '../alarm';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../auth';
 import { readAll, type KvEngine } from '../engine';
@@ -43,7 +43,7 @@ import {
 import type { AppliedPosition } from './apply/apply-outcome';
 import { checkIntegrity } from './integrity/integrity';
 
-/** What was found or made. */
+/** The parts of a state that are loaded into memory at open. */
 export interface OpenedState {
   readonly applied: AppliedRecord;
   readonly flushed: FlushedRecord;
@@ -140,7 +140,7 @@ function checkIdentity(engine: KvEngine, clusterId: string): void {
   }
 }
 
-/** What was found in use is not forgotten by a restart: the open check would not see it (S7). */
+/** Corruption found at run time must survive a restart: the open check would miss it (S7). */
 function refuseDamaged(engine: KvEngine): void {
   const value = engine.getSync(META_KEYS.damaged);
   if (value === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * What survives: equal members, crashes at every engine write (S1, R60), opening what is not whole
- * or not ours, and damage of any stored byte.
+ * Determinism and recovery: crashes at every engine write (S1, R60), opening incomplete or foreign
+ * data, and corruption of any stored byte.
  */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -26,13 +26,13 @@ t.test('two members with different local conditions have equal hashes (S2)', asy
   t.not(members[0]?.store.stateHash(), (await Bench.open()).store.stateHash());
 });
 
-t.test('answers see a batch exactly when its events were queued', async (t) => {
+t.test('reads see a batch exactly when its events are queued', async (t) => {
   const seen: number[] = [];
   const bench: Bench = await Bench.open(new MemoryEngine(), {
     onApplied: ({ revision }) => seen.push(revision),
     faults: async (step) => {
       if (step !== 'applyAfterBatch') return;
-      // The engine has the batch, but nobody was told: reads show the state before it.
+      // The engine has the batch, but it is not yet published, so reads see the earlier state.
       const { revision, keyValues } = await bench.store.ranges.list(ALL);
       t.equal(revision, seen.at(-1) ?? 1);
       t.equal(keyValues.length, revision - 1);
@@ -92,7 +92,7 @@ t.test('S1, R60 after a crash at any engine write data and applied index agree',
   t.ok(crashes > 20, `${String(crashes)} crash points`);
 });
 
-t.test('applies go on beside a flush, and the next flush waits for it (S4)', async (t) => {
+t.test('applies continue during a flush, and the next flush waits for it (S4)', async (t) => {
   const gates: (() => void)[] = [];
   const gate: EngineGate = ({ operation }) => {
     return operation === 'flush' ? new Promise((resolve) => gates.push(resolve)) : undefined;
@@ -146,7 +146,7 @@ t.test('S6 with syncEveryBatch nothing that was applied can be lost', async (t) 
   t.equal(bench.engine.unsyncedBatches, 1);
 });
 
-t.test('data of another cluster, or of a later layout, is refused and left alone', async (t) => {
+t.test('data of another cluster or a later layout is rejected and left unchanged', async (t) => {
   const { engine } = await seeded();
   const clusterId = '00000000000000c2';
   await t.rejects(StateStore.open({ engine, clusterId }), {
@@ -156,7 +156,7 @@ t.test('data of another cluster, or of a later layout, is refused and left alone
   t.equal(await (await Bench.open(engine)).keys(), 'a=3 b=2');
 });
 
-t.test('a hole behind the last flush is found at open (S3)', async (t) => {
+t.test('a gap after the last flush is detected at open (S3)', async (t) => {
   const bench = await Bench.open();
   for (let i = 0; i < 6; i++) await bench.apply(put(`k${String(i)}`, '1'));
   const entries = await readAll(bench.engine, ALL);
@@ -175,28 +175,25 @@ t.test('a hole behind the last flush is found at open (S3)', async (t) => {
   }
 });
 
-t.test(
-  'the journal reaches back before the last flush, and shows one that was forgotten (S5)',
-  async (t) => {
-    const bench = await Bench.open();
-    for (let i = 0; i < 3; i++) {
-      await bench.apply(put('a', String(i)));
-      await bench.store.flush();
-    }
-    await bench.apply(put('b', '1'));
-    const journal = await readAll(bench.engine, namespaceBounds(NAMESPACE.journal));
-    const indexes = journal.map(({ key }) => key.at(-1));
-    t.same(indexes, [3, 4], 'kept since the flush before the last, which was at 2');
-    const sound = bench.engine.fork();
-    t.equal(await (await Bench.open(sound)).keys(), 'a=2 b=1');
-    // As if the newest table file were not there: of all in it this record is looked for.
-    sound.corrupt(journalKey(bench.store.durableAppliedIndex()), undefined);
-    await t.rejects(Bench.open(sound), {
-      code: 'STORE_CORRUPT',
-      message: /durable data .* is missing/,
-    });
-  },
-);
+t.test('the journal includes the last flush, and reveals a lost one (S5)', async (t) => {
+  const bench = await Bench.open();
+  for (let i = 0; i < 3; i++) {
+    await bench.apply(put('a', String(i)));
+    await bench.store.flush();
+  }
+  await bench.apply(put('b', '1'));
+  const journal = await readAll(bench.engine, namespaceBounds(NAMESPACE.journal));
+  const indexes = journal.map(({ key }) => key.at(-1));
+  t.same(indexes, [3, 4], 'kept since the flush before the last, which was at 2');
+  const sound = bench.engine.fork();
+  t.equal(await (await Bench.open(sound)).keys(), 'a=2 b=1');
+  // Simulates a lost newest table file. This is the record of it that the check reads.
+  sound.corrupt(journalKey(bench.store.durableAppliedIndex()), undefined);
+  await t.rejects(Bench.open(sound), {
+    code: 'STORE_CORRUPT',
+    message: /durable data .* is missing/,
+  });
+});
 
 t.test('each flipped byte of each stored value is detected', async (t) => {
   const bench = await Bench.open();
@@ -220,7 +217,7 @@ t.test('each flipped byte of each stored value is detected', async (t) => {
   await touchAll(bench.engine.fork());
   let flips = 0;
   for (const { key, value } of await readAll(bench.engine, ALL)) {
-    // Old journal records lie before the last flush; nobody reads them any more.
+    // Journal records before the last flush are never read again.
     const isUnread = key[0] === NAMESPACE.journal && (key[8] ?? 0) <= 5;
     for (let at = 0; at < value.length && !isUnread; at++) {
       const damaged = Uint8Array.from(value);
@@ -238,7 +235,7 @@ t.test('each flipped byte of each stored value is detected', async (t) => {
   t.ok(flips > 300, `${String(flips)} flips`);
 });
 
-/** All that can happen without an answer of the engine's gate. */
+/** Runs everything that is not blocked on the engine's gate. */
 function turns(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

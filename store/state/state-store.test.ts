@@ -21,7 +21,7 @@ const txn = (parts: Partial<Txn>): CommandBody & { readonly txn: Txn } => ({
   txn: { compare: [], success: [], failure: [], ...parts },
 });
 
-t.test('puts, deletes and answers follow the data model', async (t) => {
+t.test('puts, deletes and their results follow the data model', async (t) => {
   const bench = await Bench.open();
   t.equal(bench.store.revision(), 1, 'an empty store has revision 1');
   const { results, changes } = await bench.apply(put('a', '1'), put('a', '2'), remove('a'));
@@ -67,7 +67,7 @@ function modRevisionIs(key: string, number: number): Compare {
   return { range: { key: utf8(key) }, operator: 'equal', target: 'modRevision', number };
 }
 
-t.test('S20 a refused transaction has changed nothing', async (t) => {
+t.test('S20 a rejected transaction changes nothing', async (t) => {
   const bench = await seeded();
   await bench.apply({ kind: 'compact', revision: at(3) });
   const before = await bench.keys();
@@ -118,7 +118,7 @@ t.test('S21 a key changes once per transaction', (t) => {
   t.end();
 });
 
-t.test('S22 operations run in order and see earlier ones; paths do not', async (t) => {
+t.test('S22 operations run in order and see earlier ones; nested compares do not', async (t) => {
   const bench = await seeded();
   const inner = {
     compare: [modRevisionIs('a', 4)],
@@ -196,7 +196,7 @@ t.test('a transaction that reads many revisions holds each version once', async 
   );
 });
 
-t.test('a transaction that only reads holds up no write, and sees one moment', async (t) => {
+t.test('a read-only transaction blocks no write, and sees a consistent view', async (t) => {
   const bench = await seeded();
   let goOn = (): void => undefined;
   const gate = new Promise<void>((resolve) => (goOn = resolve));
@@ -214,7 +214,7 @@ t.test('a transaction that only reads holds up no write, and sees one moment', a
   t.match(await reading, { succeeded: true, revision: 4, results });
 });
 
-t.test('a state that is replaced lets go of what still reads it (R85)', async (t) => {
+t.test('a retired state lets running reads finish (R85)', async (t) => {
   const bench = await seeded();
   const reading = bench.store.read({
     compare: [],
@@ -279,7 +279,7 @@ t.test('S25 at the limit of operations and one beyond, nested ones included', as
   t.match(await bench.one(put('k'.repeat(65_537), '')), { error: { code: 'STORE_TOO_LARGE' } });
 });
 
-t.test('the optimistic forms: a failed expectation is a value', async (t) => {
+t.test('a failed compare of an optimistic write is a result, not an error', async (t) => {
   const bench = await Bench.open();
   const run = async (form: Txn) => {
     const result = await bench.one({ kind: 'txn', txn: form });
@@ -361,7 +361,7 @@ t.test('S40, S45 leases at apply', async (t) => {
   t.same([...bench.store.leases()], []);
 });
 
-t.test('lists: limit, count, keys only, cut by bytes', async (t) => {
+t.test('lists: limit, count, keys only, and truncation by size', async (t) => {
   const bench = await Bench.open();
   await bench.apply(...['a', 'b', 'c', 'd', 'e'].map((key) => put(key, key.repeat(100))));
   const { ranges } = bench.store;

@@ -1,8 +1,8 @@
 /**
- * The replicated state on an engine. `apply` is the one path that writes it: fetch what the
- * commands read, evaluate all of them without suspending, write one engine batch that also moves
- * the applied index (S1, R60), then let reads and watches see it. Flushes and physical compaction
- * take turns with it.
+ * The replicated state on an engine. `apply` is its only write path: it fetches what the commands
+ * read, evaluates them synchronously, writes one engine batch that also advances the applied index
+ * (S1, R60), and then publishes it to reads and watches. Flushes and physical compaction are
+ * serialized with it.
  */
 import { assert } from '../../base/assert';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
@@ -41,14 +41,14 @@ import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
 import { StateHashes } from './integrity/state-hashes';
 
-/** How to open a state. */
+/** The engine, identity and tuning of a {@link StateStore}. */
 export interface StateStoreOptions {
   readonly engine: KvEngine;
-  /** 16 hex digits; data of another cluster is refused. */
+  /** 16 hex digits. Data of another cluster is rejected. */
   readonly clusterId: string;
-  /** Who is in a new cluster; none (the default) for a member that joins one. */
+  /** The members of a new cluster. Empty (the default) for a member that joins one. */
   readonly initialMembers?: readonly NewMember[];
-  /** S6: for a cluster with a single voter. May be changed later. */
+  /** For a cluster with a single voter (S6). May be changed later. */
   readonly syncEveryBatch?: boolean;
   /** Flush after this many bytes (S4); at most half of the engine's write buffer. */
   readonly flushBytes?: number;
@@ -58,8 +58,8 @@ export interface StateStoreOptions {
   /** Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`. */
   readonly faults?: FaultPoint;
   /**
-   * Called in the very turn in which reads begin to see a batch, before `apply` resolves: queue
-   * watch events here, and no answer can overtake them.
+   * Called in the same turn in which a batch becomes visible to reads, before `apply` resolves.
+   * Watch events queued here cannot be overtaken by a response.
    */
   readonly onApplied?: (outcome: ApplyOutcome) => void;
 }
@@ -92,23 +92,23 @@ export class StateStore {
   readonly #serial = new Serial();
   #syncEveryBatch: boolean;
   #applied: AppliedRecord;
-  /** As it was received, while Raft's log may lack its mark. */
+  /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
   readonly #exports = new Set<StateExport>();
   #isClosed = false;
 
   /** Gets, lists and counts. */
   readonly ranges: RangeReader;
-  /** Its index is to be completed by the owner, beside everything else. */
+  /** The owner builds its index in the background. */
   readonly counter: KeyCounter;
   /** Old events for watches. */
   readonly events: EventReader;
-  /** What other members have too, if nobody is wrong. */
+  /** Recent state hashes, for comparison with other members. */
   readonly hashes = new StateHashes(() => this.#applied);
-  /** What keeps it sound and small. */
+  /** Scrubbing and space reclamation. */
   readonly upkeep: StateUpkeep;
 
-  /** Checks what it finds (spec: store 6, point 2): `STORE_CORRUPT` or `STORE_INVALID`. */
+  /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
     const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
     return new StateStore(options, opened);
@@ -164,7 +164,7 @@ export class StateStore {
     return this.#applied.compactRevision;
   }
 
-  /** The index that a power cut cannot take back (R40). */
+  /** The highest applied index that survives a power cut (R40). */
   durableAppliedIndex(): number {
     return this.#flusher.flushed.index;
   }
@@ -194,17 +194,17 @@ export class StateStore {
     }
   }
 
-  /** Who belongs to the cluster, and who was removed from it (R59). */
+  /** The current and removed members (R59). */
   members(): MemberTable {
     return this.#members;
   }
 
-  /** What is up now (S27, S52). */
+  /** The active alarms (S27, S52). */
   alarms(): Alarms {
     return this.#alarms;
   }
 
-  /** Who may use the store, and what for. */
+  /** The users and roles. */
   auth(): AuthTable {
     return this.#auth;
   }
@@ -214,20 +214,20 @@ export class StateStore {
     return this.#source.sessions().size;
   }
 
-  /** S6: whether each batch is synced. */
+  /** Sets whether each batch is synced (S6). */
   setSyncEveryBatch(sync: boolean): void {
     this.#syncEveryBatch = sync;
   }
 
   /**
    * Applies whole entries in one engine batch; `confState` is the membership after the last of
-   * them. Several calls are worked off in their order. A rejection is fatal (R95).
+   * them. Concurrent calls run in order. A rejection is fatal (R95).
    */
   apply(entries: readonly StateEntry[], confState: Configuration): Promise<ApplyOutcome> {
     return this.#serial.run(() => this.#apply(entries, confState));
   }
 
-  /** Evaluates a transaction that changes nothing on what is there now; fails as the log would. */
+  /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
   async read(txn: Txn): Promise<TxnResult> {
     const view = this.#views.acquire();
     const { snapshot } = view;
@@ -240,7 +240,7 @@ export class StateStore {
     }
   }
 
-  /** Removes some of what the compact revision allows; false when nothing is left to remove. */
+  /** Removes one slice of compacted history. Resolves with false when none is left. */
   compactSlice(recordsMax = 1000): Promise<boolean> {
     return this.#serial.run(() => this.#compactor.slice(this.compactRevision(), recordsMax));
   }
@@ -262,14 +262,14 @@ export class StateStore {
   }
 
   /**
-   * The snapshot that this state was received as, until {@link forgetInstalled}: Raft's log must
-   * begin behind it (R44).
+   * The snapshot that this state was installed from, until {@link forgetInstalled}. The Raft log
+   * must start after it (R44).
    */
   installedSnapshot(): AppliedPosition | undefined {
     return this.#installed;
   }
 
-  /** Raft's log has its mark. */
+  /** Clears the installed snapshot, once the Raft log has its mark. */
   forgetInstalled(): Promise<void> {
     return this.#serial.run(async () => {
       if (this.#installed === undefined) return;
@@ -280,7 +280,7 @@ export class StateStore {
     });
   }
 
-  /** What is visible now, to be read out while applies go on. The caller closes it. */
+  /** Starts an export of the current state, while applies continue. The caller closes it. */
   export(content: ExportContent = 'whole'): StateExport {
     const view = this.#views.acquire();
     try {
@@ -295,8 +295,8 @@ export class StateStore {
   }
 
   /**
-   * Another state has taken its place: resolves when all that was under way has ended and the
-   * engine may be closed. Reads end as if nothing had happened; exports end with an error.
+   * Called when another state replaces this one. Resolves when all pending work has ended and the
+   * engine may be closed. Running reads finish normally, and exports fail.
    */
   async retire(): Promise<void> {
     this.#isClosed = true;
@@ -306,7 +306,7 @@ export class StateStore {
     await this.#views.drained();
   }
 
-  /** Flushes; closes neither the engine nor anything else of its owner's. May be called twice. */
+  /** Flushes, and leaves the engine open for its owner to close. Idempotent. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

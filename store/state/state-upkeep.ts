@@ -1,4 +1,4 @@
-/** What keeps a state sound and small: scrubbing, returned space, the note of damage. */
+/** State maintenance: scrubbing, reclaiming space, and marking a state as corrupt. */
 import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
@@ -12,7 +12,7 @@ import type { StateExport } from './snapshot/state-export';
 /** The parts of a state that it works on. */
 export interface StateUpkeepOptions {
   readonly engine: KvEngine;
-  /** The state's turns. */
+  /** Serializes work with the state's applies. */
   readonly serial: Serial;
   readonly compactor: Compactor;
   readonly views: Pick<ReadViews, 'close'>;
@@ -26,7 +26,7 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].
   namespaceBounds,
 );
 
-/** Belongs to a `StateStore`. */
+/** The maintenance operations of one `StateStore`. */
 export class StateUpkeep {
   readonly #options: StateUpkeepOptions;
 
@@ -35,8 +35,8 @@ export class StateUpkeep {
   }
 
   /**
-   * Reads all that is visible now again and checks that it is what was written: `STORE_CORRUPT` if
-   * not. `pause` is called after each piece; resolves with the number of bytes.
+   * Verifies the engine's files and the whole current state, and fails with `STORE_CORRUPT` on a
+   * mismatch. Calls `pause` after each piece, and resolves with the bytes read.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<number> {
     const { engine } = this.#options;
@@ -60,22 +60,22 @@ export class StateUpkeep {
     throw storeError('STORE_STOPPED', 'Read aborted: the state was replaced');
   }
 
-  /** Up to which revision the records are removed that compaction allows to remove. */
+  /** The revision up to which physical compaction has finished. */
   compactDone(): Revision {
     return this.#options.compactor.compactDone;
   }
 
-  /** Written since the last flush: what a start has to check. */
+  /** Bytes written since the last flush, which the next start would have to check. */
   get unflushedBytes(): number {
     return this.#options.engine.unflushedBytes;
   }
 
-  /** As the state's own, but for one that another has replaced: that is left as it is. */
+  /** Flushes the state, unless it was closed or replaced. */
   async flush(): Promise<void> {
     if (!this.#options.isClosed()) await this.#options.flush();
   }
 
-  /** Gives back the space of what was removed; applies and reads go on. */
+  /** Frees the space of removed records, while applies and reads continue. */
   async reclaim(): Promise<void> {
     const { engine, serial, views, isClosed } = this.#options;
     // The view kept for the next read may predate the compactor's deletes, and pin the records.
@@ -112,7 +112,7 @@ export class StateUpkeep {
     await this.reclaim();
   }
 
-  /** This state is damaged, and says so at every later open (S7). Its owner ends. */
+  /** Durably marks the state as corrupt, so that every later open fails (S7). */
   async condemn({ message }: StoreError): Promise<void> {
     const { engine, serial } = this.#options;
     const write = async (): Promise<void> => {
@@ -120,7 +120,7 @@ export class StateUpkeep {
       putDamaged(new RecordWriter(), batch, message);
       await batch.write({ sync: true });
     };
-    // Where an apply has failed nothing else is ever written.
+    // After a failed apply the queue runs nothing more, so write directly.
     await serial.run(write).catch(write);
   }
 }

@@ -21,7 +21,7 @@ export const CONF = {
 };
 /** All keys. */
 export const ALL = { start: new Uint8Array(0), end: undefined };
-/** A revision of a number. */
+/** Casts a number to a revision. */
 export const at = (revision: number): Revision => revision as Revision;
 
 /** A store with a counter of entries. */

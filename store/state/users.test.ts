@@ -1,4 +1,4 @@
-/** Rights of users where commands are applied (S51): by replicated state, and in every corner. */
+/** Authorization at apply, by replicated state alone, including the edge cases (S51). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { AuthChange, Caller } from '../auth';
@@ -30,7 +30,7 @@ const USERS: readonly AuthChange[] = [
 
 const auth = (change: AuthChange): CommandBody => ({ kind: 'auth', change });
 
-/** With users, a lease on a key of eve's and one on a key that is not. */
+/** A store with users, a lease on a key that eve may write, and one on a key that she may not. */
 async function withUsers(): Promise<Bench> {
   const bench = await Bench.open();
   const lease = (leaseId: string): CommandBody => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 9 });
@@ -43,7 +43,7 @@ function callerOf(bench: Bench, user: string): Caller {
   return { user, authRevision: bench.store.auth().revision };
 }
 
-/** What became of commands of a caller, in one batch. */
+/** Applies a caller's commands in one batch, and returns their outcomes. */
 async function outcomes(
   bench: Bench,
   caller: Caller,
@@ -80,7 +80,7 @@ const compare = (start: string, end: string): Txn['compare'] => [
   { range: range(start, end), operator: 'equal', target: 'version', number: 0 },
 ];
 
-t.test('every range that a command uses is looked at, on every member alike (S51)', async (t) => {
+t.test('apply authorizes every range that a command uses (S51)', async (t) => {
   const bench = await withUsers();
   const [yes, no] = ['done', 'permissionDenied'];
   const cases: readonly (readonly [what: string, outcome: string, command: CommandBody])[] = [
@@ -114,7 +114,7 @@ t.test('every range that a command uses is looked at, on every member alike (S51
   t.equal((await bench.one(put('z', '3'))).kind, 'put', 'the store’s own clients have no caller');
 });
 
-t.test('a right that goes in the same batch is gone for the next command (S51)', async (t) => {
+t.test('a revoked permission takes effect for the next command of the batch (S51)', async (t) => {
   const bench = await withUsers();
   const [eve, root] = [callerOf(bench, 'eve'), callerOf(bench, 'root')];
   const revoke = auth({ kind: 'userRevokeRole', user: 'eve', role: 'some' });
@@ -129,7 +129,7 @@ t.test('a right that goes in the same batch is gone for the next command (S51)',
   t.same(await outcomes(bench, callerOf(bench, 'eve'), bare(put('b', '2'))), ['permissionDenied']);
 });
 
-t.test('nobody’s command that comes after authentication was switched on is refused', async (t) => {
+t.test('an anonymous command applied after authentication is enabled is rejected', async (t) => {
   const bench = await withUsers();
   const nobody = { user: '', authRevision: 0 };
   t.same(await outcomes(bench, nobody, put('b', '1')), ['userNameEmpty']);

@@ -1,4 +1,4 @@
-/** A local store behind etcd's API on a real port, and calls to it by gRPC's own library. */
+/** A local store behind the etcd API on a real port, and a client on the official gRPC library. */
 import {
   Client,
   credentials,
@@ -16,7 +16,7 @@ import type { Given, Method, MethodKind } from '../etcd/proto';
 import type { MemberList } from '../membership';
 import { openLocalStore } from '../replica';
 
-/** Who answers. */
+/** The IDs of the test cluster and member. */
 export const SERVED = { clusterId: 'c1d0e5f0a1b2c3d4', memberId: 'a1d0e5f0a1b2c3d4' } as const;
 
 /** A range of everything. */
@@ -27,13 +27,13 @@ export function idOf(number: number): string {
   return number.toString(16).padStart(16, '0');
 }
 
-/** A store that is served. */
+/** A running test server. */
 export interface EtcdMember {
   readonly address: string;
   close(): Promise<void>;
 }
 
-/** Starts one; `changed` takes the place of what a replica would give. */
+/** Starts a test server. `changed` overrides parts of the served member. */
 export async function startEtcdMember(
   options: {
     readonly engine?: KvEngine;
@@ -81,7 +81,7 @@ export async function startEtcdMember(
   };
 }
 
-/** One for a test, with somebody who calls it. */
+/** Starts a server and a connected caller, and closes both at the test's teardown. */
 export async function withEtcd(
   t: Test,
   changed: Partial<ServedMember> = {},
@@ -99,7 +99,7 @@ export async function withEtcd(
   return { caller, address: member.address };
 }
 
-/** As long as one that an etcd client takes: what is in it is the owner's affair. */
+/** A dummy snapshot, of a length that etcd clients accept. */
 async function* someSnapshot(): AsyncGenerator<Uint8Array> {
   await Promise.resolve();
   yield new Uint8Array(512);
@@ -114,7 +114,7 @@ export class EtcdCaller {
     this.#client = new Client(address, identity);
   }
 
-  /** One answer. */
+  /** Makes a unary call. */
   ask<Request extends object, Response extends object>(
     method: Method<'unary', Request, Response>,
     request: Given<Request>,
@@ -132,7 +132,7 @@ export class EtcdCaller {
     });
   }
 
-  /** A stream each way, or all answers to the first request. */
+  /** Opens a bidirectional or server stream. */
   open<Request extends object, Response extends object>(
     method: Method<Exclude<MethodKind, 'unary'>, Request, Response>,
     headers: Readonly<Record<string, string>> = {},

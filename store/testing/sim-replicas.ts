@@ -33,7 +33,7 @@ export class SimReplicas {
   readonly simulator: Simulator;
   readonly network: SimNetwork;
   readonly members: readonly SimMember[];
-  /** What ended a replica that should have lived. */
+  /** Unexpected failures of replicas. */
   readonly failures: unknown[] = [];
   /** False if the test uses wire clients only. */
   hasDirectClients = true;
@@ -41,7 +41,7 @@ export class SimReplicas {
   readonly #initial: number;
   #clients = 0;
 
-  /** The members after the first `initial` ones join later, if somebody adds them. */
+  /** Members after the first `initial` start as joining, and the test must add them. */
   constructor(
     seed: string,
     count: number,
@@ -110,7 +110,7 @@ export class SimReplicas {
     for (const member of this.members) await this.start(member);
   }
 
-  /** Stops a member in order, as SIGTERM does; its engines are closed and opened again. */
+  /** Stops a member gracefully, as SIGTERM does. Its engines are closed, and can be reopened. */
   async stop(member: SimMember): Promise<void> {
     const { replica, process } = member;
     if (replica === undefined) return;
@@ -120,7 +120,7 @@ export class SimReplicas {
     member.engines = member.engines.killed();
   }
 
-  /** Ends a member at this instant, as SIGKILL does: what it gave to the system is kept. */
+  /** Kills a member as SIGKILL does. The operating system keeps its unsynced writes. */
   kill(member: SimMember): void {
     member.process?.kill();
     member.replica = undefined;
@@ -160,7 +160,7 @@ export class SimReplicas {
     return { kv, process };
   }
 
-  /** What the running members say. */
+  /** The status of each running member. */
   async statuses(): Promise<MemberStatus[]> {
     const running = this.members.flatMap(({ replica }) => (replica === undefined ? [] : [replica]));
     const asked = Promise.all(running.map((replica) => replica.status()));

@@ -23,10 +23,10 @@ export const ALL = { start: new Uint8Array(0), end: undefined };
 /** The cluster of all of them. */
 export const CLUSTER = '00000000000000c1';
 const MEMBERS = ['0000000000000001', '0000000000000002', '0000000000000003'] as MemberId[];
-/** Who is in it. */
+/** The configuration of the three test members. */
 export const CONF = simpleConfState(MEMBERS);
 
-/** Another member leads; what is proposed is kept, and questions wait for the test. */
+/** A follower's proposer. It records proposals, and ReadIndex calls wait for the test. */
 class FollowingProposer implements Proposer {
   current: Leadership = { term: 1, isLeader: false, leaderId: MEMBERS[0] };
   readonly proposed: Uint8Array[] = [];
@@ -64,7 +64,7 @@ export class SnapshotMember<Home extends EngineHome = EngineHome> {
   readonly applier: Applier;
   readonly proposer = new FollowingProposer();
   readonly assembled: AssembledStore;
-  /** What should have ended the process. */
+  /** Errors that would have ended the process. */
   readonly failures: unknown[];
   readonly simulator: Simulator;
 
@@ -163,7 +163,7 @@ export function put(key: string, value: string, leaseId = '0000000000000000'): C
   return { kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: false };
 }
 
-/** Commands of a busy cluster, by chance. */
+/** Random commands like those of a busy cluster. */
 export function commands(random: SeededRandom, count: number): CommandBody[] {
   return Array.from({ length: count }, (_, i): CommandBody => {
     const key = random.pick(['a', 'b', 'c', 'd', 'e']);
@@ -197,7 +197,7 @@ export async function snapshotWorld(
   return { source, away };
 }
 
-/** All that two equal members have in common. */
+/** A string that is equal for members with equal state. */
 export async function hashOf(member: SnapshotMember): Promise<string> {
   const { keyValues } = await member.state.ranges.list(ALL);
   return JSON.stringify([member.state.applied(), member.state.revision(), keyValues]);

@@ -52,7 +52,7 @@ export class Bench {
     this.hub.publish(changes, at(this.history.length + 1));
   }
 
-  /** What happens while the hub is not told: a snapshot brings it. */
+  /** Adds revisions without publishing them, as a snapshot does. */
   miss(...revisions: readonly string[][]): void {
     for (const keys of revisions) this.#change(keys);
   }
@@ -62,7 +62,7 @@ export class Bench {
     return { sink, watcher: this.hub.watch(request) };
   }
 
-  /** One slice of catching up; false if nobody is behind. */
+  /** Runs one catch-up slice. Returns false if no watcher is behind. */
   catchUp(revisionsMax = Infinity): boolean {
     const need = this.hub.nextCatchUp();
     if (need === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * The guarantees of a watch (S32) as judgements: what a reader got against what the one writer was
- * told. Nothing here uses the code that is judged.
+ * Checkers for the watch guarantees (S32). They compare what a reader received with the results
+ * that a single writer got, and share no code with the implementation.
  */
 import { fromUtf8 } from '../../base/encoding/bytes';
 import type { WatchBatch, WatchEvent, WatchFilter } from '../kv';
@@ -11,16 +11,16 @@ export interface TrueEvent {
   readonly kind: 'put' | 'delete';
   readonly key: string;
   readonly value: string;
-  /** Undefined: the change made the key. */
+  /** Undefined if the change created the key. */
   readonly before: { readonly revision: number; readonly value: string } | undefined;
 }
 
-/** What a reader wanted and got. */
+/** What a reader requested and received. */
 export interface Reading {
   readonly name: string;
   readonly prefix: string;
   readonly filter: WatchFilter;
-  /** A new one begins behind the last whenever the reader watched anew. */
+  /** One part per watch: the reader starts another each time it resumes. */
   readonly parts: { readonly startRevision: number; readonly batches: WatchBatch[] }[];
 }
 
@@ -29,7 +29,7 @@ export class TrueHistory {
   readonly events: TrueEvent[] = [];
   readonly live = new Map<string, { readonly revision: number; readonly value: string }>();
 
-  /** The writer was told that these happened at `revision`; undefined stands for deleted. */
+  /** Records changes acknowledged at `revision`. An undefined value is a deletion. */
   wrote(revision: number, changes: ReadonlyMap<string, string | undefined>): void {
     for (const [key, value] of changes) {
       const before = this.live.get(key);
@@ -61,7 +61,7 @@ const nameOf = ({ keyValue }: WatchEvent): string =>
   `${keyValue.modRevision} ${fromUtf8(keyValue.key)}`;
 const trueName = ({ revision, key }: TrueEvent): string => `${revision} ${key}`;
 
-/** Each event with the truth about it; those that never happened are for `Filter`. */
+/** Pairs each event with the writer's record. `Filter` reports events that have none. */
 function withTruth(reading: Reading, history: TrueHistory): [WatchEvent, TrueEvent][] {
   const truth = new Map(history.events.map((event) => [trueName(event), event]));
   return received(reading).flatMap((event): [WatchEvent, TrueEvent][] => {
@@ -70,7 +70,7 @@ function withTruth(reading: Reading, history: TrueHistory): [WatchEvent, TrueEve
   });
 }
 
-/** What each guarantee says, and what broke it. */
+/** Each guarantee's statement, and a checker that returns its violations. */
 export const WATCH_GUARANTEES: Readonly<Record<string, readonly [says: string, judge: Judge]>> = {
   Ordered: [
     'events come in the order of their revisions',

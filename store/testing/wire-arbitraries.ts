@@ -41,7 +41,7 @@ const selection = fc.record(
   },
   { requiredKeys: [] },
 ) as fc.Arbitrary<Selection>;
-/** Fields that are there or not, and true if they are. */
+/** Optional flags, which are either true or absent. */
 const ignored = fc.constantFrom(
   {},
   { ignoreValue: true },
@@ -135,7 +135,7 @@ function kind<Kind extends string>(name: Kind): fc.Arbitrary<Kind> {
   return fc.constant(name);
 }
 
-/** What clients say. */
+/** Random client messages. */
 export const clientBody = fc.oneof(
   fc.record({ kind: kind('get'), key: bytes, read }),
   fc.record(
@@ -199,7 +199,7 @@ const failure = fc.record({
     noNullPrototype: true,
   }),
 });
-/** What replicas say. */
+/** Random server messages. */
 export const serverBody = fc.oneof(
   fc.record({
     kind: kind('hello'),

@@ -59,7 +59,7 @@ export class World {
     return createKvClient({
       network: network?.(own) ?? own,
       clock: process.clock,
-      // Begins with the first endpoint: draws of this seed are not what is tested here.
+      // Always starts with the first endpoint, whatever the seed.
       random: zeroRandom,
       endpoints: names.map((name) => `${name}:1`),
     });
@@ -74,7 +74,7 @@ const zeroRandom: Random = {
   fork: () => zeroRandom,
 };
 
-/** A store whose named calls answer as told. */
+/** A test double: `store` with some methods overridden. */
 export function double(store: ServedStore, overrides: Partial<ServedStore>): ServedStore {
   return new Proxy(store, {
     get: (target, name) => {

@@ -1,7 +1,6 @@
 /**
- * Calls of etcd's services over HTTP/2, each to whichever member serves. A read is asked again
- * elsewhere when it fails for a reason that passes; a write only if the member has certainly done
- * nothing with it (S26).
+ * Calls etcd's services over HTTP/2, on any available member. A read is retried on another member
+ * after a transient failure; a write only if it definitely had no effect (S26).
  */
 import { BoundedQueue } from '../../../base/async/bounded-queue';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
@@ -12,31 +11,31 @@ import type { Given, Method, MethodKind } from '../proto';
 import { failureOf } from './failure';
 import { EtcdMembers, type EtcdMembersOptions } from './members';
 
-/** Any method, as long as its messages are these. */
+/** A method of any kind with these message types. */
 type AnyMethod<Request extends object, Response extends object> = Method<
   MethodKind,
   Request,
   Response
 >;
 
-/** Fail-over included: more than etcd itself takes to give up. */
+/** Includes failover, and is longer than etcd's own request timeout. */
 const TIMEOUT_MS = 10_000;
-/** An answer may hold 10,000 pairs, and etcd cuts none. */
+/** A response may hold 10,000 pairs, and etcd never truncates one by size. */
 const MESSAGE_BYTES_MAX = 0x7fff_ffff;
 const PAUSE_MS = 50;
-/** The member has certainly done nothing, and another one may do it. */
+/** The request definitely had no effect, so another member may get it. */
 const RETRY_ANYTHING: ReadonlySet<StoreErrorCode> = new Set([
   'RAFT_NO_LEADER',
   'STORE_UNREACHABLE',
 ]);
-/** For a read it does not matter what became of the first attempt. */
+/** The outcome is unknown, which is harmless for a read. */
 const RETRY_READS: ReadonlySet<StoreErrorCode> = new Set([
   'RAFT_LEADER_CHANGED',
   'STORE_TIMEOUT',
   'STORE_CONNECTION_LOST',
 ]);
 
-/** Makes calls. */
+/** A gRPC client with retries and failover across etcd's members. */
 export class EtcdCalls {
   readonly clock: Clock;
   readonly #members: EtcdMembers;
@@ -46,7 +45,7 @@ export class EtcdCalls {
     this.#members = new EtcdMembers(options);
   }
 
-  /** One message there, one back; also of methods that would take more. */
+  /** Sends one request and returns one response, also for a streaming method. */
   async ask<Request extends object, Response extends object>(
     method: AnyMethod<Request, Response>,
     message: Given<Request>,
@@ -66,7 +65,7 @@ export class EtcdCalls {
     }
   }
 
-  /** One message there, any number back. Leaving the loop ends the call, as the signal does. */
+  /** Sends one request and yields its responses. Leaving the loop or aborting ends the call. */
   async *follow<Request extends object, Response extends object>(
     method: AnyMethod<Request, Response>,
     message: Given<Request>,
@@ -85,7 +84,7 @@ export class EtcdCalls {
     signal.addEventListener('abort', onAbort, { once: true });
     // A closing connection has no keepalive, so a stream that stayed on it could hang unnoticed.
     const stopListening = this.#members.onLeave((reason) => messages.end(lost(reason, false)));
-    // Not finished: etcd ends a watch when there is nothing more to come.
+    // The request stream stays open, because etcd ends a watch when it is closed.
     request.write(frameMessage(method.request, message));
     try {
       yield* messages;
@@ -162,7 +161,7 @@ export class EtcdCalls {
   }
 }
 
-/** A member without a leader refuses at once, and for certain, what asks for one. */
+/** With `hasleader`, a member without a leader rejects the call at once and without effect. */
 function headersOf(path: string): Readonly<Record<string, string>> {
   return {
     ':method': 'POST',

@@ -1,11 +1,11 @@
 /**
- * What is written to an etcd, as the watches of this client are fed with it: one watch of all keys
- * brings the new events, others the old ones that somebody lacks.
+ * Feeds this client's watches from etcd. One watch on all keys supplies new events, and further
+ * watches read the history that lagging watchers need.
  *
- * Of all keys, since then no revision is without an event. So it is known, with any version of
- * etcd, up to where everything has arrived, which is what progress means (S34): etcd's own word of
- * it came before the events until 3.4.31 and 3.5.13. And a gap shows what is lost without notice:
- * older versions forget deletions at the compact revision, and all have no previous values there.
+ * With all keys watched, every revision has an event. That gives reliable progress with any etcd
+ * version (S34), whereas etcd's own notifications could overtake events before 3.4.31 and 3.5.13. A
+ * gap also reveals silent loss: older versions drop deletions at the compact revision, and no
+ * version has previous values there.
  */
 import { delay } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -18,15 +18,15 @@ import type { EtcdCalls } from './calls';
 import { failureOfWatch } from './failure';
 import { eventOf } from './kv-messages';
 
-/** Who is told. */
+/** The receiver of etcd's changes. */
 export interface ChangesOwner {
   /** The newest events. */
   published(slice: EventSlice): void;
-  /** The present is further on than what could be told: all have to read the past. */
+  /** The revision advanced past unpublished events, so all watchers must catch up from history. */
   jumped(): void;
 }
 
-/** Somebody who waits for a revision. */
+/** A caller of `reached`. */
 interface Waiter {
   readonly revision: Revision;
   readonly resolve: () => void;
@@ -36,7 +36,7 @@ const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const PAUSE_MS = 200;
 const REACHED_TIMEOUT_MS = 10_000;
 
-/** Follows an etcd until it is closed. */
+/** Follows an etcd cluster's changes until it is closed. */
 export class EtcdChanges implements WatchFeedState {
   readonly events = { read: (from: Revision) => this.#read(from) };
   readonly #calls: EtcdCalls;
@@ -57,16 +57,16 @@ export class EtcdChanges implements WatchFeedState {
     return this.#revision;
   }
 
-  /** Never beyond what was told, as watches that have all of that lack nothing yet. */
+  /** Capped at the next unpublished revision, because synced watchers have missed nothing yet. */
   compactRevision(): Revision {
     return Math.min(this.#compactRevision, this.#revision + 1) as Revision;
   }
 
-  /** Tells all that is new until it is closed; `present` asks for the current revision. */
+  /** Publishes new events until it is closed. `present` fetches the current revision. */
   async follow(owner: ChangesOwner, present: () => Promise<Revision>): Promise<void> {
     while (!this.#closed.signal.aborted) {
       try {
-        // Asked each time: whoever answers this is fit to be watched.
+        // Fetched on every reconnect, because a member that responds is healthy enough to watch.
         const revision = await present();
         if (this.#revision === 0 || this.#revision + 1 < this.#compactRevision) {
           this.#moveTo(revision);
@@ -84,7 +84,7 @@ export class EtcdChanges implements WatchFeedState {
     }
   }
 
-  /** Resolves when all events up to `revision` were told. */
+  /** Resolves when all events up to `revision` have been published. */
   reached(revision: Revision, timeoutMs = REACHED_TIMEOUT_MS): Promise<void> {
     if (this.#revision >= revision) return Promise.resolve();
     const startMs = this.#calls.clock.monotonicMs();
@@ -116,7 +116,7 @@ export class EtcdChanges implements WatchFeedState {
     this.#calls.failOver('the watch stopped delivering events');
   }
 
-  /** Old events, as many as etcd gives at once. */
+  /** Reads past events: as many as etcd sends in one response. */
   async #read(from: Revision): Promise<EventSlice> {
     // Revision 1 is the empty store. That it has no event is not a gap.
     if (from === 1) return { throughRevision: from, changes: [] };
@@ -131,7 +131,7 @@ export class EtcdChanges implements WatchFeedState {
     return { throughRevision: from, changes: [] };
   }
 
-  /** What this client has heard of: the rest comes as new. */
+  /** Cuts a slice at the last published revision. Later events arrive through `follow`. */
   #past({ throughRevision, changes }: EventSlice): EventSlice {
     return {
       throughRevision: Math.min(throughRevision, this.#revision) as Revision,
@@ -169,7 +169,7 @@ export class EtcdChanges implements WatchFeedState {
     }
   }
 
-  /** Remembers below which revision history is gone. */
+  /** Records the compact revision that an error reports. */
   #noted(error: StoreError): StoreError {
     const found = Number(error.details['compactRevision'] ?? 0);
     this.#compactRevision = Math.max(this.#compactRevision, found) as Revision;
@@ -181,7 +181,7 @@ export class EtcdChanges implements WatchFeedState {
   }
 }
 
-/** Events by revisions, beginning with `next`; undefined if some are missing, or parts of one. */
+/** Groups events by revision, from `next`. Undefined if a revision or previous value is missing. */
 function sliceOf(events: readonly WatchEvent[], next: Revision): EventSlice | undefined {
   const changes: { readonly revision: Revision; readonly events: WatchEvent[] }[] = [];
   for (const event of events) {
@@ -197,7 +197,7 @@ function sliceOf(events: readonly WatchEvent[], next: Revision): EventSlice | un
   return { throughRevision: (next + changes.length - 1) as Revision, changes };
 }
 
-/** At `revision` itself not all is there any more: what is whole begins behind it. */
+/** `revision` itself is incomplete, so the usable history starts after it. */
 function lostHistory(revision: Revision): StoreError {
   const compactRevision = revision + 1;
   const message = `Cannot watch from revision ${revision}: etcd no longer has all of its events`;

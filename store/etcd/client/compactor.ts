@@ -1,7 +1,7 @@
 /**
- * Forgets the history of an etcd, which does not do so by itself. Every API server has one of
- * these, those of Kubernetes too, and one of them works at a time: whoever finds the compaction key
- * as he left it, or as he saw it a period ago. So history is kept for one to two periods.
+ * Compacts an etcd, which does not do so by default. Every API server runs a compactor, including
+ * kube-apiserver, and only one acts per period: the one that finds the compaction key unchanged
+ * since its last check. History is therefore kept for one to two periods.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
@@ -10,14 +10,14 @@ import type { Logger } from '../../../base/ports/logger';
 import { isStoreError } from '../../errors';
 import type { Revision, TxnKv } from '../../kv';
 
-/** Kubernetes' own: its version counts the compactions, its value is the last revision. */
+/** The key that Kubernetes uses: its version counts compactions, its value is the last revision. */
 const COMPACTION_KEY = utf8('compact_rev_key');
 const PERIOD_MS = 5 * 60 * 1_000;
 
 /** Compacts every five minutes, unless another one does. */
 export class EtcdCompactor {
   readonly #parts: { readonly kv: TxnKv; readonly clock: Clock; readonly logger: Logger };
-  /** The key's version at the last look, and the revision that was current then. */
+  /** The key's version at the last check, and the revision that was current then. */
   #seen = { version: 0, revision: 0 as Revision };
   #cancel: Cancel;
 

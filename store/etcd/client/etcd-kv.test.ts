@@ -1,4 +1,4 @@
-/** The suite of every `TxnKv` on a real etcd, each part on a fresh one. */
+/** Runs the `TxnKv` conformance suite on a real etcd, with a fresh one for each subtest. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,9 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;
 const KEY = utf8('k');
 
-/** Its own limit counts more than keys and values, and a short election starts it sooner. */
+/**
+ * etcd's size limit counts more than keys and values. A short election timeout speeds up startup.
+ */
 const FLAGS = [
   ...['--max-request-bytes', '2000000'],
   ...['--heartbeat-interval', '10', '--election-timeout', '100'],
@@ -60,7 +62,7 @@ async function open(): Promise<KvUnderTest> {
   };
 }
 
-t.test('the store on an etcd', { skip }, async (t) => {
+t.test('the client passes the conformance suite on etcd', { skip }, async (t) => {
   await kvConformance(t, open, [
     'cuts answers by their size',
     'names revisions in failures',
@@ -70,8 +72,8 @@ t.test('the store on an etcd', { skip }, async (t) => {
 
 t.teardown(async () => (await next)?.close());
 
-t.test('what only an etcd does, and a cluster of it', { skip }, async (t) => {
-  await t.test('history that etcd has only in part is none (S31)', async (t) => {
+t.test('behavior specific to etcd and etcd clusters', { skip }, async (t) => {
+  await t.test('history that etcd has only in part counts as compacted (S31)', async (t) => {
     const { kv, close } = await open();
     t.teardown(close);
     await kv.optimisticPut(KEY, utf8('1'), NONE);
@@ -88,7 +90,7 @@ t.test('what only an etcd does, and a cluster of it', { skip }, async (t) => {
     await watch.close();
   });
 
-  await t.test('a member that dies under load costs no acknowledged write', async (t) => {
+  await t.test('a member failure under load loses no acknowledged write', async (t) => {
     const members = await startEtcdCluster('etcd', 3);
     t.teardown(() => Promise.all(members.map((member) => member.close())));
     const dialled: string[] = [];
@@ -113,7 +115,7 @@ t.test('what only an etcd does, and a cluster of it', { skip }, async (t) => {
         const key = `${writer}/${i}`;
         if (written.size % 100 === 50) watches.push(open());
         if (written.size >= 200 && !isHurt) {
-          // Once: writes that fail leave their number as it is, and two others must live.
+          // Only once: failed writes leave the count unchanged, and two members must survive.
           isHurt = true;
           await members.find(({ url }) => url === dialled.at(-1))?.close();
         }
@@ -143,7 +145,7 @@ t.test('what only an etcd does, and a cluster of it', { skip }, async (t) => {
     }
   });
 
-  await t.test('certificates are shown and asked for', async (t) => {
+  await t.test('the client presents its certificate, and fails without one', async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-etcd-tls-'));
     t.teardown(() => rmSync(directory, { recursive: true }));
     const authority = await createAuthority({
@@ -173,13 +175,13 @@ t.test('what only an etcd does, and a cluster of it', { skip }, async (t) => {
       [etcd.url],
       http2Client(() => tls),
     );
-    // It dials until its time is over: how the last connection ended is chance.
+    // It redials until its deadline, so the error depends on how the last attempt ended.
     await t.rejects(nobody.currentRevision(), { code: /UNREACHABLE|CONNECTION_LOST|TIMEOUT/ });
     nobody.close();
   });
 });
 
-t.test('one compactor works at a time, by the key of Kubernetes', async (t) => {
+t.test('only one compactor acts per period, coordinated by the Kubernetes key', async (t) => {
   const clock = new ManualClock();
   const random = new SeededRandom('compactor');
   const store = await openLocalStore({ engine: new MemoryEngine(), clock, random });

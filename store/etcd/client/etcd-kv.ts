@@ -1,11 +1,11 @@
 /**
- * `TxnKv` on an etcd of version 3.4 or newer, by its public API. Any member may be asked, and a
- * dead one is left for another.
+ * `TxnKv` on an etcd of version 3.4 or newer, by its public API. It uses any member, and fails over
+ * when that one dies.
  *
- * What differs from our own replicas, since etcd cannot do it:
+ * etcd's limitations cause these differences from keelson's replicas:
  * - a watch from the compact revision itself fails as one from below it does, unless the keys of
  *   that revision were new: etcd keeps no state from before it;
- * - lists are not cut by size, so a caller has to limit them by number;
+ * - lists are not truncated by size, so a caller has to limit them by number;
  * - failures do not name the current and the compact revision; that of a watch names the latter.
  */
 import type { Clock } from '../../../base/ports/clock';
@@ -44,22 +44,22 @@ import { keysOf, rangeResult, revisionOf, selectionOf, txnRequest, txnResult } f
 import { memberStatus } from './member-status';
 import { EtcdWatches } from './watches';
 
-/** What a client is made of. */
+/** The endpoints and dependencies of an {@link EtcdKv}. */
 export interface EtcdKvOptions {
   readonly http2: Http2Client;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Members, any of them will do: `http://host:port` or `https://host:port`. */
+  /** Interchangeable members: `http://host:port` or `https://host:port`. */
   readonly endpoints: readonly string[];
   /** Called on a bug, or when etcd's revision goes back: the process must end. */
   readonly fail: (error: unknown) => void;
 }
 
-/** Every store has it; whether it is there does not matter. */
+/** A key to read for the revision alone. It need not exist. */
 const ANY_KEY = Uint8Array.of(0);
 
-/** A client; it connects at its first request. */
+/** An etcd client that connects at its first request. */
 export class EtcdKv implements TxnKv {
   readonly #calls: EtcdCalls;
   readonly #watches: EtcdWatches;
@@ -187,7 +187,7 @@ export class EtcdKv implements TxnKv {
     return memberStatus(await this.#calls.ask(Maintenance.status, {}));
   }
 
-  /** Ends all watches; requests under way are still answered. May be called twice. */
+  /** Ends all watches. Requests in flight still complete. Idempotent. */
   close(): void {
     this.#watches.close();
     this.#calls.close();

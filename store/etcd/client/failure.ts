@@ -1,12 +1,12 @@
 /**
- * What an etcd refuses, in the store's own codes. It says why by text, which its own client matches
- * too. Everything else that may happen to a request leaves its outcome unknown.
+ * Maps etcd's errors to the store's codes. etcd identifies errors by their text, which its own
+ * client also matches. Any other failure leaves the request's outcome unknown.
  */
 import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
 import { GrpcError, type GrpcErrorCode } from '../grpc';
 import type { Of, Watch } from '../proto';
 
-/** By the text behind `etcdserver: `. */
+/** Keyed by the text after `etcdserver: `. */
 const BY_TEXT: ReadonlyMap<string, StoreErrorCode> = new Map([
   ['mvcc: required revision has been compacted', 'STORE_COMPACTED'],
   ['mvcc: required revision is a future revision', 'STORE_FUTURE_REVISION'],
@@ -22,7 +22,7 @@ const BY_TEXT: ReadonlyMap<string, StoreErrorCode> = new Map([
   ['corrupt cluster', 'STORE_CORRUPT'],
 ]);
 
-/** By the code of gRPC, for other texts. */
+/** The fallback for other texts, by gRPC code. */
 const BY_CODE: Partial<Record<GrpcErrorCode, StoreErrorCode>> = {
   invalidArgument: 'STORE_INVALID',
   notFound: 'STORE_INVALID',
@@ -35,7 +35,7 @@ const BY_CODE: Partial<Record<GrpcErrorCode, StoreErrorCode>> = {
   resourceExhausted: 'STORE_TOO_LARGE',
 };
 
-/** The failure of a request that an etcd answered with an error. */
+/** Converts etcd's error response to a store error. */
 export function failureOf(error: GrpcError): StoreError {
   const code =
     BY_TEXT.get(error.message.replace(/^.*etcdserver: /, '')) ??
@@ -46,7 +46,7 @@ export function failureOf(error: GrpcError): StoreError {
   return storeError(code, message, { cause: error });
 }
 
-/** Why an etcd ended a watch. */
+/** The error for a watch that etcd cancelled. */
 export function failureOfWatch({
   compactRevision,
   cancelReason,

@@ -1,4 +1,4 @@
-/** The store's operations and answers as messages of etcd, and back. */
+/** Converts the store's operations to etcd's messages, and etcd's responses to results. */
 import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type {
   Compare as StoreCompare,
@@ -34,7 +34,7 @@ import {
 type RangeOrKey = KeyRange | { readonly key: Uint8Array };
 type RangeResponse = Of<(typeof KV.range)['response']>;
 
-/** Begins all keys, and ends them. */
+/** The lowest key. As a range end, it means the end of the keyspace. */
 const ZERO = Uint8Array.of(0);
 const ORDERS = { ascending: SORT_ORDERS.ASCEND, descending: SORT_ORDERS.DESCEND } as const;
 const TARGETS = {
@@ -58,20 +58,20 @@ const RESULTS = {
   less: COMPARE_RESULTS.LESS,
 } as const;
 
-/** A key, or a range of them. */
+/** Converts a key or range to etcd's `key` and `rangeEnd`. */
 export function keysOf(range: RangeOrKey): { key: Uint8Array; rangeEnd?: Uint8Array } {
   if ('key' in range) return { key: range.key };
   const { start, end = ZERO } = range;
   return { key: start.length === 0 ? ZERO : start, rangeEnd: end };
 }
 
-/** How a range is sorted and bounded. */
+/** Converts a selection to the sort and revision fields of a `RangeRequest`. */
 export function selectionOf({ sortBy = 'key', order, ...bounds }: Selection = {}) {
   const sortOrder = order === undefined ? SORT_ORDERS.NONE : ORDERS[order];
   return { ...bounds, sortOrder, sortTarget: TARGETS[sortBy] };
 }
 
-/** A transaction. */
+/** Converts a transaction to a `TxnRequest`. */
 export function txnRequest({ compare, success, failure }: Txn): Given<TxnRequest> {
   return {
     compare: compare.map(compareOf),
@@ -114,7 +114,7 @@ function requestOf(operation: Operation): Given<RequestOp> {
   }
 }
 
-/** The answer to a transaction. */
+/** Converts a `TxnResponse` to the store's result. */
 export function txnResult({ header, succeeded, responses }: TxnResponse): TxnResult {
   return { revision: revisionOf(header), succeeded, results: responses.map(resultOf) };
 }
@@ -133,7 +133,7 @@ function resultOf(response: ResponseOp): OperationResult {
   throw new RangeError('Invalid etcd response: unknown operation type');
 }
 
-/** What a range has. */
+/** Converts a `RangeResponse` to the store's pairs, `more` and count. */
 export function rangeResult({ kvs, more, count }: RangeResponse): {
   readonly keyValues: readonly StoredPair[];
   readonly more: boolean;
@@ -142,12 +142,12 @@ export function rangeResult({ kvs, more, count }: RangeResponse): {
   return { keyValues: kvs.map(pairOf), more, count };
 }
 
-/** The store's present revision, which every answer names. */
+/** The store's current revision from a response header; 0 without one. */
 export function revisionOf(header: Of<typeof ResponseHeader> | undefined): Revision {
   return header?.revision ?? (0 as Revision);
 }
 
-/** A change, as a watch tells it. */
+/** Converts an etcd watch event to the store's. */
 export function eventOf({ type, kv, prevKv }: Of<typeof Event>): WatchEvent {
   if (kv === undefined) throw new RangeError('Invalid etcd watch event: no key');
   const kind = type === EVENT_TYPES.DELETE ? 'delete' : 'put';
@@ -158,7 +158,7 @@ function optionalPair(pair: Of<typeof KeyValue> | undefined): StoredPair | undef
   return pair === undefined ? undefined : pairOf(pair);
 }
 
-/** With memory of its own: a cache may keep one pair of an answer for long (R94). */
+/** Copies the bytes, so that a cached pair does not retain the whole response (R94). */
 function pairOf(pair: Of<typeof KeyValue>): StoredPair {
   const { key, value } = pair;
   return {

@@ -4,10 +4,10 @@ import type { Alarms } from '../../alarm';
 import type { MemberStatus } from '../../kv';
 import type { Maintenance, Of } from '../proto';
 
-/** Alarms are told as texts such as `memberID:1 alarm:NOSPACE`. */
+/** etcd reports alarms as texts such as `memberID:1 alarm:NOSPACE`. */
 const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/;
 
-/** It does not tell its name, its address and its commit index. */
+/** Converts etcd's status response, which has no member name or address. */
 export function memberStatus(answer: Of<typeof Maintenance.status.response>): MemberStatus {
   const { header, leader, isLearner, raftTerm, raftAppliedIndex, dbSize, errors } = answer;
   const memberId = header?.memberId ?? NO_ID;

@@ -1,6 +1,6 @@
 /**
- * The member of an etcd cluster that a client talks to: one that lives, and the next when it dies,
- * falls silent or cannot serve. Nothing is dialled unless somebody waits for it.
+ * Selects the etcd member that a client uses, and fails over when it dies, stops responding or
+ * cannot serve. Connections are dialled only on demand.
  */
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Http2Client, Http2Connection } from '../../../base/ports/http2-client';
@@ -8,7 +8,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { storeError } from '../../errors';
 
-/** What it is made of. */
+/** The endpoints and dependencies of {@link EtcdMembers}. */
 export interface EtcdMembersOptions {
   readonly http2: Http2Client;
   readonly clock: Clock;
@@ -21,10 +21,10 @@ export interface EtcdMembersOptions {
 const CONNECT_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 100;
 
-/** Keeps one good connection. */
+/** Maintains one working connection. */
 export class EtcdMembers {
   readonly #options: EtcdMembersOptions;
-  /** Why each endpoint was of no use when it was last tried. */
+  /** Why each endpoint failed at its last attempt. */
   readonly #reasons = new Map<string, string>();
   readonly #leaveListeners = new Set<(reason: string) => void>();
   #current: Http2Connection | undefined;
@@ -34,11 +34,11 @@ export class EtcdMembers {
 
   constructor(options: EtcdMembersOptions) {
     this.#options = options;
-    // Clients spread over the members by where they begin.
+    // A random first endpoint spreads clients over the members.
     this.#next = options.random.below(options.endpoints.length);
   }
 
-  /** A connection that was good a moment ago; fails when there is none until the deadline. */
+  /** Returns the current connection, dialling if needed. Fails if there is none by the deadline. */
   async connection(deadlineMs: number, signal?: AbortSignal): Promise<Http2Connection> {
     const { clock, random } = this.#options;
     while (this.#current === undefined) {
@@ -55,7 +55,7 @@ export class EtcdMembers {
     return this.#current;
   }
 
-  /** What is new goes to the next member; what is under way on this one may still be answered. */
+  /** Sends new calls to the next member. Calls in flight on this one may still complete. */
   leave(connection: Http2Connection, reason: string): void {
     if (this.#current !== connection) return;
     this.#options.logger.info('disconnecting from an etcd endpoint', { reason });
@@ -81,7 +81,7 @@ export class EtcdMembers {
     this.#current = undefined;
   }
 
-  /** Tries each endpoint once, until one answers; false if none did. */
+  /** Tries each endpoint once, until one connects. Returns false if none did. */
   async #dialAll(): Promise<boolean> {
     const { http2, endpoints } = this.#options;
     for (let tried = 0; tried < endpoints.length; tried++) {

@@ -1,4 +1,4 @@
-/** The watches of a client of etcd: the store's own feed on what {@link EtcdChanges} brings. */
+/** Serves an etcd client's watches with the store's watch feed, on top of {@link EtcdChanges}. */
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { isStoreError } from '../../errors';
@@ -8,26 +8,26 @@ import type { WatchHandle, WatchSink, WatchSource } from '../../wire';
 import type { EtcdCalls } from './calls';
 import { EtcdChanges, type ChangesOwner } from './changes';
 
-/** What they are made of. */
+/** The dependencies of {@link EtcdWatches}. */
 export interface EtcdWatchesOptions {
   readonly calls: EtcdCalls;
   readonly random: Random;
   readonly logger: Logger;
   /** Linearizable. */
   readonly currentRevision: () => Promise<Revision>;
-  /** Told of a bug: the process must end. */
+  /** Called on a bug. The process must then exit. */
   readonly fail: (error: unknown) => void;
 }
 
 const PROGRESS_MS = 10 * 60 * 1_000;
 const TOLD_TIMEOUT_MS = 1_000;
 
-/** Opens watches; etcd is followed from the first one on. */
+/** Opens watches. The first one starts the underlying etcd watch. */
 export class EtcdWatches implements WatchSource {
   readonly #options: EtcdWatchesOptions;
   readonly #changes: EtcdChanges;
   readonly #feed: WatchFeed;
-  /** Watches of what follows the present, which is being asked for. */
+  /** Watches without a start revision that are still fetching the current one. */
   readonly #opening = new Set<Promise<void>>();
   #isFollowing = false;
 
@@ -51,14 +51,14 @@ export class EtcdWatches implements WatchSource {
     return openLocalWatch({ source: this, currentRevision }, range, options);
   }
 
-  /** What is written after this is seen by all watches that were opened before. */
+  /** Resolves once all watches opened so far are certain to see later writes. */
   async opened(): Promise<void> {
     if (this.#opening.size > 0) await Promise.all(this.#opening);
   }
 
   /**
-   * Events of a write come before its answer, as with our own replicas: who has the answer finds a
-   * cache that knows of it. An answer does not wait long for a watch that is broken.
+   * Waits for a write's events, so that caches see a write before its response, as with keelson's
+   * replicas. The wait is short, so that a broken watch delays responses only briefly.
    */
   async told(revision: Revision): Promise<void> {
     if (!this.#isFollowing) return;

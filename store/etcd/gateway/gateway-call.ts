@@ -1,4 +1,4 @@
-/** A call whose messages are JSON: one answer as it is, or a line for each of a stream. */
+/** A call with JSON messages: a plain body for a unary response, one line each for a stream. */
 import type { Writable } from 'node:stream';
 import {
   GRPC_CODES,
@@ -12,7 +12,7 @@ import {
 import { toJson, type Method, type MethodKind } from '../proto';
 import { toGrpcError } from '../refusals';
 
-/** What each code is in HTTP. */
+/** The HTTP status for each gRPC code. */
 const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
   ok: 200,
   cancelled: 408,
@@ -35,13 +35,13 @@ const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
 const JSON_TYPE = { 'content-type': 'application/json' } as const;
 const CONGESTED_BYTES = 1024 * 1024;
 
-/** Answers a request with an error, in the form that etcd's gateway has. */
+/** Sends an error response in the format of etcd's gateway. */
 export function respondError(exchange: WebExchange, { code, message }: GrpcError): void {
   const body = { error: message, message, code: GRPC_CODES[code] };
   exchange.respond(STATUSES[code], JSON_TYPE).end(JSON.stringify(body));
 }
 
-/** What counts a call. */
+/** The memory accounting and metrics of a gateway call. */
 export interface GatewayCallOptions {
   readonly memory: HeldBytes;
   readonly onAnswer: OnAnswer;
@@ -71,12 +71,12 @@ export class GatewayCall implements Call<object> {
     this.metadata = exchange.headers;
   }
 
-  /** As in etcd: who speaks JSON has a token, or is nobody. */
+  /** As in etcd, the gateway ignores certificates: a caller has a token or is anonymous. */
   certifiedName(): undefined {
     return undefined;
   }
 
-  /** Who is told how it goes on. */
+  /** Sets the receiver that is notified of drain and close. */
   attach(receiver: Receiver<object>): void {
     this.#receiver = receiver;
     this.#exchange.onClose(() => {
@@ -112,7 +112,8 @@ export class GatewayCall implements Call<object> {
     else if (failure !== undefined) this.#line({ error: streamError(failure) }).end();
     else if (this.#isStream) this.#begin().end();
     else {
-      // It may be too long for a text, or for now: nothing has begun, and the caller hears of it.
+      // This throws if the response exceeds the string or memory limit. No header is sent yet, so
+      // the caller still gets the error.
       const text = JSON.stringify(toJson(this.#method.response, this.#answer));
       this.#options.memory.take(text.length);
       this.#heldBytes = text.length;

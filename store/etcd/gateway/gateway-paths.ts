@@ -14,7 +14,7 @@ import {
 
 type AnyMethod = Method<MethodKind, object, object>;
 
-/** By path. */
+/** The gRPC method for each gateway path. */
 export const METHODS_BY_URL: ReadonlyMap<string, AnyMethod> = new Map(
   [Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch]
     .flatMap((service) => Object.values<AnyMethod>(service))

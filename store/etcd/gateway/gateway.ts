@@ -1,6 +1,6 @@
 /**
- * The services for who speaks JSON: `POST /v3/kv/range` and so on, over the same implementations as
- * gRPC has; and pages that probes and people ask for with GET.
+ * The JSON gateway: serves `POST /v3/kv/range` and the like with the same implementations as gRPC,
+ * and GET pages for probes and operators.
  */
 import { GatewayCall, respondError } from './gateway-call';
 import { METHODS_BY_URL } from './gateway-paths';
@@ -14,7 +14,7 @@ import {
 import { fromJson } from '../proto';
 import { toGrpcError } from '../refusals';
 
-/** An answer to GET. */
+/** The response to a GET request. */
 export interface WebPage {
   readonly status: number;
   readonly contentType: string;
@@ -24,7 +24,7 @@ export interface WebPage {
 /** Finds the page at a path; undefined if there is none. */
 export type WebPages = (path: string, query: URLSearchParams) => Promise<WebPage | undefined>;
 
-/** What a gateway is made of. */
+/** The services, pages and limits of a {@link Gateway}. */
 export interface GatewayOptions {
   readonly implementations: readonly Implementation[];
   readonly bodyBytesMax: number;
@@ -39,7 +39,7 @@ const NOT_FOUND: WebPage = {
   body: '404 page not found\n',
 };
 
-/** Answers requests that are no gRPC. */
+/** Serves the requests that are not gRPC. */
 export class Gateway {
   readonly #options: GatewayOptions;
   readonly #implementations: ReadonlyMap<string, Implementation>;
@@ -51,14 +51,13 @@ export class Gateway {
     );
   }
 
-  /** Answers one. */
   serve(exchange: WebExchange): void {
-    // A client that goes away inside its request closes the exchange.
+    // If the client disconnects mid-request, the exchange's close event handles it.
     exchange.body.on('error', () => undefined);
     const [path = '', query] = exchange.url.split('?', 2);
     const method = METHODS_BY_URL.get(path);
     if (method === undefined) {
-      // Nobody reads it, and it must not wait for that.
+      // Discard the body, so that the client is not blocked on sending it.
       exchange.body.resume();
       this.#showPage(exchange, path, new URLSearchParams(query)).catch((error: unknown) =>
         respondError(exchange, toGrpcError(error)),
@@ -79,7 +78,7 @@ export class Gateway {
     output.end(exchange.method === 'HEAD' ? undefined : page.body);
   }
 
-  /** The requests are all there before the first is looked at: a body is small, or refused. */
+  /** Reads the whole body before the first request is processed. Its size is bounded. */
   async #call(exchange: WebExchange, { method, open }: Implementation): Promise<void> {
     const call = new GatewayCall(exchange, method, this.#options);
     try {
@@ -96,7 +95,7 @@ export class Gateway {
   }
 }
 
-/** What has come counts until the exchange is over. */
+/** The bytes received count against the memory limit until the exchange closes. */
 function readBody(
   exchange: WebExchange,
   { bodyBytesMax, memory }: Pick<GatewayOptions, 'bodyBytesMax' | 'memory'>,
@@ -124,7 +123,7 @@ function readBody(
   });
 }
 
-/** One message, or one on each line; none is one without fields. */
+/** Parses one message, or one per line. An empty body is one message without fields. */
 function messagesIn(body: string): readonly unknown[] {
   if (body.trim() === '') return [{}];
   try {

@@ -1,10 +1,10 @@
-/** `/version` and `/health`, which etcd has on the port of its clients. */
+/** `/version` and `/health`, which etcd serves on its client port. */
 import { hasAlarm } from '../../alarm';
 import { isStoreError } from '../../errors';
 import type { WebPage, WebPages } from './gateway';
 import { ETCD_VERSION, type ServedMember } from '../served-member';
 
-/** These two, and what the member itself has to show. */
+/** Serves these two pages, and passes other paths to the member's own. */
 export function webPages(member: ServedMember): WebPages {
   return async (path, query) => {
     if (path === '/version') {
@@ -24,7 +24,7 @@ function isSerializable(query: URLSearchParams): boolean {
   return query.get('serializable') === 'true';
 }
 
-/** Why the member is of no use, in etcd's words; nothing if it is. */
+/** Why the member is unhealthy, in etcd's wording; empty if it is healthy. */
 async function problemOf(
   { store, health }: ServedMember,
   excluded: ReadonlySet<string>,

@@ -1,7 +1,7 @@
-/** Who a client is by the certificate that it proved to have. */
+/** Identifies a client by its TLS certificate. */
 import type { Socket } from 'node:net';
 
-/** What a socket with TLS has more. */
+/** The part of `TLSSocket` that is needed here. */
 interface SecureSocket {
   /** Null once the socket is destroyed: calls may end later. */
   getPeerCertificate(): {
@@ -9,7 +9,7 @@ interface SecureSocket {
   } | null;
 }
 
-/** The last common name, as in Go; undefined without TLS, or where no certificate was asked for. */
+/** The last common name, as in Go; undefined without TLS or without a client certificate. */
 export function certifiedNameOf(socket: Socket | undefined): string | undefined {
   if (socket === undefined || !('getPeerCertificate' in socket)) return undefined;
   const name = (socket as unknown as SecureSocket).getPeerCertificate()?.subject?.CN;

@@ -1,4 +1,4 @@
-/** What server and client share of gRPC: frames, status, timeouts. */
+/** The gRPC parts that server and client share: frames, status and timeouts. */
 import fc from 'fast-check';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -14,7 +14,7 @@ import {
   trailersOf,
 } from '.';
 
-t.test('messages come out whole, wherever the stream is cut', (t) => {
+t.test('messages are reassembled, wherever the stream is split', (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(20), { maxLength: 5 }),
@@ -37,7 +37,7 @@ t.test('messages come out whole, wherever the stream is cut', (t) => {
   t.end();
 });
 
-t.test('what no message may be is refused before it has come', (t) => {
+t.test('an oversized or compressed message is rejected from its prefix', (t) => {
   t.notOk(new MessageReader(4).push(Buffer.from('00000000', 'hex')).length);
   const tooLarge = { code: 'resourceExhausted', message: /larger than max \(5 vs\. 4\)/ };
   t.throws(() => new MessageReader(4).push(Buffer.from('0000000005', 'hex')), tooLarge);
@@ -46,7 +46,7 @@ t.test('what no message may be is refused before it has come', (t) => {
   t.end();
 });
 
-t.test('an error survives its trailers, whatever its text', (t) => {
+t.test('an error round-trips through trailers, whatever its text', (t) => {
   t.equal(errorOfTrailers({ ...trailersOf(undefined) }), undefined);
   t.equal(trailersOf(new GrpcError('internal', 'é % a'))['grpc-message'], '%C3%A9 %25 a');
   fc.assert(
@@ -59,36 +59,39 @@ t.test('an error survives its trailers, whatever its text', (t) => {
   t.end();
 });
 
-t.test('a stream of answers ends if its caller has left while one was made', async (t) => {
-  let leave: () => void = () => undefined;
-  const left = new Promise<void>((resolve) => (leave = resolve));
-  const ended = new Promise<void>((resolve) => {
-    const { open } = onServerStream(KV.rangeStream, async function* () {
-      try {
-        await left;
-        yield {};
-      } finally {
-        resolve();
-      }
+t.test(
+  'a server stream ends if its caller leaves while a response is being produced',
+  async (t) => {
+    let leave: () => void = () => undefined;
+    const left = new Promise<void>((resolve) => (leave = resolve));
+    const ended = new Promise<void>((resolve) => {
+      const { open } = onServerStream(KV.rangeStream, async function* () {
+        try {
+          await left;
+          yield {};
+        } finally {
+          resolve();
+        }
+      });
+      const { signal } = new AbortController();
+      const nothing = (): void => undefined;
+      const call = {
+        metadata: {},
+        certifiedName: () => undefined,
+        signal,
+        isCongested: true,
+        send: nothing,
+        end: nothing,
+      };
+      const receiver = open(call);
+      void receiver.receive({});
+      receiver.finished();
+      receiver.closed();
+      leave();
     });
-    const { signal } = new AbortController();
-    const nothing = (): void => undefined;
-    const call = {
-      metadata: {},
-      certifiedName: () => undefined,
-      signal,
-      isCongested: true,
-      send: nothing,
-      end: nothing,
-    };
-    const receiver = open(call);
-    void receiver.receive({});
-    receiver.finished();
-    receiver.closed();
-    leave();
-  });
-  await t.resolves(ended, 'and what it reads is let go');
-});
+    await t.resolves(ended, 'and what it reads is let go');
+  },
+);
 
 t.test('timeouts have eight digits and a unit', (t) => {
   t.equal(parseTimeoutMs('100m'), 100);

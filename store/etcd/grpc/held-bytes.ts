@@ -1,9 +1,9 @@
-/** What all calls of a server make it hold, counted by whoever bounds it. */
+/** Accounts for the memory that all calls of a server hold, so that it can be bounded. */
 export interface HeldBytes {
-  /** Nobody should hold more than he must. */
+  /** The limit is reached, so calls should buffer as little as possible. */
   readonly isFull: boolean;
-  /** Counts bytes that cannot be refused any more; negative ones are gone. */
+  /** Counts bytes unconditionally. A negative number releases them. */
   hold(bytes: number): void;
-  /** Counts bytes, or throws what the caller is told if there is no room for them. */
+  /** Counts bytes, or throws the error for the caller if they would exceed the limit. */
   take(bytes: number): void;
 }

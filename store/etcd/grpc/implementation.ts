@@ -1,7 +1,6 @@
 /**
- * What a server does for a method, apart from how its messages travel: the same implementations
- * serve gRPC and the JSON gateway. A call is a stream each way; the usual sorts, with one request,
- * are made of that here.
+ * Method implementations, independent of the transport, so that they serve both gRPC and the JSON
+ * gateway. Every call is a bidirectional stream; unary and server-streaming calls build on that.
  */
 import type { Given, Method, MethodKind } from '../proto';
 import { GrpcError, type GrpcErrorCode } from './status';
@@ -12,40 +11,40 @@ export interface Call<Response> {
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The common name in the certificate of its connection; undefined without one. */
   certifiedName(): string | undefined;
-  /** Aborted when nobody waits any more: the caller has gone, or its deadline has passed. */
+  /** Aborts when the caller disconnects or its deadline passes. */
   readonly signal: AbortSignal;
-  /** More is held for the caller than there should be: whoever can, waits for `drained`. */
+  /** Too much is buffered for the caller. A producer that can should wait for `drained`. */
   readonly isCongested: boolean;
   send(message: Given<Response>): void;
-  /** Nothing follows. With an error the call has failed, with what that means to a caller. */
+  /** Ends the call. An error is converted to a gRPC status for the caller. */
   end(error?: unknown): void;
 }
 
 /** Takes the requests of a call. */
 export interface Receiver<Request> {
   /**
-   * The next request is given when the promise, if there is one, has resolved. A failure ends the
-   * call, and nothing more is given.
+   * Handles a request. If it returns a promise, the next request waits for it. A failure ends the
+   * call, and no further request is delivered.
    */
   receive(request: Request): Promise<void> | undefined;
   /** The caller sends no more. */
   finished(): void;
-  /** There is room for answers again. */
+  /** There is room for responses again. */
   drained(): void;
   /** The call is over, however it ended. */
   closed(): void;
 }
 
-/** A method and what is done for it. */
+/** A method with its handler. */
 export interface Implementation {
   readonly method: Method<MethodKind, object, object>;
   readonly open: (call: Call<object>) => Receiver<object>;
 }
 
-/** Told how each call ended: `ok`, or the code of its failure. */
+/** Called when a call ends, with `ok` or its error code. */
 export type OnAnswer = (method: Implementation['method'], outcome: GrpcErrorCode | 'ok') => void;
 
-/** One request, one answer. */
+/** Implements a method with one request and one response. */
 export function onUnary<Request extends object, Response extends object>(
   method: Method<'unary', Request, Response>,
   answer: (request: Request, call: Call<Response>) => Promise<Given<Response>>,
@@ -57,7 +56,7 @@ export function onUnary<Request extends object, Response extends object>(
   return { method, open };
 }
 
-/** One request, any number of answers, each taken when there is room for it. */
+/** Implements a server stream. The next response is pulled only when there is room for it. */
 export function onServerStream<Request extends object, Response extends object>(
   method: Method<'serverStream', Request, Response>,
   answers: (request: Request, call: Call<Response>) => AsyncIterable<Given<Response>>,
@@ -72,7 +71,7 @@ export function onServerStream<Request extends object, Response extends object>(
   return { method, open };
 }
 
-/** Any number each way. */
+/** Implements a bidirectional stream. */
 export function onDuplex<Request extends object, Response extends object>(
   method: Method<'duplex', Request, Response>,
   open: (call: Call<Response>) => Receiver<Request>,
@@ -120,7 +119,7 @@ class OneRequest<Request> implements Receiver<Request> {
 
   /** Resolves when there is room; with false if the call is over. */
   async #room(): Promise<boolean> {
-    // Of a call that is over nothing drains any more.
+    // A closed call never drains.
     if (!this.#isClosed && this.#call.isCongested) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }

@@ -1,4 +1,4 @@
-/** GRPC on HTTP/2: what server and client of the etcd API share. */
+/** The parts of gRPC over HTTP/2 that the etcd API's server and client share. */
 export {
   onDuplex,
   onServerStream,

@@ -1,6 +1,6 @@
 /**
- * Messages on an HTTP/2 stream, each behind five bytes: whether it is compressed, and its length.
- * Where the stream is cut into pieces says nothing. Shared by server and client.
+ * gRPC message framing, shared by server and client. Each message has a five-byte prefix: a
+ * compression flag and its length. Message boundaries are independent of HTTP/2 frames.
  */
 import { concatBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { encodePieces, type Given, type MessageType } from '../proto';
@@ -8,7 +8,7 @@ import { GrpcError } from './status';
 
 const PREFIX_BYTES = 5;
 
-/** Prefix and message, which the caller owns. */
+/** Encodes a message with its prefix. The caller owns the bytes. */
 export function frameMessage<T extends object>(
   type: MessageType<T>,
   message: Given<T>,
@@ -16,7 +16,7 @@ export function frameMessage<T extends object>(
   return concatBytes(...framePieces(type, message));
 }
 
-/** The same in pieces, which must not be changed: other messages may share them. */
+/** Like `frameMessage`, but in pieces. Other messages may share them, so do not modify them. */
 export function framePieces<T extends object>(
   type: MessageType<T>,
   message: Given<T>,
@@ -29,26 +29,26 @@ export function framePieces<T extends object>(
   return pieces;
 }
 
-/** Puts the pieces of a stream together. */
+/** Reassembles messages from the pieces of a stream. */
 export class MessageReader {
   readonly #messageBytesMax: number;
   readonly #pieces: Uint8Array[] = [];
   #bytes = 0;
-  /** Of the message that has begun, with its prefix; undefined before that is whole. */
+  /** The current message's length, including its prefix; undefined until the prefix is read. */
   #wanted: number | undefined;
 
   constructor(messageBytesMax: number) {
     this.#messageBytesMax = messageBytesMax;
   }
 
-  /** Whether nothing of a message has come that is not whole. */
+  /** Whether no partial message is buffered. */
   get isBetweenMessages(): boolean {
     return this.#bytes === 0;
   }
 
   /**
-   * Takes the next piece and gives the messages that are whole now; they may be views on pieces.
-   * Throws a {@link GrpcError} for what no message may be.
+   * Adds a piece, and returns the messages that it completes, possibly as views on the pieces.
+   * Throws a {@link GrpcError} for a compressed or oversized message.
    */
   push(piece: Uint8Array): readonly Uint8Array[] {
     this.#pieces.push(piece);
@@ -58,7 +58,7 @@ export class MessageReader {
       if (this.#wanted === undefined) this.#wanted = this.#readPrefix();
       else messages.push(this.#take(this.#wanted).subarray(PREFIX_BYTES));
     }
-    // A byte that waits for the others must not keep all that came with it (R94).
+    // Copy the remainder, so that it does not retain the whole buffer it arrived in (R94).
     if (this.#bytes > 0) this.#pieces.push(copyBytes(this.#pieces.pop() ?? EMPTY_BYTES));
     return messages;
   }

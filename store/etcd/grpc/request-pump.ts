@@ -1,7 +1,6 @@
 /**
- * Gives the requests of a stream to their receiver, one after the other, and reads no further while
- * that is busy or while its answers wait for a reader: so a caller makes the server hold a piece of
- * the stream, and no more.
+ * Delivers a stream's requests to their receiver one at a time. It stops reading while the receiver
+ * is busy or its responses are congested, which bounds what a caller can make the server buffer.
  */
 import type { Http2Stream, StreamReader } from '../../../base/http';
 import type { MessageType } from '../proto';
@@ -11,7 +10,7 @@ import { MessageReader } from './message-frames';
 import type { ServerCall } from './server-call';
 import { GrpcError } from './status';
 
-/** What a pump joins. */
+/** The stream, call and receiver that a pump connects. */
 export interface RequestPumpOptions {
   readonly stream: Http2Stream;
   readonly type: MessageType<object>;
@@ -22,12 +21,12 @@ export interface RequestPumpOptions {
   readonly onClose: () => void;
 }
 
-/** Reads one stream. */
+/** Reads the requests of one stream, with backpressure. */
 export class RequestPump implements StreamReader {
   readonly #options: RequestPumpOptions;
   readonly #reader: MessageReader;
   #waiting: Uint8Array[] = [];
-  /** Of messages that are not whole, or not taken. */
+  /** Bytes of partial and undelivered messages. */
   #heldBytes = 0;
   #isBusy = false;
   #hasEnded = false;
@@ -64,13 +63,13 @@ export class RequestPump implements StreamReader {
     this.#options.onClose();
   }
 
-  /** Nothing is left of what has come. */
+  /** Whether all received bytes have been delivered. */
   get #isIdle(): boolean {
     return this.#waiting.length === 0 && this.#reader.isBetweenMessages;
   }
 
   #hold(bytes: number): void {
-    // Of a call that is over nobody would give it back.
+    // After the call has ended, these bytes might never be released.
     if (this.#isOver) return;
     this.#options.memory.take(bytes);
     this.#heldBytes += bytes;

@@ -12,27 +12,27 @@ export interface ServerCallOptions {
   readonly clock: Clock;
   readonly memory: HeldBytes;
   readonly onAnswer: OnAnswer;
-  /** What an error of an implementation means to a caller. */
+  /** Converts an implementation's error to the status for the caller. */
   readonly toGrpcError: (error: unknown) => GrpcError;
-  /** Who the other end of the connection is, by its certificate. */
+  /** The common name in the client's certificate. */
   readonly certifiedName: () => string | undefined;
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
-/** A stream that holds so much has a reader that does not keep up. */
+/** A stream that buffers more than this has a slow reader. */
 const CONGESTED_BYTES = 1024 * 1024;
 /** The longest that a timer waits. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const GONE = new GrpcError('cancelled', 'context canceled');
 
-/** A call as the server has it. */
+/** The server side of a gRPC call. */
 export class ServerCall implements Call<object> {
   readonly metadata: Http2Headers;
   readonly #stream: Http2Stream;
   /** Undefined if there is no such method. */
   readonly #method: Implementation['method'] | undefined;
   readonly #options: ServerCallOptions;
-  /** Made when somebody asks for it: most calls are over before anything could abort them. */
+  /** Created lazily, because most calls end before anything could abort them. */
   #controller: AbortController | undefined;
   #cancelDeadline: Cancel | undefined;
   #hasEnded = false;

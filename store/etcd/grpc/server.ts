@@ -1,6 +1,6 @@
 /**
- * A gRPC server: sockets come from whoever listens, with TLS or not. Flow control is HTTP/2's, in
- * both directions; what a connection can make the server hold is bounded.
+ * A gRPC server on sockets that a listener hands over, with or without TLS. HTTP/2 flow control
+ * applies in both directions, and the memory that a connection can hold is bounded.
  */
 import type { Socket } from 'node:net';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -19,21 +19,21 @@ import { ServerCall, type ServerCallOptions } from './server-call';
 import { GrpcError } from './status';
 import { exchangeOfHttp2, type WebExchange } from './web-exchange';
 
-/** What a server is made of. */
+/** The methods, limits and hooks of a {@link GrpcServer}. */
 export interface GrpcServerOptions {
   readonly clock: Clock;
   readonly implementations: readonly Implementation[];
   readonly toGrpcError: ServerCallOptions['toGrpcError'];
-  /** A larger request is refused before it has come. */
+  /** A larger request is rejected from its prefix, before its body arrives. */
   readonly messageBytesMax: number;
   readonly memory: HeldBytes;
   readonly onAnswer: OnAnswer;
-  /** Answers requests that are no gRPC. */
+  /** Serves the requests that are not gRPC. */
   readonly onRequest: (exchange: WebExchange) => void;
 }
 
 const nothing = (): void => undefined;
-/** Reads what nobody wants to know. */
+/** Discards a stream's data. */
 const NOBODY: StreamReader = {
   onData: nothing,
   onEnd: nothing,
@@ -46,7 +46,7 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #callOptions: Omit<ServerCallOptions, 'certifiedName'>;
   readonly #implementations: ReadonlyMap<string, Implementation>;
-  /** With what happens when each has gone. */
+  /** Each connection, with the callback for its close. */
   readonly #connections = new Map<Http2Connection, () => void>();
   readonly #calls = new Set<ServerCall>();
   #isStopping = false;
@@ -79,7 +79,7 @@ export class GrpcServer {
     this.#connections.set(connection, nothing);
   }
 
-  /** Takes no new calls, lets those that have one answer end, and hangs up after `graceMs`. */
+  /** Stops accepting calls, lets unary ones finish, and destroys connections after `graceMs`. */
   async close(graceMs: number, reason: GrpcError): Promise<void> {
     if (this.#isStopping) return;
     this.#isStopping = true;

@@ -44,10 +44,10 @@ export class GrpcError extends Error {
   }
 }
 
-/** They have to fit into one frame of HTTP/2, and encoding makes up to nine bytes of a letter. */
+/** The trailers must fit in one HTTP/2 frame, and a character encodes to up to nine bytes. */
 const MESSAGE_LETTERS_MAX = 1_024;
 
-/** The trailers of an end; without an error all went well. */
+/** The trailers that end a call with `error`, or successfully without one. */
 export function trailersOf(error: GrpcError | undefined): GrpcTrailers {
   if (error === undefined) return { 'grpc-status': '0' };
   const status = String(GRPC_CODES[error.code]);
@@ -55,7 +55,7 @@ export function trailersOf(error: GrpcError | undefined): GrpcTrailers {
   return { 'grpc-status': status, 'grpc-message': encodeGrpcMessage(message) };
 }
 
-/** How a call ended by its trailers; undefined if all went well. */
+/** The error that the trailers report; undefined on success. */
 export function errorOfTrailers(
   trailers: Readonly<Record<string, string | readonly string[] | undefined>>,
 ): GrpcError | undefined {
@@ -77,7 +77,7 @@ export function encodeGrpcMessage(text: string): string {
   }).join('');
 }
 
-/** The other way round. What is no encoding stays as it is. */
+/** Reverses {@link encodeGrpcMessage}. Invalid escapes are left unchanged. */
 export function decodeGrpcMessage(text: string): string {
   const bytes = text.replace(/%([0-9a-fA-F]{2})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 16)),

@@ -1,4 +1,4 @@
-/** The header `grpc-timeout`: how long the caller waits, as a number of eight digits and a unit. */
+/** The `grpc-timeout` header: how long the caller waits, as up to eight digits and a unit. */
 
 const UNITS_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -17,7 +17,7 @@ export function parseTimeoutMs(text: string): number | undefined {
   return unit === undefined ? undefined : Number(found?.[1]) * unit;
 }
 
-/** The header's text: milliseconds, or seconds where those are too many; never less. */
+/** Formats a timeout in milliseconds, or in seconds if that is too long. It rounds up. */
 export function formatTimeout(milliseconds: number): string {
   const whole = Math.max(1, Math.ceil(milliseconds));
   if (String(whole).length <= DIGITS_MAX) return `${whole}m`;

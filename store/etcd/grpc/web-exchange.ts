@@ -1,23 +1,23 @@
-/** A request that is no gRPC, and the way to answer it, in HTTP of either version. */
+/** A non-gRPC request and its response, over HTTP/1.1 or HTTP/2. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
 import { StreamDuplex, type Http2Headers, type Http2Stream } from '../../../base/http';
 import type { Call } from './implementation';
 
-/** One request. */
+/** One HTTP request, independent of the protocol version. */
 export interface WebExchange {
   readonly method: string;
   /** Path and query. */
   readonly url: string;
   readonly headers: Call<never>['metadata'];
   readonly body: Readable;
-  /** Begins the answer; its body is what is written then. */
+  /** Sends the headers, and returns the stream for the body. */
   respond(status: number, headers: Readonly<Record<string, string>>): Writable;
-  /** Calls `run` when the answer is complete, or the client has gone. */
+  /** Calls `run` when the response is complete or the client disconnects. */
   onClose(run: () => void): void;
 }
 
-/** Of HTTP/1.1. */
+/** Wraps an HTTP/1.1 request and response. */
 export function exchangeOfHttp1(request: IncomingMessage, response: ServerResponse): WebExchange {
   return {
     method: request.method ?? '',
@@ -29,7 +29,7 @@ export function exchangeOfHttp1(request: IncomingMessage, response: ServerRespon
   };
 }
 
-/** Of HTTP/2; the body is also who reads the stream. */
+/** Wraps an HTTP/2 stream. The returned body is also the stream's reader. */
 export function exchangeOfHttp2(
   stream: Http2Stream,
   headers: Http2Headers,

@@ -18,7 +18,7 @@ export function toJson<T extends object>(type: MessageType<T>, message: Given<T>
   return objectOf(type, message);
 }
 
-/** Reads one; fields that are not known are passed over. Throws a `RangeError` for other types. */
+/** Decodes a message, ignoring unknown fields. Throws a `RangeError` for a wrong type. */
 export function fromJson<T extends object>(type: MessageType<T>, json: unknown): T {
   return messageOf(type, json) as T;
 }
@@ -98,7 +98,7 @@ function readValue(field: FieldDescriptor, value: unknown): unknown {
     }
     case 'id': {
       const text = numberText(value);
-      // 64 bits have 20 digits at most, and to read a million of them takes seconds.
+      // 64 bits have at most 20 digits, and parsing a million digits would take seconds.
       if (!/^-?\d{1,20}$/.test(text)) break;
       return BigInt.asUintN(64, BigInt(text)).toString(16).padStart(16, '0');
     }
@@ -126,12 +126,12 @@ function readValue(field: FieldDescriptor, value: unknown): unknown {
   throw wrong(field, value);
 }
 
-/** A number may come as a string. All else is none: lists in lists take long to become a text. */
+/** Accepts a number or a string only, because stringifying nested arrays can take long. */
 function numberText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
 }
 
-/** As the bytes are read: what is beyond a safe integer is the last safe one. */
+/** Clamps to the safe integers, as the binary decoder does. */
 function clamped(value: number): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
 }

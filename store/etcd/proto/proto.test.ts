@@ -27,7 +27,7 @@ for (const name of ['kv', 'auth', 'rpc', 'lock', 'election', 'health']) {
 }
 root.resolveAll();
 
-/** All types that the methods need. */
+/** All message types that the methods use. */
 function reachable(): readonly MessageType<object>[] {
   const found = new Set<MessageDescriptor>();
   const visit = (type: MessageDescriptor): void => {
@@ -129,7 +129,7 @@ function valueOf({ kind }: FieldDescriptor, depth: number): fc.Arbitrary<unknown
   }
 }
 
-/** Whole messages, as they are read. Of a union there is one field at most. */
+/** Random messages with all fields, as decoded. A oneof has at most one field set. */
 function messageOf(type: MessageDescriptor, depth = 0): fc.Arbitrary<object> {
   const properties = type.fields.map((field) => {
     const isMessage = field.kind.name === 'message';
@@ -165,7 +165,7 @@ t.test('messages have the bytes of their .proto, and read back equal', (t) => {
 });
 
 t.test(
-  'what is left out is zero, what is unknown is passed over, what is malformed refused',
+  'missing fields are zero, unknown ones are skipped, and malformed input is rejected',
   (t) => {
     const { request } = KV.put;
     t.same(request.decode(EMPTY_BYTES), {
@@ -199,7 +199,7 @@ t.test(
   },
 );
 
-t.test('a number in JSON is one, or a string with one, and an id has 20 digits at most', (t) => {
+t.test('a JSON number may be a string, and an ID has at most 20 digits', (t) => {
   const { request } = Lease.timeToLive;
   const idOf = (id: unknown): string => api.fromJson(request, { ID: id }).leaseId;
   t.equal(idOf(5), '0000000000000005');

@@ -1,4 +1,4 @@
-/** The service `Auth`: users, their roles, and what these may do. */
+/** The `Auth` service: users, roles and permissions. */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import {
   ROOT,
@@ -22,17 +22,17 @@ const KINDS = new Map<number, PermissionKind>([
   [PERMISSION_TYPES.WRITE, 'write'],
   [PERMISSION_TYPES.READWRITE, 'readWrite'],
 ]);
-/** The one text of etcd about users that does not begin with its name. */
+/** The only auth error of etcd without the `etcdserver: ` prefix. */
 const NO_PASSWORD = 'auth: authentication failed, password was given for no password user';
 const END_OF_ALL = Uint8Array.of(0);
-/** What the role root is shown to have: it needs no permission to do everything. */
+/** The permission shown for the root role, which has full access without any. */
 const EVERYTHING = {
   permType: PERMISSION_TYPES.READWRITE,
   key: EMPTY_BYTES,
   rangeEnd: END_OF_ALL,
 };
 
-/** All seventeen. */
+/** Implements the methods of the `Auth` service. */
 export function authCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const passwords = new Passwords(member.credentials);
   return [
@@ -61,7 +61,7 @@ function switches(member: ServedMember, access: Access): readonly Implementation
   ];
 }
 
-/** A token for who knows the password. */
+/** Checks the password and issues a token. */
 async function logIn(
   { store }: ServedMember,
   { tokens }: Access,
@@ -76,7 +76,7 @@ async function logIn(
     if (user === undefined) throw refusal('authFailed');
     if (user.passwordHash === '') throw new GrpcError('unknown', NO_PASSWORD);
     const isRight = await passwords.isRight(password, user.passwordHash);
-    // It may have been changed meanwhile (S51).
+    // The password may have changed during the check (S51).
     const present = store.auth();
     if (present.users.get(name)?.passwordHash !== user.passwordHash) continue;
     if (!isRight) throw refusal('authFailed');
@@ -94,7 +94,7 @@ function userCalls(
     call: Call<never>,
     { password, hashedPassword }: { readonly password: string; readonly hashedPassword: string },
   ): Promise<string> => {
-    // Not for everybody: it costs a processor a while.
+    // Authorize first, because hashing is expensive.
     await access.storeOf(call).requireRoot();
     return passwords.hash(password, hashedPassword);
   };

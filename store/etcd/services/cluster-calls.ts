@@ -1,4 +1,4 @@
-/** The service `Cluster`: who belongs to it. Peers and clients find a member at one address. */
+/** The `Cluster` service: membership. A member has one address for peers and clients. */
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
@@ -15,7 +15,7 @@ interface MembersAnswer {
   readonly members: readonly Member[];
 }
 
-/** Members, and changes of them. */
+/** Implements listing, adding, removing, updating and promoting members. */
 export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const { store, membership, scheme, random } = member;
   const toMember = ({ memberId, name, address, role, logId }: MemberInfo): Member => {
@@ -27,7 +27,7 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
       : { memberId, name, peerUrls, clientUrls: peerUrls, isLearner };
   };
   const answer = ({ members }: MemberList): MembersAnswer => ({
-    // The members have no revision.
+    // Membership has no revision.
     header: headerOf(member, 0 as Revision),
     members: members.map(toMember),
   });
@@ -49,7 +49,7 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
       await access.storeOf(call).requireRoot();
       const address = addressOf(peerUrls);
       const memberId = randomHexId(random);
-      // Every member begins as a learner (R58), whatever was asked for: the answer says so.
+      // Every member starts as a learner, whatever was requested, and the response shows it (R58).
       const added = { memberId, name: `member-${memberId}`, address };
       const list = await refusedAs('peerUrlExists', membership.memberAdd(added));
       const { header, members } = answer(list);
@@ -86,8 +86,8 @@ function addressOf(urls: readonly string[]): string {
 }
 
 /**
- * A change that the rules of the membership do not admit is refused in etcd's words. Raft gives a
- * reason; `name` is what the table of members has against it, which gives none.
+ * Converts a rejected membership change to etcd's error. Raft's rejections carry a reason. Those of
+ * the member table do not, and become `name`.
  */
 async function refusedAs(name: Refusal, change: Promise<MemberList>): Promise<MemberList> {
   try {

@@ -1,4 +1,4 @@
-/** The services `Lock` and `Election`: turns that the server takes for its clients. */
+/** The `Lock` and `Election` services, in which the server queues on behalf of its clients. */
 import type { Revision } from '../../kv';
 import {
   dequeue,
@@ -17,7 +17,7 @@ import { takeTurn, type TurnParts } from './lock';
 
 type LeaderAnswer = Given<Of<typeof Election.leader.response>>;
 
-/** Locks. */
+/** Implements `Lock` and `Unlock`. */
 export function lockCalls(member: ServedMember, access: Access): readonly Implementation[] {
   return [
     onUnary(Lock.lock, async ({ name, leaseId }, call) => {
@@ -35,7 +35,7 @@ export function lockCalls(member: ServedMember, access: Access): readonly Implem
   ];
 }
 
-/** Elections: a leader is whoever has its turn, and its value is what it proclaims. */
+/** Implements elections: the leader is the lock holder, and proclaims by writing its value. */
 export function electionCalls(member: ServedMember, access: Access): readonly Implementation[] {
   return [
     onUnary(Election.campaign, async ({ name, leaseId, value }, call) => {
@@ -68,7 +68,7 @@ function partsOf({ clock }: ServedMember, access: Access, call: Call<never>): Tu
   return { store: access.storeOf(call), clock };
 }
 
-/** Every leader, and every value that it proclaims, in their order. */
+/** Yields each leader and each value that it proclaims, in order. */
 async function* observe(
   member: ServedMember,
   store: QueueStore,

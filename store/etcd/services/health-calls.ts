@@ -1,10 +1,10 @@
-/** The service `Health`, as load balancers and probes ask any gRPC server. */
+/** The standard gRPC `Health` service, for load balancers and probes. */
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import { Health, SERVING_STATUSES, type Of } from '../proto';
 
 type Answer = Of<typeof Health.check.response>;
 
-/** A member that answers serves; which of its services is asked for makes no difference. */
+/** Reports SERVING whenever the member responds. Only the empty service name is known. */
 export function healthCalls(): readonly Implementation[] {
   return [
     onUnary(Health.check, ({ service }) => {
@@ -15,7 +15,7 @@ export function healthCalls(): readonly Implementation[] {
   ];
 }
 
-/** The first status is the last one: a member that does not serve has no stream. */
+/** The status never changes, because a member that stops serving closes the stream. */
 async function* watch(service: string, { signal }: Call<Answer>): AsyncGenerator<Answer> {
   const { SERVING, SERVICE_UNKNOWN } = SERVING_STATUSES;
   yield { status: service === '' ? SERVING : SERVICE_UNKNOWN };

@@ -40,7 +40,7 @@ export class HotRanges {
   readonly #store: WatchSource;
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();
-  /** A fingerprint of each candidate's last answer, the oldest first. */
+  /** A fingerprint of each candidate's last result, the oldest first. */
   readonly #candidates = new Map<string, string>();
   #bytes = 0;
 
@@ -88,7 +88,7 @@ export class HotRanges {
     return { ...entry.answer, revision };
   }
 
-  /** Keeps the answer if it qualifies; returns the one to send. */
+  /** Caches the result if it qualifies, and returns the one to send. */
   #offer(id: string, range: KeyRange, found: RangeAnswer): RangeAnswer {
     const { bytesMin, bytesMax } = HOT_RANGE_LIMITS;
     const bytes = found.keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);

@@ -18,17 +18,17 @@ type Answer<Kind extends OperationResult['kind']> = Extract<
 >;
 type RangePart = Given<Of<typeof KV.rangeStream.response>>;
 
-/** Of a streamed range. */
+/** The size of one part of a streamed range. */
 const PART_BYTES = 1024 * 1024;
 const ANY_KEY = Uint8Array.of(0);
 
-/** Reads and writes of a member's store. */
+/** Implements the `KV` service on a member's store. */
 export function kvCalls(
   member: ServedMember,
   access: Access,
   memory: HeldMemory,
 ): readonly Implementation[] {
-  // The smallest linearizable read. `currentRevision` would not refuse where the members disagree.
+  // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
   const catchUp = (): Promise<unknown> => member.store.get(ANY_KEY);
   const hotRanges = new HotRanges(member.store, member.clock);
   const sourceOf = (call: Call<never>): RangeSource => {
@@ -77,7 +77,7 @@ export function kvCalls(
   ];
 }
 
-/** Parts that are together what `range` answers: the last one has all but the pairs. */
+/** Streams a range response in parts. The last part has the header, `more` and the count. */
 async function* streamRange(
   member: ServedMember,
   source: RangeSource,
@@ -113,7 +113,7 @@ function toRange({ keyValues, more, count }: Omit<Answer<'range'>, 'kind'>): {
   return { kvs: keyValues, more, count };
 }
 
-/** The answer to an operation of a transaction. Its header has the revision alone. */
+/** The response to one operation of a transaction. Its header has only the revision. */
 function toResponse(result: OperationResult, revision: Revision): Given<ResponseOp> {
   const header = { revision };
   switch (result.kind) {

@@ -54,7 +54,7 @@ const NUMBERS = new Map<number, 'version' | 'createRevision' | 'modRevision'>([
 /** The first write makes revision 2: no pair has a lower one. */
 const BEFORE_ALL = 1 as Revision;
 
-/** One key, or a range: its end is left out, and a single zero byte means the end of all keys. */
+/** Converts etcd's key and exclusive range end. A single zero byte means the end of all keys. */
 export function toKeyRange(
   key: Uint8Array,
   rangeEnd: Uint8Array,
@@ -63,7 +63,7 @@ export function toKeyRange(
   return { start: key, end: isEndOfAll(rangeEnd) ? undefined : rangeEnd };
 }
 
-/** A read. */
+/** Validates a `RangeRequest` and converts it to a range operation. */
 export function toRangeOperation(request: Range): RangeOperation {
   requireKey(request.key);
   const selection = toSelection(request);
@@ -78,7 +78,7 @@ export function toRangeOperation(request: Range): RangeOperation {
   };
 }
 
-/** A write. */
+/** Validates a `PutRequest` and converts it to a put operation. */
 export function toPut(request: Of<typeof PutRequest>): Operation {
   const { key, value, leaseId, ignoreValue, ignoreLease } = request;
   requireKey(key);
@@ -88,13 +88,13 @@ export function toPut(request: Of<typeof PutRequest>): Operation {
   return { kind: 'put', key, value, leaseId, withPrevious: request.prevKv, ...ignored };
 }
 
-/** A deletion. */
+/** Validates a `DeleteRangeRequest` and converts it to a delete operation. */
 export function toDeletion({ key, rangeEnd, prevKv }: Of<typeof DeleteRangeRequest>): Operation {
   requireKey(key);
   return { kind: 'deleteRange', range: toKeyRange(key, rangeEnd), withPrevious: prevKv };
 }
 
-/** A transaction. */
+/** Validates a `TxnRequest` and converts it to a transaction. */
 export function toTxn({ compare, success, failure }: TxnRequest): Txn {
   return {
     compare: compare.map(toCompare),
@@ -136,7 +136,7 @@ function upperBound(revision: Revision): Revision {
 function toCompare(request: Comparison): StoreCompare {
   requireKey(request.key);
   const operator = OPERATORS.get(request.result);
-  // etcd takes what it does not know for fulfilled: nothing would be compared at all.
+  // etcd treats an unknown operator as true, which would silently skip the comparison.
   if (operator === undefined) throw refusal('keyNotFound');
   const range = toKeyRange(request.key, request.rangeEnd);
   const target = NUMBERS.get(request.target);
@@ -148,7 +148,7 @@ function toCompare(request: Comparison): StoreCompare {
   return { range, operator, target: 'leaseId', leaseId: request.leaseId ?? NO_ID };
 }
 
-/** The store counts from 0: a comparison with less has its outcome already. */
+/** The store takes no negative numbers, so such a comparison becomes always or never true. */
 function toNumberCompare(
   range: StoreCompare['range'],
   operator: StoreCompare['operator'],
@@ -161,7 +161,7 @@ function toNumberCompare(
   return operator === 'equal' || operator === 'less' ? never : always;
 }
 
-/** To the store an empty key is one of many things that are invalid; etcd has a text for it. */
+/** Rejects an empty key with etcd's specific error. The store would report `STORE_INVALID`. */
 export function requireKey(key: Uint8Array): void {
   if (key.length === 0) throw refusal('keyNotProvided');
 }

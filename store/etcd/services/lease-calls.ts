@@ -11,15 +11,15 @@ import type { UserStore } from '../user-store';
 type KeepAliveRequest = Of<typeof Lease.keepAlive.request>;
 type KeepAliveResponse = Of<typeof Lease.keepAlive.response>;
 
-/** Of one stream, at a time. */
+/** Concurrent renewals per stream. */
 const RENEWALS_MAX = 256;
 
-/** Leases of a member's store. */
+/** Implements the `Lease` service on a member's store. */
 export function leaseCalls(member: ServedMember, access: Access): readonly Implementation[] {
   return [
     onUnary(Lease.grant, async ({ ttl, leaseId: chosen }, call) => {
       if (ttl > STORE_LIMITS.leaseTtlSecondsMax) throw refusal('leaseTtlTooLarge');
-      // The store raises what is too short; to etcd that includes less than nothing.
+      // The store raises a short TTL to its minimum. etcd does so for zero and negative ones too.
       const granted = await access.storeOf(call).grantLease(Math.max(1, ttl), {
         ...(chosen !== NO_ID && { leaseId: chosen }),
       });
@@ -47,15 +47,15 @@ export function leaseCalls(member: ServedMember, access: Access): readonly Imple
 }
 
 /**
- * Renewals, answered in the order of their requests. A client sends those of all its leases on one
- * stream, so many are under way at a time: they share the round that confirms who leads.
+ * Serves a keep-alive stream, responding in request order. A client renews all its leases on one
+ * stream, so renewals run concurrently and share the round that confirms leadership.
  */
 class KeepAlives implements Receiver<KeepAliveRequest> {
   readonly #member: ServedMember;
   readonly #call: Call<KeepAliveResponse>;
   readonly #store: UserStore;
   #underWay = 0;
-  /** Resolves when all requests so far have their answers. */
+  /** Resolves when all requests so far have their responses. */
   #answered: Promise<void> = Promise.resolve();
 
   constructor(member: ServedMember, call: Call<KeepAliveResponse>, store: UserStore) {
@@ -72,7 +72,7 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
   }
 
   finished(): void {
-    // After a failure it has ended already.
+    // After a failure, the call has already ended.
     this.#answered.then(
       () => this.#call.end(),
       () => undefined,
@@ -80,16 +80,16 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
   }
 
   drained(): void {
-    // The next request is read when there is room: what is under way is little.
+    // The pump resumes reading on its own, and pending responses are small.
   }
 
   closed(): void {
-    // A renewal that is under way has no effect but the one that it had already.
+    // Renewals in flight need no cancellation.
   }
 
   async #answer(leaseId: string, before: Promise<void>): Promise<void> {
     const renewal = this.#store.keepAliveLease(leaseId);
-    // A failure is heard of below, when those before it are answered.
+    // The failure surfaces below, after the earlier responses are sent.
     renewal.catch(() => undefined);
     await before;
     const { revision, ttlSeconds } = await renewal;

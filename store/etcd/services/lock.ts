@@ -6,7 +6,7 @@ import { GrpcError } from '../grpc';
 import { toGrpcError } from '../refusals';
 import type { UserStore } from '../user-store';
 
-/** What turns are taken in. */
+/** The store and clock that acquiring a lock needs. */
 export interface TurnParts {
   readonly store: Pick<
     UserStore,
@@ -15,10 +15,10 @@ export interface TurnParts {
   readonly clock: Clock;
 }
 
-/** What a client stands in line for. */
+/** A client's request for a lock or an election. */
 export interface WantedTurn {
   readonly name: Uint8Array;
-  /** `NO_ID`: one is granted, and renewed as long as the client waits. */
+  /** With `NO_ID`, a lease is granted and renewed for as long as the client waits. */
   readonly leaseId: string;
   readonly value?: Uint8Array;
   readonly signal: AbortSignal;
@@ -26,7 +26,7 @@ export interface WantedTurn {
 
 const OWN_LEASE_SECONDS = 60;
 
-/** Stands in line and resolves when it is the client's turn; whoever leaves gives its place up. */
+/** Joins the queue, and resolves once the client holds the lock. A failure leaves the queue. */
 export async function takeTurn(parts: TurnParts, wanted: WantedTurn): Promise<QueueEntry> {
   const { store, clock } = parts;
   const { name, signal } = wanted;
@@ -40,7 +40,7 @@ export async function takeTurn(parts: TurnParts, wanted: WantedTurn): Promise<Qu
       await store.keepAliveLease(leaseId);
     }
   };
-  // Without a leader there is no renewal, and no turn either: the wait fails by itself.
+  // Without a leader renewals fail, but so does the wait, which reports the error.
   if (wanted.leaseId === NO_ID) renew().catch(() => undefined);
   let place: QueueEntry | undefined;
   try {
@@ -49,8 +49,8 @@ export async function takeTurn(parts: TurnParts, wanted: WantedTurn): Promise<Qu
     if (await isQueued(store, place)) return place;
     throw new GrpcError('unknown', 'mutex: session is expired');
   } catch (error) {
-    // Else all behind it would wait for nobody until its lease ends. If it cannot leave, the caller
-    // still hears of what came first; but a bug is thrown again.
+    // Otherwise later waiters would be blocked until this lease expires. If leaving fails too, the
+    // caller gets the original error, but a bug is rethrown.
     if (place !== undefined) await dequeue(store, place).catch(toGrpcError);
     throw error;
   } finally {

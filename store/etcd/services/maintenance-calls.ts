@@ -1,4 +1,4 @@
-/** The service `Maintenance`: what each member says and does about itself. */
+/** The `Maintenance` service: a member's status, alarms, hashes and snapshots. */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Alarm, AlarmKind } from '../../alarm';
 import type { MemberStatus, Revision, TransferReason } from '../../kv';
@@ -28,7 +28,7 @@ const REFUSAL_OF_TRANSFER: Readonly<Record<TransferReason, Refusal | undefined>>
   stopped: 'stopped',
 };
 
-/** A member's own affairs. */
+/** Implements the `Maintenance` service for one member. */
 export function maintenanceCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const { store } = member;
   return [
@@ -39,7 +39,7 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
     onUnary(Maintenance.alarm, (request, call) =>
       changeAlarms(member, access.storeOf(call), request),
     ),
-    // The store gives space back by itself as soon as it is worth it.
+    // A no-op, because the store reclaims space automatically.
     onUnary(Maintenance.defragment, async (_, call) => {
       await access.storeOf(call).requireRoot();
       return {};
@@ -64,7 +64,7 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
       if (refused !== undefined) throw refusal(refused);
       return {};
     }),
-    // There is no older version whose files these could become.
+    // There is no older etcd version to which these files could be converted.
     onUnary(Maintenance.downgrade, async ({ action }, call) => {
       await access.storeOf(call).requireRoot();
       const isCancel = action === DOWNGRADE_ACTIONS.CANCEL;
@@ -97,7 +97,7 @@ function shownAlarm({ kind, memberId }: Alarm): string {
   return `memberID:${BigInt(`0x${memberId}`)} alarm:${kind === 'noSpace' ? 'NOSPACE' : 'CORRUPT'} `;
 }
 
-/** Lists alarms, or clears some; whoever is responsible raises one again if it must. */
+/** Lists or clears alarms. A member raises its alarm again if the cause persists. */
 async function changeAlarms(
   member: ServedMember,
   store: UserStore,
@@ -120,7 +120,7 @@ async function changeAlarms(
   return { header: headerOf(member), alarms: shown };
 }
 
-/** A file that `keelson snapshot restore` takes. How large it will be is known at its end alone. */
+/** Streams a file for `keelson snapshot restore`. `remainingBytes` is only an estimate. */
 async function* snapshot(
   member: ServedMember,
   store: UserStore,

@@ -1,6 +1,6 @@
-/** Cuts lists of pairs and events where a message would become too large. */
+/** Splits lists of pairs and events that would make a message too large. */
 
-/** Parts of at most `bytesMax`, as long as no item is larger; one at least. */
+/** Splits items into at least one part, each within `bytesMax` unless a single item is larger. */
 export function inParts<T>(
   items: readonly T[],
   bytesOf: (item: T) => number,

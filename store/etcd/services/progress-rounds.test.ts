@@ -1,13 +1,13 @@
-/** One answer for all watches of a stream: none is behind it, and none ahead. */
+/** One progress response covers all watches of a stream: none is behind it, and none ahead. */
 import t from 'tap';
 import type { Revision } from '../../kv';
 import { ProgressRounds, type ProgressingWatch } from './progress-rounds';
 
-/** Watches that tell when a test says so, or at once if they are up to date. */
+/** Watches that report progress on command, or at once if they are synced. */
 class Stream {
   readonly answers: number[] = [];
   readonly watches = new Map<string, ProgressingWatch>();
-  /** What the newest event has. */
+  /** The revision of the newest event. */
   now = 100;
   readonly rounds = new ProgressRounds({
     currentRevision: () => Promise.resolve(this.now as Revision),
@@ -34,7 +34,7 @@ class Stream {
     this.rounds.left(watch);
   }
 
-  /** Asks, and gives the question the turns that it takes. */
+  /** Requests progress, and lets the pending promises settle. */
   async ask(): Promise<void> {
     this.rounds.ask();
     await this.turns();
@@ -45,20 +45,17 @@ class Stream {
   }
 }
 
-t.test(
-  'watches that are up to date are answered for at once, and a stream without any',
-  async (t) => {
-    const stream = new Stream();
-    await stream.ask();
-    stream.add('a', () => true);
-    stream.add('b', () => true);
-    stream.now = 105;
-    await stream.ask();
-    t.same(stream.answers, [100, 105]);
-  },
-);
+t.test('progress is immediate for synced watches, and for a stream without watches', async (t) => {
+  const stream = new Stream();
+  await stream.ask();
+  stream.add('a', () => true);
+  stream.add('b', () => true);
+  stream.now = 105;
+  await stream.ask();
+  t.same(stream.answers, [100, 105]);
+});
 
-t.test('an answer that waited for one watch is not older than what others delivered', async (t) => {
+t.test('progress that waited for one watch is not older than what others delivered', async (t) => {
   for (const end of ['told', 'left'] as const) {
     const stream = new Stream();
     let isSynced = false;
@@ -78,7 +75,7 @@ t.test('an answer that waited for one watch is not older than what others delive
   }
 });
 
-t.test('nobody waits for a watch that waits for a revision of the future', async (t) => {
+t.test('progress does not wait for a watch from a future revision', async (t) => {
   const stream = new Stream();
   stream.add('future', () => false, 102);
   await stream.ask();
@@ -96,7 +93,7 @@ t.test('nobody waits for a watch that waits for a revision of the future', async
   t.same(stream.answers, [100, 100], 'the next revision is not one of the future');
 });
 
-t.test('questions that come during a round share the next one', async (t) => {
+t.test('requests that arrive during a round share the next one', async (t) => {
   const stream = new Stream();
   let isSynced = false;
   stream.add('slow', () => isSynced);

@@ -1,8 +1,8 @@
 /**
- * Answers a client that asks how far all watches of its stream are: with one revision that was
- * current after the question, once each watch has delivered everything up to it, and none anything
- * newer, since clients take the answer for all of them and would go back. Questions that come
- * meanwhile share the next round, so that nobody can make a queue of them.
+ * Serves progress requests for all watches of a stream. The response is one revision that was
+ * current after the request. Every watch must have delivered everything up to it and nothing newer,
+ * because clients apply it to all watches and would otherwise go backwards. Requests that arrive
+ * meanwhile share the next round, so they cannot pile up.
  */
 import type { Revision } from '../../kv';
 import { toGrpcError } from '../refusals';
@@ -11,11 +11,11 @@ import { toGrpcError } from '../refusals';
 export interface ProgressingWatch {
   /** Nothing older is ever delivered. */
   readonly startRevision: Revision;
-  /** Asks for word as soon as all up to `revision` was delivered. */
+  /** Requests a notification once everything up to `revision` is delivered. */
   progressAt(revision: Revision): void;
 }
 
-/** What rounds are made of. */
+/** The stream's watches, and the callbacks that {@link ProgressRounds} needs. */
 export interface ProgressRoundsOptions {
   /** A revision that a linearizable read would see. */
   readonly currentRevision: () => Promise<Revision>;
@@ -25,14 +25,14 @@ export interface ProgressRoundsOptions {
 
 interface Round {
   readonly revision: Revision;
-  /** Those that have not come as far. */
+  /** The watches that have not reached `revision` yet. */
   readonly behind: Set<ProgressingWatch>;
-  /** How far the others were, the first and the last of them; revisions only grow. */
+  /** The first and last revision that the other watches reported. Revisions only increase. */
   first: Revision | undefined;
   last: Revision | undefined;
 }
 
-/** The questions of one stream. */
+/** Coordinates the progress requests of one stream. */
 export class ProgressRounds {
   readonly #options: ProgressRoundsOptions;
   #round: Round | undefined;
@@ -43,7 +43,7 @@ export class ProgressRounds {
     this.#options = options;
   }
 
-  /** Somebody wants to know. */
+  /** Handles a progress request. */
   ask(): void {
     if (this.#isConfirming || this.#round !== undefined) {
       this.#isAskedAgain = true;
@@ -57,20 +57,20 @@ export class ProgressRounds {
       },
       (error: unknown) => {
         this.#isConfirming = false;
-        // No answer is one that clients know: they ask again. But a bug is thrown again.
+        // Clients retry a progress request that gets no response. A bug is rethrown.
         toGrpcError(error);
       },
     );
   }
 
-  /** A watch has begun: what it delivers may be older than the round asks for. */
+  /** Adds a new watch to the running round, since it may still deliver older events. */
   joined(watch: ProgressingWatch): void {
     if (this.#round === undefined || !isDue(watch, this.#round.revision)) return;
     this.#round.behind.add(watch);
     watch.progressAt(this.#round.revision);
   }
 
-  /** A watch has delivered all up to `revision`, the newest; whether a round waited for that. */
+  /** Records that a watch has delivered up to `revision`. Returns whether a round awaited that. */
   reached(watch: ProgressingWatch, revision: Revision): boolean {
     const round = this.#round;
     if (round === undefined || revision < round.revision) return false;
@@ -81,10 +81,10 @@ export class ProgressRounds {
     return true;
   }
 
-  /** A watch has ended: nobody waits for it. */
+  /** Stops waiting for a watch that has ended. */
   left(watch: ProgressingWatch): void {
     if (this.#round?.behind.delete(watch) !== true || this.#round.behind.size > 0) return;
-    // The others may have gone on since they were asked.
+    // The others may have advanced since they reported.
     this.#finish(this.#round.last === undefined);
   }
 
@@ -95,13 +95,13 @@ export class ProgressRounds {
     if (watches.length === 0) this.#finish(true);
   }
 
-  /** Nobody is behind; `isEven`: and nobody ahead. */
+  /** Ends a round in which no watch is behind. Unless `isEven`, one is ahead, so it repeats. */
   #finish(isEven: boolean): void {
     if (this.#round === undefined) return;
     const { revision, last = revision } = this.#round;
     this.#round = undefined;
     if (!isEven) {
-      // Later, as a watch is not asked while it tells. Those that are up to date answer at once.
+      // Deferred, because a watch must not be called while it reports. Synced ones reply at once.
       this.#isConfirming = true;
       void Promise.resolve().then(() => {
         this.#isConfirming = false;
@@ -116,7 +116,7 @@ export class ProgressRounds {
   }
 }
 
-/** Whoever waits for a revision of the future has all that there is for it, as in etcd. */
+/** As in etcd, a watch from a future revision counts as up to date. */
 function isDue({ startRevision }: ProgressingWatch, revision: Revision): boolean {
   return startRevision <= revision + 1;
 }

@@ -1,4 +1,4 @@
-/** Ranges that a store gives in pieces, while others write, compact and read. */
+/** Ranges that span several store pages, under concurrent writes, compactions and reads. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock } from '../../../base/node';
@@ -9,7 +9,7 @@ import { ALL_KEYS, withEtcd } from '../../testing/etcd-member';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
 
-t.test('a range of the present is read to its end, whatever is compacted meanwhile', async (t) => {
+t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('compacted')];
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
@@ -38,7 +38,7 @@ t.test('a range of the present is read to its end, whatever is compacted meanwhi
   }
 });
 
-t.test('who waits for a leader holds up no list that needs none', async (t) => {
+t.test('reads that wait for a leader do not block serializable lists', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('no leader')];
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
@@ -58,7 +58,7 @@ t.test('who waits for a leader holds up no list that needs none', async (t) => {
   t.equal((await Promise.all(linearizable)).length, 40);
 });
 
-t.test('nothing is read for a caller that has gone before its turn', async (t) => {
+t.test('a queued read is skipped if its caller has left', async (t) => {
   const memory = new HeldMemory();
   let finish = (): void => undefined;
   const busy = new Promise<void>((resolve) => (finish = resolve));

@@ -1,6 +1,6 @@
 /**
- * Reads a range as etcd answers it: whole. The store cuts a list at some megabytes, so the rest is
- * read at the same revision. Who sorts by something else than the key gets all pairs sorted here.
+ * Reads a whole range, as etcd does. The store truncates a list at a few megabytes, so further
+ * pages are read at the same revision. A sorted result that spans pages is sorted here.
  */
 import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
@@ -14,9 +14,9 @@ import type { RangeOperation } from './kv-requests';
 import { refusal } from '../refusals';
 import type { UserStore } from '../user-store';
 
-/** What a client takes is not limited, what a replica can hold for it is. */
+/** Clients set no limit, but a replica must bound the memory of one response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
-/** Of a read that compactions overtake. */
+/** Attempts at a read that compactions keep overtaking. */
 const ATTEMPTS_MAX = 5;
 
 /** A range as it was at one revision. */
@@ -29,17 +29,17 @@ export interface RangeAnswer {
   readonly count: number;
 }
 
-/** From where ranges are read, and what counts them. */
+/** The store to read from, and the memory budget to charge. */
 export interface RangeSource {
   readonly store: UserStore;
-  /** Resolves when what this member has includes all that was written before. */
+  /** Resolves when this member has applied all writes that completed before the call. */
   readonly catchUp: () => Promise<unknown>;
   readonly memory: HeldMemory;
-  /** Whoever waits for the answer. */
+  /** Its signal cancels queued reads. */
   readonly call: Pick<Call<never>, 'signal'>;
 }
 
-/** Reads all that is asked for. */
+/** Reads the whole result of a range operation, across as many pages as it takes. */
 export async function readRange(
   source: RangeSource,
   operation: RangeOperation,
@@ -49,8 +49,8 @@ export async function readRange(
     try {
       return await readOnce(source, operation, serializable);
     } catch (error) {
-      // Nobody keeps the revision of the first page until the last one is read, and who wants the
-      // present has asked for none.
+      // The first page's revision is not pinned, so it may be compacted mid-read. A read of the
+      // latest revision can start over.
       const mayRepeat = operation.revision === 0 && attempt < ATTEMPTS_MAX;
       if (!mayRepeat || !hasCode(error, 'STORE_COMPACTED')) throw error;
     }
@@ -87,8 +87,8 @@ async function readOnce(
 }
 
 /**
- * Refuses the answer to a transaction where a member cannot hold it, before it is encoded. What the
- * transaction wrote stays written, as with an etcd, whose messages have an end too.
+ * Rejects a transaction's response that the member cannot hold, before it is encoded. The writes
+ * stay applied, as they do in etcd when a response exceeds the message limit.
  */
 export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: HeldMemory): void {
   const bytesMax = Math.min(
@@ -115,7 +115,7 @@ export async function* readPages(
     if (last === undefined || !isCut(page, left)) return;
     if (left > 0) left -= page.keyValues.length;
     range = { ...range, start: keyAfter(last.key) };
-    // This member has seen the revision by now: nobody else needs to be asked.
+    // This member has reached the revision, so later pages need not contact the leader.
     read = { revision: read.revision || page.revision, serializable: true, withCount: false };
   }
 }
@@ -137,7 +137,7 @@ async function collect(
       pages.push(page);
     }
   } finally {
-    // What is sent now is counted as that.
+    // From here on, the bytes count as part of the response being sent.
     memory.hold(-bytes);
   }
   const { revision, count = 0 } = pages[0] as ListResult;
@@ -151,13 +151,13 @@ async function readPage(
   { serializable, ...read }: Pick<ListOptions, 'revision' | 'serializable' | 'withCount'>,
 ): Promise<ListResult> {
   const wanted = { limit, keysOnly, ...(selection && { selection }), serializable: true };
-  // Without a leader both take long. Whoever has its turn waits for nothing but this member.
+  // Both can take long without a leader, so they run before a read slot is taken.
   await store.requireReading(asRange(range));
   if (serializable !== true) await catchUp();
   return memory.inTurn(call, () => store.list(asRange(range), { ...read, ...wanted }));
 }
 
-/** Whether a page ends before what was asked for. */
+/** Whether the store truncated a page before the requested limit. */
 function isCut({ more, keyValues }: ListResult, limit: number): boolean {
   return more && (limit === 0 || keyValues.length < limit);
 }

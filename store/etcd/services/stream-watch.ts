@@ -1,7 +1,7 @@
 /**
- * One watch of a client's stream. It takes a batch while the stream has room for it; a refusal
- * leaves its position where it is (S33), and the store feeds it from its history later. So a slow
- * client costs what one stream may hold, and holds up nobody.
+ * One watch on a client's stream. It accepts a batch only while the stream has room. Otherwise its
+ * position stays (S33), and it catches up from history later. A slow client therefore costs one
+ * stream's buffer, and does not delay other watchers.
  */
 import { pairBytes } from '../../answer-size';
 import type { StoreError } from '../../errors';
@@ -21,32 +21,32 @@ import {
 import { refusal, shownByGo } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
 
-/** An answer on the stream. */
+/** A response on a watch stream. */
 export type WatchResponse = Of<typeof Watch.watch.response>;
 type Event = NonNullable<Given<WatchResponse>['events']>[number];
 
-/** What a watch is made of. */
+/** The request, stream and callbacks of a {@link StreamWatch}. */
 export interface StreamWatchOptions {
   readonly member: ServedMember;
   readonly call: Call<WatchResponse>;
   readonly watchId: string;
   readonly request: Of<typeof WatchCreateRequest>;
   readonly startRevision: Revision;
-  /** Whether the caller still has the right to its range. */
+  /** Whether the caller still has permission to read the range. */
   readonly mayRead: () => boolean;
-  /** All up to `revision` was sent; whether somebody had asked all watches for that. */
+  /** Reports that all up to `revision` was sent. Returns whether a progress round awaited it. */
   readonly onProgress: (watch: StreamWatch, revision: Revision) => boolean;
-  /** It has ended by itself. */
+  /** Called when the watch ends without the client cancelling it. */
   readonly onEnd: (watch: StreamWatch) => void;
 }
 
-/** Whoever takes fragments gets no larger ones, as long as no event is larger. */
+/** The largest fragment, unless a single event is larger. */
 const FRAGMENT_BYTES = 2 * 1024 * 1024;
 
-/** The sending end. */
+/** Sends one watch's batches as etcd watch responses. */
 export class StreamWatch implements WatchSink, ProgressingWatch {
   readonly #options: StreamWatchOptions;
-  /** When the watch was created. */
+  /** The compact revision when the watch was created. */
   readonly #compactRevision: Revision;
   #handle: WatchHandle | undefined;
   #isBlocked = false;
@@ -61,7 +61,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
     return this.#options.startRevision;
   }
 
-  /** Begins; the store may offer at once. */
+  /** Opens the watch. The store may offer batches before this returns. */
   open(range: KeyRange): void {
     const { member, request, startRevision } = this.#options;
     this.#handle = member.store.openWatch(range, startRevision, this, {
@@ -116,7 +116,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
     this.#handle?.close();
   }
 
-  /** The right is gone (S51): nothing of this batch is told, nor of later ones. */
+  /** Cancels the watch after its permission was revoked. No further event is sent (S51). */
   #refuse(): void {
     const { member, call, watchId, onEnd } = this.#options;
     this.#isRefused = true;
@@ -150,10 +150,10 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 }
 
-/** What all watches say that get the same events. */
+/** The response fields that all watches with the same events share. */
 type CommonPart = Pick<Given<WatchResponse>, 'header' | 'events'>;
 
-/** The store gives all watches of a range the same list: they send the same, encoded once. */
+/** The store passes the same list to all watches of a range, so it is encoded only once. */
 const commonParts = new WeakMap<readonly WatchEvent[], CommonPart>();
 
 function commonOf(

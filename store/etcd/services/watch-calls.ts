@@ -20,7 +20,7 @@ const NO_WATCH = 'ffffffffffffffff';
 const WATCHES_MAX = 131_072;
 const FIRST_KEY = Uint8Array.of(0);
 
-/** Watches of a member's store. */
+/** Implements the `Watch` service on a member's store. */
 export function watchCalls(member: ServedMember, access: Access): readonly Implementation[] {
   return [onDuplex(Watch.watch, (call) => new WatchStream(member, call, access.storeOf(call)))];
 }
@@ -60,7 +60,7 @@ class WatchStream implements Receiver<WatchRequest> {
   }
 
   finished(): void {
-    // Whoever has said all still listens: the stream ends when the caller leaves.
+    // A client that has finished sending still receives events until it disconnects.
   }
 
   drained(): void {
@@ -74,7 +74,7 @@ class WatchStream implements Receiver<WatchRequest> {
     this.#watches.clear();
   }
 
-  /** Creates the watch at once, unless the caller seems to lack the right: that takes a look. */
+  /** Creates the watch at once if it is permitted. Otherwise catches up and checks again. */
   #admit(request: Of<typeof WatchCreateRequest>): Promise<void> | undefined {
     const range = rangeOf(request);
     if (this.#store.mayRead(range)) {
@@ -122,7 +122,7 @@ class WatchStream implements Receiver<WatchRequest> {
     if (this.#watches.has(watchId)) this.#progress.joined(watch);
   }
 
-  /** Why there will be no such watch, in etcd's words. */
+  /** Why the watch cannot be created, in etcd's wording. */
   #problemOf(request: Of<typeof WatchCreateRequest>, { start, end }: KeyRange): string | undefined {
     if (request.startRevision < 0) return refusal('compacted').message;
     if (end !== undefined && Buffer.compare(start, end) >= 0) return 'mvcc: watcher range is empty';
@@ -141,7 +141,7 @@ class WatchStream implements Receiver<WatchRequest> {
     this.#progress.left(watch);
   }
 
-  /** From 0 on, as etcd counts; those that a client has chosen are left out. */
+  /** Counts from 0 as etcd does, skipping IDs that the client has chosen. */
   #freeId(): string {
     for (;;) {
       const watchId = (this.#nextId++).toString(16).padStart(16, '0');
@@ -150,7 +150,7 @@ class WatchStream implements Receiver<WatchRequest> {
   }
 }
 
-/** Without a key from the very first one on. */
+/** An empty key means the lowest key. */
 function rangeOf({ key, rangeEnd }: Of<typeof WatchCreateRequest>): KeyRange {
   const range = toKeyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd);
   return 'key' in range ? { start: range.key, end: keyAfter(range.key) } : range;

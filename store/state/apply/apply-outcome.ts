@@ -9,11 +9,11 @@ export interface StateEntry {
   readonly index: number;
   readonly term: number;
   readonly command: Command | undefined;
-  /** A change of the membership: what `apply` is given as the configuration is its outcome. */
+  /** A membership change. The configuration passed to `apply` is its result. */
   readonly isConfChange?: boolean;
 }
 
-/** How far the state is, stored together with it (R60). */
+/** The last applied entry, stored atomically with the state (R60). */
 export interface AppliedPosition {
   readonly index: number;
   readonly term: number;

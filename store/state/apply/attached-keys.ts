@@ -1,8 +1,8 @@
-/** The keys that go with a lease, as the engine knows them. */
+/** Reads a lease's attachment records from the engine. */
 import { readAll, type EngineSnapshot, type KvEngine } from '../../engine';
 import { decodeAttachment, leaseAttachmentBounds } from '../../mvcc';
 
-/** Keys attached to a lease, in their order; of the engine's present without a snapshot. */
+/** The keys attached to a lease, in key order, from `snapshot` or else the latest state. */
 export async function readAttachedKeys(
   engine: KvEngine,
   leaseId: string,

@@ -1,4 +1,4 @@
-/** What commands find: a key's record by a cache and the engine, all else from memory. */
+/** The state that commands read: key records from a cache or the engine, the rest from memory. */
 import type { Alarms } from '../../alarm';
 import type { AuthTable } from '../../auth';
 import type { EngineSnapshot, KvEngine } from '../../engine';
@@ -45,7 +45,7 @@ export class CurrentSource implements StateSource {
     return this.#cache.get(id) ?? this.#stored(key, undefined);
   }
 
-  /** With the keys of a moment that the caller holds; all else is as it is now. */
+  /** A source that reads keys from the caller's snapshot, and everything else from the present. */
   at(snapshot: EngineSnapshot): StateSource {
     return {
       current: (key) => this.#stored(key, snapshot),
@@ -77,11 +77,10 @@ export class CurrentSource implements StateSource {
     return this.#sessions;
   }
 
-  /** A batch has made `record` of the key (undefined: deleted it). */
+  /** Updates the cache after a batch wrote the key; undefined means deleted. */
   set(id: string, record: CurrentRecord | undefined): void {
-    // What was just created is kept from its first overwrite on: most of it sees none (events),
-    // and a stream of new keys would fill the cache with what nobody asks for. The key may be there
-    // still, if the same batch deleted it.
+    // A new key is cached only from its first overwrite. Most are never overwritten (events), and
+    // would evict useful records. An older entry must still go, if the same batch deleted the key.
     this.#cache.set(id, record?.keyValue.version === 1 ? undefined : record);
   }
 

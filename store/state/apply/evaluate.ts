@@ -1,6 +1,6 @@
 /**
  * Applies one command to the staged state: the exhaustive switch over the union of commands. A
- * command that is refused has changed nothing (S20); nothing here depends on the member (S2).
+ * rejected command changes nothing (S20); nothing here depends on the member (S2).
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../../alarm';
@@ -95,7 +95,7 @@ export function evaluateCommand(
       return { kind: 'leaseRevoke', revision: state.revision, deleted };
     }
     case 'leaseExpire': {
-      // S40: only the leader of this very term may end leases.
+      // Only an expiry proposed in the entry's own term may end leases (S40).
       const leaseIds = command.term === term ? command.leaseIds : [];
       const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
       for (const leaseId of expired) endLease(state, leaseId, changes);
@@ -109,7 +109,7 @@ export function evaluateCommand(
       return { kind: 'leaseCheckpoint', revision: state.revision };
     }
     case 'memberChange':
-      // Its effect is the configuration's, see `evaluateConfChange`.
+      // `evaluateConfChange` applies it together with the configuration.
       return { kind: 'member', revision: state.revision };
     case 'memberMove':
       state.members = afterMove(state.members, command.memberId, command.address);
@@ -129,7 +129,7 @@ export function evaluateCommand(
   }
 }
 
-/** Most stores have no users: then this is one look. */
+/** Most stores have authentication disabled, and then this costs one check. */
 function refusedToCaller(
   state: StagedState,
   command: CommandBody & { readonly caller?: Caller },
@@ -140,7 +140,7 @@ function refusedToCaller(
   );
 }
 
-/** A change of the membership took effect: `configuration` holds from its entry on. */
+/** Updates the member table for a `configuration` that takes effect at this entry. */
 export function evaluateConfChange(
   state: StagedState,
   command: CommandBody | undefined,
@@ -148,13 +148,13 @@ export function evaluateConfChange(
 ): void {
   const offered = command?.kind === 'memberChange' ? command.members : [];
   state.members = afterConfiguration(state.members, configuration, offered);
-  // Nobody else would clear the alarms of a member that is gone.
+  // A removed member can no longer clear its own alarms.
   const { removed } = state.members;
   const left = state.alarms.filter(({ memberId }) => !removed.has(memberId));
   if (left.length < state.alarms.length) state.alarms = left;
 }
 
-/** A member that was removed meanwhile could never clear its alarm. */
+/** Ignores an alarm raised by a member that has since been removed, and could never clear it. */
 function changeAlarm(
   state: StagedState,
   { alarm, isRaised }: Extract<CommandBody, { kind: 'alarm' }>,
@@ -192,8 +192,8 @@ function evaluateSingle(
 }
 
 /**
- * What a revision replaced stays while a watch may begin there (S31). Without space nobody can
- * write the next revision, so the history goes with all that the present one replaced (S27).
+ * The versions that a revision replaced stay while a watch may start there (S31). Under a NOSPACE
+ * alarm there may be no next revision, so compacting at the current one drops those too (S27).
  */
 function compact(state: StagedState, revision: Revision): CommandResult {
   const isWhole = revision === state.revision && hasAlarm(state.alarms, 'noSpace');
@@ -222,7 +222,7 @@ function grantLease(
   return { kind: 'leaseGrant', revision, leaseId, ttlSeconds };
 }
 
-/** The failure of a grant that no state would accept; the front asks before it proposes. */
+/** The error for a grant that is invalid in any state. Also checked before proposing. */
 export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | undefined {
   const isTtl = Number.isInteger(ttlSeconds) && ttlSeconds >= 1;
   if (leaseId !== NO_ID && isTtl && ttlSeconds <= STORE_LIMITS.leaseTtlSecondsMax) return undefined;
@@ -233,7 +233,7 @@ export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | un
   );
 }
 
-/** S45: all keys go in one revision, in key order; the lease goes with them. */
+/** Removes a lease, and deletes its keys in one revision, in key order (S45). */
 function endLease(state: StagedState, leaseId: string, changes: RevisionEvents[]): number {
   const write = new WriteTxn(state);
   const records = state.attachedKeys(leaseId);

@@ -1,4 +1,4 @@
-/** Fetches what the commands of a batch read beyond single keys: the waits before evaluation. */
+/** Prefetches the ranges and lease keys that a batch reads, so that evaluation is synchronous. */
 import { bytesId } from '../../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, type AuthTable, type Caller } from '../../auth';
 import { leasesOfRights, type CommandBody } from '../../command';
@@ -24,7 +24,7 @@ const LATEST = 0 as Revision;
 export interface FetchSource {
   readonly engine: KvEngine;
   readonly ranges: RangeReader;
-  /** Unless the engine does not change meanwhile. */
+  /** Required if the engine may change during the fetch. */
   readonly snapshot?: EngineSnapshot;
 }
 
@@ -58,7 +58,7 @@ export async function fetchReadSet(
     needsOfCommand(command, collect);
     if (command.caller !== undefined) leasesOfRights(auth, command, collect.attached);
   }
-  /** A version is in the ranges of many revisions, and is held once. */
+  /** A version appears at many revisions, but is kept in memory once. */
   const versions = new Map<string, KeyValue>();
   const shared = (keyValue: KeyValue): KeyValue => {
     const id = `${keyValue.modRevision} ${bytesId(keyValue.key)}`;

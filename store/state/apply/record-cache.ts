@@ -1,18 +1,18 @@
 /**
- * The current records that writes read last, within a bound of bytes: an overwrite needs the old
- * record, and a point read of the engine costs several times as much as this. Kept true by the
- * apply path alone, which is the only writer.
+ * A size-bounded cache of recently written current records. An overwrite needs the old record, and
+ * an engine point read costs several times as much as a cache hit. Apply is the only writer, and
+ * keeps the cache consistent.
  *
- * Two generations instead of an order of use: what was used since the last turn is in the young
- * one, and when that has half of the bytes it becomes the old one, whose rest is forgotten. A map
- * from which single entries are deleted all the time costs several times as much.
+ * It uses two generations instead of LRU order. Used records go to the young one; when that reaches
+ * half of the limit it replaces the old one. A map with constant single deletions costs several
+ * times as much.
  */
 import type { CurrentRecord } from '../../mvcc';
 
-/** Bytes a record takes beside its own: objects, views, the map. */
+/** The overhead per record: objects, views and the map entry. */
 const RECORD_OVERHEAD_BYTES = 800;
 
-/** Forgets what was not used for a while. */
+/** Caches current records by key, and evicts those not used recently. */
 export class RecordCache {
   readonly #youngBytesMax: number;
   #young = new Map<string, CurrentRecord>();
@@ -37,7 +37,7 @@ export class RecordCache {
       this.#add(id, record);
       return;
     }
-    // Bytes of deleted records are counted until the next turn: it only comes a little earlier.
+    // A deleted record's bytes still count, which only makes the next rotation come earlier.
     this.#young.delete(id);
     this.#old.delete(id);
   }

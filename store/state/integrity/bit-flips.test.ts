@@ -1,11 +1,11 @@
 /**
- * Goal: whatever bit of a member's state rots at rest, no read ever misses a key or gives a value
- * of another revision (spec: store 6).
+ * Goal: whichever bit of a member's state rots at rest, no read misses a key or returns a value of
+ * another revision.
  *
- * Method: a state on LevelDB, closed with tables, a log that was not flushed, history and a
- * compaction; and the same state as a snapshot. One random bit of one of the files is flipped at a
- * time. Then it is opened as a replica opens it: it is refused, or each answer by every path is
- * that of a model which has every revision. `test:long` flips 1,000 bits, a plain run 100.
+ * Method: build a LevelDB state with tables, an unflushed log, history and a compaction, and a
+ * snapshot of it. Flip one random bit in one file, and open the state as a replica does. It must be
+ * rejected, or every read path must match a model that keeps all revisions. `test:long` flips 1,000
+ * bits, a plain run 100.
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,11 +27,11 @@ const FLIPS = isLongRun ? 1_000 : 100;
 const SEED = 'bit flips';
 const KEYS = 150;
 
-/** What came of a flip. A wrong answer is none of them: it fails the test. */
+/** The acceptable outcomes of a flip. A wrong read result fails the test. */
 type Outcome =
   | 'harmless'
   | 'refused'
-  /** Entries are missing that Raft's log may have let go: its own open check says so (R44). */
+  /** Entries are missing that Raft may have released. Its own check at open detects that (R44). */
   | 'left to the log';
 
 const SNAPSHOT = 'a snapshot';
@@ -47,7 +47,7 @@ type Model = ReadonlyMap<number, ReadonlyMap<string, string>>;
 interface Sound {
   readonly model: Model;
   readonly compactRevision: number;
-  /** Raft's log goes on behind it: a state that ends before has lost what nobody else keeps. */
+  /** Raft's log starts after this index, so a state that ends earlier has lost data for good. */
   readonly durableIndex: number;
   readonly header: Uint8Array;
   readonly snapshot: Uint8Array;
@@ -170,7 +170,7 @@ async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<Outcom
   return judge(open, sound);
 }
 
-/** A home of its own with all the files; `file` of it as `bytes`. */
+/** Copies the intact home, replacing the contents of `file` with `bytes`. */
 function copyWith(file: string, bytes: Uint8Array): EngineHome {
   const directory = join(root, 'flipped');
   rmSync(directory, { recursive: true, force: true });
@@ -200,7 +200,7 @@ function filesIn(directory: string): string[] {
 
 t.setTimeout(600_000);
 
-t.test(`${FLIPS} flipped bits, one at a time: refused, or all is as it was`, async (t) => {
+t.test(`${FLIPS} single bit flips are each detected or harmless`, async (t) => {
   const sound = await writeSound(join(root, 'sound'));
   const places = [...filesIn(join(root, 'sound')), SNAPSHOT];
   const outcomes = new Map<string, number>();

@@ -1,10 +1,10 @@
 /**
- * The check at open (spec: store 6, point 2). LevelDB may open without a word after it lost batches
- * from the middle of its log; this walks what lies after the last flush, which is all that its log
- * can hold, and shows a hole: the journal must be linked without a gap from `flushed` to `applied`,
- * and so must the revision log, whose fold must end as `applied` says.
+ * The integrity check at open. LevelDB may open without an error after losing batches from the
+ * middle of its log. That log holds only writes since the last flush, so this checks those for
+ * gaps: the journal must be linked from `flushed` to `applied`, and the revision log must be
+ * complete and end with the fold that `applied` records.
  *
- * A failed check is final here (S7): the directory is not repaired in place.
+ * A failed check is final: the directory is not repaired in place (S7).
  */
 import { mark } from '../../../base/mark';
 import type { KvEngine } from '../../engine';
@@ -21,7 +21,7 @@ import {
 } from '../../mvcc';
 import { RevisionLogCheck } from './revision-log-check';
 
-/** Checks what was applied after `flushed`; throws `STORE_CORRUPT` for any hole or damage. */
+/** Checks what was applied after `flushed`. Throws `STORE_CORRUPT` on a gap or corruption. */
 export async function checkIntegrity(
   engine: KvEngine,
   applied: AppliedRecord,
@@ -71,9 +71,9 @@ async function checkJournal(
 }
 
 /**
- * LevelDB may forget its newest table file without a word, if a flipped bit makes the list of files
- * end early: older tables then show older values. The last journal record of a flush is in the
- * table that the flush made.
+ * LevelDB silently drops its newest table file if a flipped bit truncates the manifest, and older
+ * tables then show stale values. A flush's last journal record is in the table that it wrote, so
+ * that record's presence rules this out.
  */
 function checkLastFlush(engine: KvEngine, { index, link }: FlushedRecord): void {
   if (index === 0) return;
@@ -90,7 +90,7 @@ async function checkRevisionLog(
   flushed: FlushedRecord,
 ): Promise<void> {
   const { location } = engine;
-  // Compaction may have removed what lies below it; at and above it nothing may be missing.
+  // Compaction may have removed revisions below the compact revision, but no others.
   const isTrimmed = applied.compactRevision > flushed.revision + 1;
   const first = isTrimmed ? applied.compactRevision : flushed.revision + 1;
   const check = new RevisionLogCheck({

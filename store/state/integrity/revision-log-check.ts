@@ -1,24 +1,23 @@
 /**
- * Follows the revision log from one revision on: no revision may be missing, each must have all its
- * changes, and the folds must lead to what the applied record says (spec: store 6, point 2). Used
- * where a state is opened, and where one is received.
+ * Verifies the revision log from a given revision: no revision or change may be missing, and the
+ * folds must end at the one in the applied record. Used when a state is opened or received.
  */
 import type { Revision } from '../../kv';
 import { continueFold, corrupt, startFold, type RevisionLogRecord } from '../../mvcc';
 
-/** Where to begin, and what to say. */
+/** The starting point of a revision log check. */
 export interface RevisionLogCheckOptions {
   /** For messages. */
   readonly location: string;
   /** The first revision that must be there. */
   readonly first: number;
-  /** The fold before it; undefined if nobody knows it any more. */
+  /** The fold before it; undefined if it was compacted away. */
   readonly fold: number | undefined;
 }
 
 /**
- * Where to begin with the whole log of a state: compaction leaves everything at its revision (S30),
- * and nothing up to the revision that the cluster began with was ever logged.
+ * Where a state's complete log starts. Compaction keeps everything at its own revision (S30), and
+ * revisions up to the cluster's base revision were never logged.
  */
 export function startOfLog(
   compactRevision: Revision,
@@ -29,12 +28,12 @@ export function startOfLog(
   return { first: baseRevision + 1, fold: 0 };
 }
 
-/** Takes the records in their order; throws `STORE_CORRUPT` for any hole or difference. */
+/** Takes the records in order, and throws `STORE_CORRUPT` on a gap or mismatch. */
 export class RevisionLogCheck {
   readonly #location: string;
   #main: number;
   #fold: number | undefined;
-  /** Of the revision whose changes are coming. */
+  /** The head of the revision being read. */
   #expected: { readonly changeCount: number; readonly fold: number } | undefined;
   #folded = 0;
   #sub = 0;
@@ -67,7 +66,7 @@ export class RevisionLogCheck {
     this.#sub += 1;
   }
 
-  /** There are no more records, and this is where they must have led. */
+  /** Checks that the log ended at the applied revision and fold. */
   end(applied: { readonly revision: number; readonly fold: number }): void {
     this.#complete();
     const isFold = this.#fold === undefined || this.#fold === applied.fold;

@@ -1,7 +1,7 @@
 /**
- * Reads a whole state again (spec: store 6, points 1 to 3): what rots after the open check, or was
- * never covered by it, shows here, keys too that a damaged block of LevelDB hides without an error.
- * It is a snapshot that nobody receives: the same stream, and the same check as at its receiver.
+ * Rereads a whole state to find corruption that the check at open does not cover or that arose
+ * later, including keys that a corrupt LevelDB block hides without an error. It runs a snapshot
+ * export through the checks of a snapshot receiver.
  */
 import { hash128ToHex } from '../../../base/encoding/hash128';
 import type { StoreError } from '../../errors';
@@ -13,7 +13,7 @@ import type { StateExport } from '../snapshot/state-export';
 /** Half a millisecond of work between two pauses. */
 const PIECE_BYTES = 64 * 1024;
 
-/** Takes over `source`. Resolves with the bytes read; `STORE_CORRUPT` for whatever is wrong. */
+/** Verifies and closes `source`. Resolves with the bytes read, or fails with `STORE_CORRUPT`. */
 export async function scrubState(
   source: StateExport,
   location: string,

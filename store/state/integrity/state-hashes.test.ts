@@ -1,9 +1,9 @@
-/** What members compare with each other (spec: store 6, point 4), and what a damaged one leaves. */
+/** The state hashes that members compare, and the marker that a corrupt member leaves. */
 import t from 'tap';
 import { corrupt } from '../../mvcc';
 import { Bench, put, remove } from '../testing';
 
-t.test('members keep the same hashes, however they cut the log into batches', async (t) => {
+t.test('members keep the same hashes, however they batch the log', async (t) => {
   const bodies = Array.from({ length: 700 }, (_, i) =>
     i % 5 === 4 ? remove(`k${i % 7}`) : put(`k${i % 7}`, String(i)),
   );
@@ -38,7 +38,7 @@ t.test('64 hashes are kept', async (t) => {
   t.ok(bench.store.hashes.at(512));
 });
 
-t.test('a state that was found damaged is refused at every later start (S7)', async (t) => {
+t.test('a state that was found corrupt is rejected at every later start (S7)', async (t) => {
   for (const hasFailed of [false, true]) {
     const bench = await Bench.open();
     await bench.apply(put('a', '1'));

@@ -1,27 +1,26 @@
 /**
- * State hashes of the recent past, for the comparison between members (spec: store 6, point 4):
- * each member keeps the one behind every 256th entry, so that all have the same ones to compare,
- * however they cut the log into batches.
+ * Recent state hashes, for comparison between members. Each member keeps the hash after every 256th
+ * entry, so all have common points to compare, however they batch the log.
  */
 import { hash128ToHex, type Hash128 } from '../../../base/encoding/hash128';
 import type { AppliedRecord } from '../../mvcc';
 
-/** The state behind the entry `index` has this hash, 32 hex digits, on every sound member. */
+/** The state hash after entry `index`: 32 hex digits, equal on every intact member. */
 export interface HashPoint {
   readonly index: number;
   readonly hash: string;
 }
 
 const INTERVAL = 256;
-/** 16,384 entries: more than a member that still gets entries is ever behind. */
+/** Covers 16,384 entries, more than a member that still receives entries can lag. */
 const KEPT = 64;
 
-/** Whether the hash behind this entry is kept. */
+/** Whether the hash after this entry is kept. */
 export function isHashKept(index: number): boolean {
   return index % INTERVAL === 0;
 }
 
-/** The hash of now, and the last ones that all members keep. */
+/** The current state hash, and the recent ones that all members keep. */
 export class StateHashes {
   readonly #applied: () => Pick<AppliedRecord, 'index' | 'stateHash'>;
   /** Oldest first. */
@@ -35,13 +34,13 @@ export class StateHashes {
     this.#kept = [...this.#kept.slice(1 - KEPT), { index, hash: hash128ToHex(hash) }];
   }
 
-  /** The hash behind an entry, if it is kept or the last one applied. */
+  /** The hash after an entry, if it is kept or the entry is the last one applied. */
   at(index: number): HashPoint | undefined {
     const now = this.#now();
     return now.index === index ? now : this.#kept.find((point) => point.index === index);
   }
 
-  /** What other members can compare: the newest one that all keep, and the one of now. */
+  /** The points to offer for comparison: the newest kept hash, and the current one. */
   newest(): readonly HashPoint[] {
     const now = this.#now();
     const kept = this.#kept.at(-1);

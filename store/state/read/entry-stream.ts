@@ -45,8 +45,9 @@ export class EntryStream<T> {
     this.#head = undefined;
   }
 
-  /** Makes sure that there is a head, unless the range is at its end. Returns it at once if
-   *  nothing has to be waited for: then without a promise. */
+  /**
+   * Loads the next head, unless the range is at its end. Returns a promise only if it must wait.
+   */
   fill(): Promise<void> | undefined {
     if (this.#head !== undefined || this.#fromChunk() || this.#isAtEnd) return undefined;
     return this.#fetch();
@@ -71,7 +72,7 @@ export class EntryStream<T> {
       for (const { key, value } of this.#chunk) this.#readAheadBytes -= key.length + value.length;
       if (this.#readAheadBytes > 0 && this.#chunk.length > 0) {
         this.#nextChunk = this.#iterator.next(this.#chunkSize);
-        // Whoever needs it hears of a failure; the stream may be closed before.
+        // The failure surfaces when the chunk is awaited, but the stream may be closed first.
         this.#nextChunk.catch(() => undefined);
       }
       this.#at = 0;

@@ -1,7 +1,7 @@
 /**
- * Events of the past, for watches that are behind: the revision log says what happened, the values
- * come from the current column (if still current) or the history. Each event but a creation has
- * its previous value: whatever was superseded at the compact revision or above is kept (S31).
+ * Reads past events for lagging watches. The revision log lists the changes, and their values come
+ * from the current column or the history. Every event except a creation has its previous value,
+ * because versions superseded at or above the compact revision are kept (S31).
  */
 import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
@@ -28,7 +28,7 @@ import type { ReadView, ReadViews } from './read-view';
 
 /** A part of the history. */
 export interface EventSlice {
-  /** All events up to and with this revision are in `changes`. */
+  /** `changes` has all events up to and including this revision. */
   readonly throughRevision: Revision;
   readonly changes: readonly RevisionEvents[];
 }
@@ -42,7 +42,7 @@ export interface EventLimits {
 /** Records whose values are fetched together. */
 const GROUP_RECORDS = 64;
 
-/** Reads events with their previous values, beside writes. */
+/** Reads events with their previous values, concurrently with writes. */
 export class EventReader {
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
@@ -83,7 +83,7 @@ export class EventReader {
       const revision = wanted === 0 ? currentRevision : wanted;
       const key = revisionLogKey(revision, 0);
       const value = this.#engine.getSync(key, { snapshot });
-      // Nothing up to the revision that the cluster began with was ever logged.
+      // Revisions up to the cluster's base revision were never logged.
       const record = value && decodeRevisionLog(this.#engine.location, key, value);
       return { revision, hash: record?.head?.fold ?? 0, currentRevision, compactRevision };
     } finally {
@@ -180,7 +180,7 @@ export class EventReader {
     return this.#fromHistory(wanted, snapshot);
   }
 
-  /** For each record of a put what it wrote. */
+  /** For each put, the version that it wrote. */
   async #present(
     group: readonly RevisionLogRecord[],
     snapshot: EngineSnapshot,

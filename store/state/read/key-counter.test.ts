@@ -1,9 +1,8 @@
 /**
- * Goal: counts are right at every readable revision whatever the index of counts knows, and read
- * little once it knows all.
- * Method: random transactions and deletions of ranges over thousands of keys, slices of the index in
- * between, restarts, states received as snapshots; each count is compared with a plain list of the
- * keys of every revision.
+ * Goal: counts are correct at every readable revision however complete the count index is, and read
+ * little once it is complete. Method: random transactions and deletions of ranges over thousands of
+ * keys, slices of the index in between, restarts, states received as snapshots; each count is
+ * compared with a plain list of the keys of every revision.
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -89,7 +88,7 @@ async function compare(store: StateStore, model: Model, random: Random): Promise
   return count === expected && list.count === expected;
 }
 
-/** What a member does whose state is replaced by a snapshot of another's. */
+/** Copies a state through a snapshot, as a member that installs one does. */
 async function received(source: Bench): Promise<Bench> {
   const exported = source.store.export();
   const engine = new MemoryEngine();
@@ -105,7 +104,7 @@ async function received(source: Bench): Promise<Bench> {
   return Bench.open(engine);
 }
 
-t.test('counts are right at every revision, whatever the index knows', async (t) => {
+t.test('counts are correct at every revision, however complete the index is', async (t) => {
   const seen = { cut: 0, merged: 0, complete: 0 };
   for (let seed = 0; seed < 4; seed++) {
     const random = new SeededRandom(`counts ${seed}`);
@@ -122,7 +121,7 @@ t.test('counts are right at every revision, whatever the index knows', async (t)
       if (counter.size > before) seen.cut += 1;
       if (!counter.isDue) seen.complete += 1;
       if (random.below(15) === 0) {
-        // Else the restart checks the whole history again, which is another test's matter.
+        // Otherwise the restart rechecks the whole history, which other tests cover.
         await bench.store.flush();
         bench = await Bench.open(bench.engine.fork());
       } else if (random.below(15) === 0) bench = await received(bench);
@@ -140,7 +139,7 @@ t.test('counts are right at every revision, whatever the index knows', async (t)
   for (const [what, times] of Object.entries(seen)) t.ok(times > 2, `${what} ${times} times`);
 });
 
-/** An engine that says how many entries iterators gave. */
+/** An engine that counts the entries that its iterators return. */
 class ReadCounter extends MemoryEngine {
   entries = 0;
 
@@ -157,7 +156,7 @@ class ReadCounter extends MemoryEngine {
   }
 }
 
-t.test('a count of many keys, and a list with one, read the edges alone', async (t) => {
+t.test('a large count, alone or with a list, reads only the edge blocks', async (t) => {
   const engine = new ReadCounter();
   const bench = await Bench.open(engine);
   const numbers = Array.from({ length: KEYS }, (_, i) => i);
@@ -182,16 +181,19 @@ t.test('a count of many keys, and a list with one, read the edges alone', async 
   t.same(before, [KEYS, 11], 'at an older revision what has changed since');
 });
 
-t.test('a key that vanished from the engine is damage, not a smaller count (S7)', async (t) => {
-  const bench = await Bench.open();
-  const { counter } = bench.store;
-  await counter.readSlice();
-  const numbers = Array.from({ length: 600 }, (_, i) => i);
-  await bench.apply(...numbers.map((number) => put(keyOf(number), '')));
-  t.ok(counter.isDue, 'a block of 600 keys is to be cut');
-  bench.engine.corrupt(currentKey(utf8('0300')), undefined);
-  await t.rejects(counter.readSlice(), {
-    code: 'STORE_CORRUPT',
-    message: /599 keys, expected 600/,
-  });
-});
+t.test(
+  'a key missing from the engine is reported as corruption, not undercounted (S7)',
+  async (t) => {
+    const bench = await Bench.open();
+    const { counter } = bench.store;
+    await counter.readSlice();
+    const numbers = Array.from({ length: 600 }, (_, i) => i);
+    await bench.apply(...numbers.map((number) => put(keyOf(number), '')));
+    t.ok(counter.isDue, 'a block of 600 keys is to be cut');
+    bench.engine.corrupt(currentKey(utf8('0300')), undefined);
+    await t.rejects(counter.readSlice(), {
+      code: 'STORE_CORRUPT',
+      message: /599 keys, expected 600/,
+    });
+  },
+);

@@ -1,7 +1,7 @@
 /**
- * Counts the keys of a range without reading all of them: by the index of counts, of which it reads
- * the blocks that are still unknown or have grown too large. The index lives in memory, as long as
- * the state that it counts; after a start its owner has it built, slice by slice.
+ * Counts the keys of a range through the count index, without reading all of them. Also reads the
+ * index's unknown and oversized blocks. The index is only in memory, so after a start the owner
+ * rebuilds it slice by slice.
  */
 import { bytesId } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
@@ -39,7 +39,7 @@ export class KeyCounter {
   readonly #serial: Serial;
   readonly #index = new CountIndex();
 
-  /** `serial` is where the state's applies take turns. */
+  /** `serial` is the queue that serializes the state's applies. */
   constructor(engine: KvEngine, serial: Serial) {
     this.#engine = engine;
     this.#serial = serial;
@@ -50,7 +50,7 @@ export class KeyCounter {
     return this.#index.isDue;
   }
 
-  /** Whether a count had to read much for want of it. */
+  /** Whether a count had to scan a block that is still due. */
   get isWanted(): boolean {
     return this.#index.isWanted;
   }
@@ -65,14 +65,14 @@ export class KeyCounter {
     return this.#index.total;
   }
 
-  /** A key came into being (1) or was deleted (-1), and reads see that from now on. */
+  /** Records that a key was created (1) or deleted (-1), as the change becomes visible. */
   change(id: string, difference: 1 | -1): void {
     this.#index.change(id, difference);
   }
 
   /**
-   * Prepares a count. Index and view are of the same moment only in the turn in which the view was
-   * acquired, so this goes before any wait.
+   * Prepares a count. Call it in the same turn in which the view was acquired, before any await, or
+   * the index may no longer match the view.
    */
   plan(range: KeyRange): CountPlan {
     return this.#index.plan(range);
@@ -89,7 +89,7 @@ export class KeyCounter {
     return count;
   }
 
-  /** Reads a block that the index lacks, between two applies: nothing changes meanwhile. */
+  /** Reads one due block into the index, between two applies so that it cannot change. */
   readSlice(): Promise<void> {
     return this.#serial.run(async () => {
       const due = this.#index.next();
@@ -121,7 +121,7 @@ export class KeyCounter {
     }
   }
 
-  /** By the state itself: for few keys with a long history since. */
+  /** Counts by scanning the range, which is cheaper for few keys with a long history since. */
   async #countPairs(read: CountRead): Promise<number> {
     let count = 0;
     await walkRange({ engine: this.#engine, ...read }, () => {
@@ -153,7 +153,7 @@ export class KeyCounter {
     { range, revision, view }: CountRead,
     recordsMax: number,
   ): Promise<number | undefined> {
-    // Each revision has a record at least.
+    // Each revision has at least one record.
     if (view.revision - revision > recordsMax) return undefined;
     const { location } = this.#engine;
     const records = new EntryStream({

@@ -1,6 +1,6 @@
 /**
- * Gets, lists and counts at the latest or an older revision, each of one moment of the state and
- * beside writes (spec: store 2.3).
+ * Gets, lists and counts at the latest or an older revision. Each reads one consistent view,
+ * concurrently with writes.
  */
 import { keyAfter } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
@@ -22,15 +22,17 @@ import type { ReadView, ReadViews } from './read-view';
 
 /** What to read of a range. */
 export interface RangeRead extends WantedPairs {
-  /** 0: the latest. Below the compact revision `STORE_COMPACTED`, above the current
-   *  `STORE_FUTURE_REVISION`. */
+  /**
+   * 0 for the latest. Fails with `STORE_COMPACTED` below the compact revision, and with
+   * `STORE_FUTURE_REVISION` above the current one.
+   */
   readonly revision?: Revision;
   readonly withCount?: boolean;
 }
 
 const LATEST = 0 as Revision;
 
-/** Reads one moment of the state, beside writes. */
+/** Reads from point-in-time views of the state. */
 export class RangeReader {
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
@@ -64,7 +66,7 @@ export class RangeReader {
     try {
       check(revision, view);
       const plan = withCount ? this.#counter.plan(range) : undefined;
-      // No more than needed from the engine, where that is known.
+      // Fetch no more than the limit needs, where that is known.
       const chunkSize = limit > 0 && selection === undefined ? limit + 1 : undefined;
       const takesAll = selection === undefined && read.keysOnly !== true;
       const expectedBytes = takesAll ? read.bytesMax : undefined;

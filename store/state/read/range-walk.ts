@@ -1,7 +1,7 @@
 /**
- * The pairs of a range in key order, as they were at a revision (spec: store 2.3). The latest state
- * is a scan of the current column; an older one merges it (written at most at r) with the history
- * (written at most at r, superseded above r): a key's state at r is in exactly one of the two.
+ * The pairs of a range in key order, as they were at a revision. The latest state is a scan of the
+ * current column; an older one merges it (written at most at r) with the history (written at most
+ * at r, superseded above r): a key's state at r is in exactly one of the two.
  */
 import type { KvEngine } from '../../engine';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
@@ -16,16 +16,16 @@ export interface Walk {
   readonly range: KeyRange;
   /** 0: the latest. */
   readonly revision: Revision;
-  /** As many pairs at once as the answer needs, where that is known. */
+  /** The number of pairs that the result needs, if known. */
   readonly chunkSize?: number | undefined;
   /** The size at which the caller will stop, if known; nothing is read ahead beyond it. */
   readonly expectedBytes?: number | undefined;
 }
 
-/** For answers of known length: a page of 500 and the pair that says that there are more. */
+/** Caps `chunkSize`. Enough for a page of 500 and the extra pair that determines `more`. */
 const CHUNK_SIZE_MAX = 1_000;
 
-/** Gives each pair to `take`; false if that has ended it by answering false. */
+/** Passes each pair to `take`. Returns false if `take` stopped the walk by returning false. */
 export async function walkRange(
   walk: Walk,
   take: (keyValue: KeyValue) => boolean,

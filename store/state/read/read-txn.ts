@@ -1,4 +1,4 @@
-/** A transaction that changes nothing, evaluated as one of the log would be, and beside applies. */
+/** Evaluates a read-only transaction as apply would, but concurrently with applies. */
 import { unreachable } from '../../../base/assert';
 import type { EngineSnapshot, KvEngine } from '../../engine';
 import type { Txn, TxnResult } from '../../kv';
@@ -13,7 +13,7 @@ import {
 import { fetchReadSet } from '../apply/fetch-read-set';
 import type { RangeReader } from './range-reader';
 
-/** The state to read: all of one moment. */
+/** A consistent view of the state to read. */
 export interface ReadTxnState {
   readonly engine: KvEngine;
   /** The caller holds it until the end. */
@@ -29,7 +29,7 @@ const NO_SINK: RecordSink = {
   delete: () => unreachable('a transaction that only reads deletes no record'),
 };
 
-/** Rejects with the failure that the log would have given. */
+/** Evaluates a read-only transaction. Rejects with the same error as apply would return. */
 export async function readTxn(txn: Txn, state: ReadTxnState): Promise<TxnResult> {
   const { source, base, encoders } = state;
   const readSet = await fetchReadSet([{ kind: 'txn', txn }], state, base);

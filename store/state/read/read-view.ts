@@ -1,14 +1,14 @@
 /**
- * What reads see. A batch is written in another thread: for a while the engine may or may not show
- * it, while the replica still answers with the revision before. Reads therefore use a view, an
- * engine snapshot with the revisions that belong to it. One is made before each write and, when no
- * write is in flight, on demand; readers share it.
+ * Isolates reads from writes in flight. A batch is written in another thread, so the engine may
+ * already show it while the replica still reports the previous revision. Reads therefore use a
+ * view: an engine snapshot with its revisions. One is created before each write, or on demand
+ * between writes, and readers share it.
  */
 import { assert } from '../../../base/assert';
 import type { EngineSnapshot, KvEngine } from '../../engine';
 import type { Revision } from '../../kv';
 
-/** One moment of the state. Give it back with `release`. */
+/** A point-in-time view of the state. The reader must call `release`. */
 export interface ReadView {
   readonly snapshot: EngineSnapshot;
   readonly revision: Revision;
@@ -48,7 +48,7 @@ class SharedView implements VisibleState {
     return { snapshot, revision, compactRevision, release };
   }
 
-  /** One user less; the last one closes the snapshot. */
+  /** Drops one reference. The last one closes the snapshot. */
   drop(): void {
     assert(this.#users > 0, 'a view is released as often as it was acquired');
     this.#users -= 1;
@@ -62,11 +62,11 @@ class SharedView implements VisibleState {
 export class ReadViews {
   readonly #engine: KvEngine;
   readonly #visible: () => VisibleState;
-  /** Held by this class as one user, until the state moves on. */
+  /** This class holds one reference until the state changes. */
   #current: { readonly shared: SharedView; readonly held: ReadView } | undefined;
   #isWriting = false;
   #open = 0;
-  /** Set when this state is done with: its readers may go on, and keep nothing. */
+  /** Set once the state is retired. Running reads may finish, but no view is cached. */
   #onDrained: (() => void) | undefined;
 
   constructor(engine: KvEngine, visible: () => VisibleState) {
@@ -85,14 +85,14 @@ export class ReadViews {
     return view;
   }
 
-  /** The engine is about to change: until `endWrite` reads see the state of now. */
+  /** Called before a write. Until `endWrite`, reads see the state as it is now. */
   beginWrite(): void {
     assert(!this.#isWriting, 'one write at a time');
     this.#shared();
     this.#isWriting = true;
   }
 
-  /** The write is done and the visible state has moved with it. */
+  /** Called once the write is done and the visible state has advanced. */
   endWrite(): void {
     assert(this.#isWriting, 'a write ends once');
     this.#isWriting = false;
@@ -100,13 +100,13 @@ export class ReadViews {
     this.#current = undefined;
   }
 
-  /** Lets go of the kept view. */
+  /** Releases the cached view. */
   close(): void {
     this.#current?.held.release();
     this.#current = undefined;
   }
 
-  /** Resolves when no view is in use; only those who read already may acquire another one. */
+  /** Resolves when no view is in use. Only reads already running may acquire another. */
   drained(): Promise<void> {
     this.close();
     return new Promise((resolve) => {

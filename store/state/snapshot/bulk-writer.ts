@@ -1,6 +1,6 @@
 /**
- * Fills an engine that nobody uses yet: large batches, flushed before the engine would switch its
- * log (S4).
+ * Fills an engine that is not yet in use. It writes large batches, and flushes before the engine
+ * would switch its log (S4).
  */
 import type { EngineBatch, KvEngine } from '../../engine';
 
@@ -39,7 +39,7 @@ export class BulkWriter {
     if (this.#engine.unflushedBytes >= this.#flushBytes) await this.#engine.flush();
   }
 
-  /** Writes the last records, which make the others count, and makes all of it durable. */
+  /** Writes the final records, which make the state valid, and makes everything durable. */
   async finish(complete: (batch: EngineBatch) => void): Promise<void> {
     await this.write();
     complete(this.#batch);

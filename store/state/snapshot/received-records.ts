@@ -1,7 +1,6 @@
 /**
- * The check of a whole state, one that is being received or one that the scrubber reads again:
- * every record by itself (its checksum, its place), and all of them together (the folds, the state
- * hash, what belongs together). It only looks.
+ * Verifies a whole state that is being received or scrubbed: each record (checksum, namespace,
+ * order) and their consistency (folds, state hash, cross-references). It writes nothing.
  */
 import { compareBytes, copyBytes, equalBytes } from '../../../base/encoding/bytes';
 import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
@@ -25,18 +24,18 @@ import {
 import { RevisionLogCheck, startOfLog } from '../integrity/revision-log-check';
 import { snapshotDamage, type RecordCounts } from './snapshot-format';
 
-/** Whose records they are, for messages. */
+/** The source of the records, for error messages. */
 export interface RecordsOrigin {
   readonly location: string;
-  /** The failure that says what is wrong with all of them together. */
+  /** Creates the error for an inconsistency between records. */
   readonly refuse: (what: string) => StoreError;
 }
 
 const SNAPSHOT: RecordsOrigin = { location: 'a snapshot', refuse: snapshotDamage };
 
-/** Follows the records of a stream; throws `STORE_CORRUPT` for what does not fit. */
+/** Checks the records of a stream in order, and throws `STORE_CORRUPT` on any mismatch. */
 export class ReceivedRecords {
-  /** Over all records so far that it covers. */
+  /** The state hash of the records so far. */
   readonly stateHash: Hash128 = emptyHash128();
   readonly #applied: AppliedRecord;
   readonly #origin: RecordsOrigin;
@@ -74,7 +73,7 @@ export class ReceivedRecords {
     this.#look(namespace, key, value);
   }
 
-  /** There are no more; `counts` is what the source has sent. */
+  /** Runs the final checks. `counts` is what the source reports having sent. */
   end(counts: RecordCounts): void {
     const { refuse } = this.#origin;
     for (const [namespace, count] of this.#counts) {
@@ -116,7 +115,7 @@ export class ReceivedRecords {
         return;
       }
       case NAMESPACE.revisionLog: {
-        // Compaction may stop anywhere in what is below; nobody reads it any more.
+        // Compaction may have stopped anywhere below `#first`, and those records are never read.
         const record = decodeRevisionLog(location, key, value);
         if (record.previousMain !== 0) this.#supersededVersions += 1;
         const log = this.#startLog();

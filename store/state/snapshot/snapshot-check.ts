@@ -1,7 +1,6 @@
 /**
- * A snapshot from elsewhere, checked while it is read (spec: store 7): each record, and at the end
- * that all of them together are what the header says. What becomes of the records is up to the
- * reader, who must not trust them before {@link SnapshotCheck.finish}.
+ * Verifies a snapshot as it is read: each record, and finally that they match the header together.
+ * The reader must not trust the records before {@link SnapshotCheck.finish}.
  */
 import { bytesId, equalBytes } from '../../../base/encoding/bytes';
 import { hash128ToHex } from '../../../base/encoding/hash128';
@@ -20,19 +19,19 @@ const APPLIED = bytesId(META_KEYS.applied);
 
 /** Checks one snapshot, once. */
 export class SnapshotCheck {
-  /** What the state will say of itself. */
+  /** The header that the records must match. */
   readonly header: SnapshotHeader;
   readonly #parser = new SnapshotStreamParser();
   readonly #records: ReceivedRecords;
   #isPositionRight = false;
 
-  /** Takes the header; `STORE_CORRUPT` for damage, `STORE_INVALID` for another format. */
+  /** Throws `STORE_CORRUPT` for a corrupt header, and `STORE_INVALID` for another format. */
   constructor(header: Uint8Array) {
     this.header = decodeSnapshotHeader('a snapshot', header);
     this.#records = new ReceivedRecords(this.header.applied);
   }
 
-  /** Where the record begins that was read last, in bytes behind the header. */
+  /** The offset of the last record read, in bytes after the header. */
   get offset(): number {
     return this.#parser.offset;
   }
@@ -42,7 +41,7 @@ export class SnapshotCheck {
     return this.#records.count(NAMESPACE.current);
   }
 
-  /** The records that are whole with the next piece, cut anywhere; views on it. */
+  /** Yields views of the records that this piece completes. Pieces may be split anywhere. */
   *take(piece: Uint8Array): Generator<EngineEntry> {
     try {
       for (const item of this.#parser.take(piece)) {
@@ -58,13 +57,13 @@ export class SnapshotCheck {
     }
   }
 
-  /** Checks the next piece, for who does not want its records. */
+  /** Checks the next piece, and discards its records. */
   look(piece: Uint8Array): void {
     const records = this.take(piece);
     while (records.next().done !== true) continue;
   }
 
-  /** There are no more pieces. */
+  /** Runs the final checks after the last piece. */
   finish(): void {
     if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
     if (!this.#isPositionRight)
@@ -80,7 +79,7 @@ export class SnapshotCheck {
   }
 }
 
-/** Bytes that are no stream are refused like a stream that does not fit. */
+/** Reports an unparsable stream as a corrupt snapshot. */
 function refusal(error: unknown): unknown {
   if (isStoreError(error) || !(error instanceof RangeError)) return error;
   return snapshotDamage(error.message, error);

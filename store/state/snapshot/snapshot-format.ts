@@ -1,5 +1,5 @@
 /**
- * How a state travels (spec: store 7). The header is one checked record:
+ * The snapshot stream format. The header is one checked record:
  *
  *   varint format · varint schema · id clusterId · the value of `meta.applied` with its checksum
  *
@@ -8,7 +8,7 @@
  *   ( varint keyLength ≥ 1 · key · varint valueLength · value )*
  *   varint 0 · varint parts · ( u8 namespace · varint count )*
  *
- * The end names how many records of each namespace there were, so that none is missing unseen.
+ * The end marker has the record count of each namespace, so that a missing record is detected.
  */
 import { copyBytes } from '../../../base/encoding/bytes';
 import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
@@ -18,27 +18,27 @@ import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord 
 
 /** The only version of the format so far. */
 const FORMAT_VERSION = 1;
-/** The header is checked as a record with this key; it lies in no engine. */
+/** The key that the header's checksum covers. It is never stored in an engine. */
 const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
 
-/** Longest lengths that a whole stream can hold: escaped keys of 64 KiB, values of a request. */
+/** Upper bounds on valid lengths: an escaped key of 64 KiB, and the value of one request. */
 const KEY_BYTES_MAX = 256 * 1024;
 /** The largest record value that a snapshot can carry. */
 export const VALUE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** What the receiver is told before the first piece. */
+/** The metadata that precedes the first piece. */
 export interface SnapshotHeader {
   readonly schema: number;
   readonly clusterId: string;
   readonly applied: AppliedRecord;
-  /** As it is stored. */
+  /** `applied` as it is encoded in the engine. */
   readonly appliedValue: Uint8Array;
 }
 
 /** How many records of each namespace a stream has. */
 export type RecordCounts = ReadonlyMap<number, number>;
 
-/** What a stream is made of. */
+/** A record of a snapshot stream, or its end marker. */
 export type StreamItem =
   | { readonly kind: 'record'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly kind: 'end'; readonly counts: RecordCounts };
@@ -51,7 +51,7 @@ export function encodeSnapshotHeader(header: Omit<SnapshotHeader, 'applied'>): U
   return copyBytes(writer.raw(header.appliedValue).finish().value);
 }
 
-/** Checks and reads a header; `STORE_CORRUPT` for damage, `STORE_INVALID` for another format. */
+/** Decodes a header. Throws `STORE_CORRUPT` if corrupt, and `STORE_INVALID` for another format. */
 export function decodeSnapshotHeader(location: string, bytes: Uint8Array): SnapshotHeader {
   return decodeBody(location, HEADER_KEY, bytes, (body) => {
     const format = body.next();
@@ -81,7 +81,7 @@ export function encodeRecords(records: readonly EngineEntry[]): Uint8Array {
   return bytes;
 }
 
-/** The end of a stream. */
+/** Encodes the end marker with the record counts. */
 export function encodeEnd(counts: RecordCounts): Uint8Array {
   const bytes: number[] = [];
   const varint = (value: number): void => {
@@ -98,7 +98,7 @@ export function encodeEnd(counts: RecordCounts): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Cuts a stream that comes in pieces into what it is made of; a `RangeError` for other bytes. */
+/** Parses a stream that arrives in pieces. Throws a `RangeError` on malformed input. */
 export class SnapshotStreamParser {
   #rest: Uint8Array = new Uint8Array(0);
   #isAtEnd = false;
@@ -110,12 +110,12 @@ export class SnapshotStreamParser {
     return this.#offset;
   }
 
-  /** Whether the end was read, and nothing behind it. */
+  /** Whether the end marker was read, with nothing after it. */
   get isAtEnd(): boolean {
     return this.#isAtEnd && this.#rest.length === 0;
   }
 
-  /** All that is whole with this piece; views on it. */
+  /** Yields the items that this piece completes, as views. */
   *take(piece: Uint8Array): Generator<StreamItem> {
     const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     const reader = new VarintReader(bytes);
@@ -177,7 +177,7 @@ function raw(reader: VarintReader, bytes: number): Uint8Array | undefined {
   return reader.bytes.subarray(start, start + bytes);
 }
 
-/** The failure of a snapshot that is not what its source has sent; `what` is among its details. */
+/** The error for a corrupt snapshot. `what` describes the defect, and is also in `details`. */
 export function snapshotDamage(what: string, cause?: unknown): StoreError {
   const message = `The snapshot is corrupt: ${what}`;
   const details = { what };

@@ -1,4 +1,4 @@
-/** Export and import of a state (spec: store 7): nothing is missing, nothing damaged gets in. */
+/** Export and import of a state: nothing is lost, and corruption is never accepted. */
 import t from 'tap';
 import { copyBytes, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
@@ -38,7 +38,7 @@ const USERS: readonly AuthChange[] = [
   { kind: 'enable', tokenSecret: 'secret' },
 ];
 
-/** A state with something in every namespace, by chance. */
+/** A random state with records in every namespace. */
 async function randomState(random: Random, changes = 120): Promise<Bench> {
   const bench = await Bench.open(new MemoryEngine(), { initialMembers: MEMBERS });
   const key = (): string => random.pick(['a', 'b\0', 'b\0\x01', 'c', 'd', 'e', 'f']);
@@ -100,7 +100,7 @@ async function contents(engine: MemoryEngine, namespace: number): Promise<string
   return entries.map(({ key, value }) => `${String(key)}=${String(value)}`);
 }
 
-/** As LevelDB: a range with a block that cannot be read goes on behind it, and ends with an error. */
+/** Like LevelDB, skips an unreadable block and reports the error only at the end of the range. */
 class UnreadableBlock extends MemoryEngine {
   hidden: Uint8Array | undefined;
 
@@ -124,7 +124,7 @@ class UnreadableBlock extends MemoryEngine {
   }
 }
 
-t.test('a part that the engine cannot read ends the export, and no hole is sent', async (t) => {
+t.test('an unreadable block fails the export instead of leaving a gap', async (t) => {
   const engine = new UnreadableBlock();
   const { store } = await manyKeys(engine, 1_000);
   await t.resolves(pieces(store, new SeededRandom('whole')));
@@ -139,7 +139,7 @@ async function manyKeys(engine: MemoryEngine, count: number): Promise<Bench> {
   return bench;
 }
 
-t.test('a received state equals its source in every namespace (mutation 29)', async (t) => {
+t.test('a received state equals its source in every namespace', async (t) => {
   const seen = new Map<string, number>();
   for (let seed = 0; seed < 12; seed++) {
     const random = new SeededRandom(`snapshot ${seed}`);
@@ -155,13 +155,13 @@ t.test('a received state equals its source in every namespace (mutation 29)', as
       seen.set(name, (seen.get(name) ?? 0) + expected.length);
     }
     for (const key of snapshotMetaKeys()) {
-      // The applied record ends the journal, which is of one engine.
+      // The applied record links to the journal, which is specific to each engine.
       if (equalBytes(key, META_KEYS.applied)) continue;
       t.same(engine.getSync(key), source.engine.getSync(key));
     }
     t.equal((await contents(engine, NAMESPACE.journal)).length, 1, 'the journal begins anew');
 
-    // Synced as a whole: a power cut takes nothing back; and it opens as any state does.
+    // The received state is fully synced, so it opens intact after a power cut.
     const store = await StateStore.open({ engine: engine.crash(0), clusterId: CLUSTER });
     t.equal(store.stateHash(), source.store.stateHash());
     t.same(store.applied(), source.store.applied());
@@ -193,7 +193,7 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
   t.end();
 });
 
-t.test('a received state goes on like its source, from the next entry on', async (t) => {
+t.test('a received state applies later entries exactly like its source', async (t) => {
   for (let seed = 0; seed < 6; seed++) {
     const random = new SeededRandom(`goes on ${seed}`);
     const source = await randomState(random, 40);
@@ -221,7 +221,7 @@ t.test('a received state goes on like its source, from the next entry on', async
   }
 });
 
-t.test('a snapshot is of one moment, whatever is applied meanwhile', async (t) => {
+t.test('a snapshot is unaffected by concurrent applies', async (t) => {
   const random = new SeededRandom('one moment');
   const source = await randomState(random);
   const before = source.store.stateHash();
@@ -244,7 +244,7 @@ t.test('a snapshot is of one moment, whatever is applied meanwhile', async (t) =
   t.same(store.applied(), position);
 });
 
-t.test('any damaged byte and any missing part is refused', async (t) => {
+t.test('any corrupt byte or missing part is rejected', async (t) => {
   const random = new SeededRandom('damage');
   const source = await randomState(random, 25);
   const header = headerOf(source.store);
@@ -273,7 +273,7 @@ t.test('any damaged byte and any missing part is refused', async (t) => {
   t.pass('all were refused');
 });
 
-t.test('a good stream of another state, of another cluster, is refused', async (t) => {
+t.test('a valid stream of another state or cluster is rejected', async (t) => {
   const random = new SeededRandom('other');
   const source = await randomState(random, 20);
   const header = headerOf(source.store);
@@ -286,7 +286,7 @@ t.test('a good stream of another state, of another cluster, is refused', async (
   );
 });
 
-t.test('what is lost or replaced at the source without a trace is refused', async (t) => {
+t.test('records silently lost or replaced at the source are detected', async (t) => {
   const source = await randomState(new SeededRandom('lost'));
   const other = await Bench.open();
   await other.apply(put('a', 'not what it was'));
@@ -308,7 +308,7 @@ t.test('what is lost or replaced at the source without a trace is refused', asyn
   await change('revisionLog');
 });
 
-t.test('rot at the source stops the snapshot there', async (t) => {
+t.test('corruption at the source fails the export', async (t) => {
   const source = await randomState(new SeededRandom('rot'), 20);
   const [entry] = await readAll(source.engine, namespaceBounds(NAMESPACE.history));
   source.engine.corrupt(entry!.key, Uint8Array.of(1, 2, 3, 4, 5));
@@ -317,7 +317,7 @@ t.test('rot at the source stops the snapshot there', async (t) => {
 });
 
 t.test(
-  'a state that is replaced lets reads end, exports fail, and then its engine go',
+  'retiring a state lets reads finish, fails exports, and then releases the engine',
   async (t) => {
     const source = await randomState(new SeededRandom('retire'), 20);
     const each = source.store.export();
@@ -331,7 +331,7 @@ t.test(
   },
 );
 
-t.test('a state that is replaced while its files are checked is read no further', async (t) => {
+t.test('a scrub stops if its state is replaced during the file check', async (t) => {
   const engine = new MemoryEngine();
   const { store } = await Bench.open(engine);
   for (const failure of [undefined, new Error('no such file')]) {
@@ -345,7 +345,7 @@ t.test('a state that is replaced while its files are checked is read no further'
   }
 });
 
-t.test('the snapshot that a state came from is named until Raft has its mark (R44)', async (t) => {
+t.test('a state remembers its snapshot until the Raft log has the mark (R44)', async (t) => {
   const source = await randomState(new SeededRandom('mark'), 5);
   const random = new SeededRandom('mark');
   const engine = await receive(headerOf(source.store), await pieces(source.store, random));

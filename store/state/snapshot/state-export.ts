@@ -1,6 +1,6 @@
 /**
- * The state of one moment as a stream of pieces (spec: store 7), read from an engine snapshot while
- * applies go on. Every record is checked on its way: rot at the source stays there.
+ * Streams the state from an engine snapshot while applies continue. Every record's checksum is
+ * verified on the way, so corruption at the source does not spread.
  */
 import { assert } from '../../../base/assert';
 import type { Hash128 } from '../../../base/encoding/hash128';
@@ -18,15 +18,15 @@ import { readExportMeta } from './export-meta';
 import { encodeEnd, encodeRecords } from './snapshot-format';
 
 /**
- * Records fetched at once: about a piece. What waits in a long pause between two pieces is soon old
- * to the collector, and stays in memory until it looks at everything.
+ * Records per fetch: about one piece. Entries held during a long pause between pieces move to the
+ * old generation, and stay in memory until a full garbage collection.
  */
 const ENTRIES_PER_FETCH = 200;
 
 /** `whole` is for members of the cluster. A `backup` lacks the client sessions. */
 export type ExportContent = 'whole' | 'backup';
 
-/** Reads a state out, once, from its begin to its end. */
+/** A single-use stream of one state. */
 export class StateExport {
   readonly applied: AppliedRecord;
   /** What the receiver needs before the first piece. */
@@ -38,8 +38,8 @@ export class StateExport {
   readonly #counts = new Map<number, number>();
   #part: SnapshotPart | undefined;
   /**
-   * One for a whole part, whatever it keeps in memory: LevelDB passes over a block that it cannot
-   * read, and says so only when the iterator has come to its end.
+   * One iterator covers a whole part, despite the memory it pins: LevelDB skips an unreadable
+   * block, and reports that only when the iterator reaches its end.
    */
   #iterator: EngineIterator | undefined;
   /** Fetched, and not encoded yet. */
@@ -86,11 +86,11 @@ export class StateExport {
     }
   }
 
-  /** Lets go of the engine. May be called at any time, and twice. */
+  /** Releases the engine snapshot. Idempotent, and safe during a read. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // A failure to close an iterator is no failure of anybody: the engine closes it at the latest.
+    // Ignore a failure to close the iterator: closing the engine will close it.
     if (!this.#isReading) this.#release().catch(() => undefined);
   }
 

@@ -1,7 +1,6 @@
 /**
- * Receives a state into an empty engine (spec: store 7): checks every record, and at the end that
- * all of them together are what the header says. Nothing here is visible to anybody; a failure is
- * final, and its owner throws the engine away.
+ * Receives a snapshot into an empty engine. It verifies every record, and finally that they match
+ * the header. The engine is not in use yet, and after a failure its owner discards it.
  */
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
@@ -19,25 +18,25 @@ import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
 import type { SnapshotHeader } from './snapshot-format';
 
-/** How to receive. */
+/** The target engine and the header of a snapshot to receive. */
 export interface StateImportOptions {
-  /** An empty one, used by nobody else. */
+  /** Must be empty and otherwise unused. */
   readonly engine: KvEngine;
   readonly clusterId: string;
-  /** Of the source's {@link StateExport}. */
+  /** From the source's {@link StateExport}. */
   readonly header: Uint8Array;
   /** At most half of the engine's write buffer (S4). */
   readonly flushBytes?: number | undefined;
 }
 
-/** Takes a state in, piece by piece. */
+/** Verifies and writes a snapshot, piece by piece. */
 export class StateImport {
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
-  /** Meta records, held back: a state without them is none. */
+  /** Meta records are written last, so that an incomplete state cannot be opened. */
   readonly #meta = new Map<string, { readonly key: Uint8Array; readonly value: Uint8Array }>();
 
-  /** Refuses what this cluster or this version cannot take: `STORE_INVALID` or `STORE_CORRUPT`. */
+  /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
   constructor({ engine, clusterId, header, flushBytes }: StateImportOptions) {
     this.#check = new SnapshotCheck(header);
     const found = this.#check.header;
@@ -51,12 +50,12 @@ export class StateImport {
     this.#writer = new BulkWriter(engine, flushBytes);
   }
 
-  /** What the finished state will say. */
+  /** The decoded header. */
   get header(): SnapshotHeader {
     return this.#check.header;
   }
 
-  /** Takes the next piece, cut anywhere. One call at a time. */
+  /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (key[0] === NAMESPACE.meta) {
@@ -65,14 +64,14 @@ export class StateImport {
     }
   }
 
-  /** All is there: checks the whole and makes it durable; then the engine opens as any other. */
+  /** Runs the final checks and makes the state durable. The engine can then be opened. */
   async finish(): Promise<void> {
     this.#check.finish();
     const { applied } = this.header;
     await this.#writer.finish((batch) => {
       const writer = new RecordWriter();
       for (const { key, value } of this.#meta.values()) batch.put(key, value);
-      // The journal is of one engine, so its link is another one than the source's.
+      // The journal is specific to each engine, so its link differs from the source's.
       const own = { ...applied, link: beginJournal(writer, batch, applied) };
       putApplied(writer, batch, own);
       putFlushed(writer, batch, own);

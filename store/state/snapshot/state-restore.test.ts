@@ -1,4 +1,4 @@
-/** A new cluster that begins with a snapshot of another one (spec: store 7). */
+/** Restoring a new cluster from a snapshot of another one. */
 import t from 'tap';
 import { hasCode } from '../../../base/error';
 import { MemoryEngine } from '../../engine';
@@ -15,7 +15,7 @@ const MEMBERS = ['a', 'b', 'c'].map((n) => ({
 const NEW_CLUSTER = '00000000000000c2';
 const BASE = at(1_000_000_007);
 
-/** A state with keys, a lease, and a history; and what a new cluster makes of it. */
+/** A source with keys, a lease and history, and the state restored from it. */
 async function restored(): Promise<{ source: Bench; engine: MemoryEngine; bench: Bench }> {
   const source = await Bench.open();
   await source.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 });
@@ -38,7 +38,7 @@ async function restored(): Promise<{ source: Bench; engine: MemoryEngine; bench:
   return { source, engine, bench: new Bench(engine, store) };
 }
 
-t.test('a restore keeps keys and leases, and gives new members and revisions', async (t) => {
+t.test('a restore keeps keys and leases, and has new members and revisions', async (t) => {
   const { source, bench, engine } = await restored();
   t.equal(await bench.keys(), await source.keys());
   t.equal(bench.store.stateHash(), source.store.stateHash());
@@ -51,7 +51,7 @@ t.test('a restore keeps keys and leases, and gives new members and revisions', a
   await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /belongs to cluster/);
 });
 
-t.test('old revisions are compacted, so that no old cache goes on with a wrong view', async (t) => {
+t.test('old revisions are compacted, so that a stale cache cannot resume', async (t) => {
   const { source, bench } = await restored();
   const { events, ranges } = bench.store;
   const old = source.store.revision();
@@ -73,7 +73,7 @@ t.test('old revisions are compacted, so that no old cache goes on with a wrong v
   t.equal((await ranges.list(ALL, { revision: BASE })).keyValues.length, 2);
 });
 
-t.test('a restored state is scrubbed, compacted and sent on as any other', async (t) => {
+t.test('a restored state can be scrubbed, compacted and exported like any other', async (t) => {
   const { bench } = await restored();
   for (let round = 0; round < 3; round++) {
     const reading = bench.store.export();

@@ -1,8 +1,8 @@
 /**
- * Begins a new cluster with a snapshot of another one (spec: store 7). Keys and leases are what
- * they were; cluster, members and positions are new. The revision is higher than any that clients
- * of the old cluster can have seen, and everything below it is compacted: so a cache that survived
- * learns that it has to list again, and never takes an old revision for a new one.
+ * Creates a new cluster's state from a snapshot of another. Keys and leases are kept; the cluster
+ * ID, members and log position are new. The revision is above any that clients of the old cluster
+ * can have seen, and everything below it is compacted. A surviving cache therefore has to relist,
+ * and cannot mistake an old revision for a new one.
  */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../../engine';
@@ -28,13 +28,13 @@ import type { AppliedPosition } from '../apply/apply-outcome';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
 
-/** What to make of a snapshot. */
+/** The snapshot to restore, and the identity of the new cluster. */
 export interface StateRestoreOptions {
-  /** An empty one. */
+  /** Must be empty. */
   readonly engine: KvEngine;
-  /** Of the snapshot. */
+  /** The snapshot's header. */
   readonly header: Uint8Array;
-  /** Of the new cluster. */
+  /** The new cluster's ID. */
   readonly clusterId: string;
   readonly members: readonly NewMember[];
   /** Above the revision of the snapshot. */
@@ -62,7 +62,7 @@ export class StateRestore {
     this.#writer = new BulkWriter(options.engine);
   }
 
-  /** Takes the next piece, cut anywhere. One call at a time. */
+  /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number)) continue;
@@ -70,12 +70,12 @@ export class StateRestore {
     }
   }
 
-  /** Makes it durable. The log of each member has to begin behind the position that this gives. */
+  /** Makes the state durable. Each member's log must start after the returned position. */
   async finish(): Promise<AppliedPosition> {
     this.#check.finish();
     const { clusterId, members, revision } = this.#options;
     const applied: AppliedRecord = {
-      // Not 0: a member that joins later must get a snapshot, and not the log from its begin.
+      // Not 0, so that a member that joins later gets a snapshot and not only the log.
       index: 1,
       term: 1,
       revision,
