@@ -1,6 +1,6 @@
-/** Addresses of networks as texts, as Go's `net` parses them; this floor has no `node:net`. */
+/** Validates network addresses as Go's `net` parses them. This layer may not import `node:net`. */
 
-/** Four numbers; leading zeros are fine, as k8s has them for old objects. */
+/** Four decimal numbers. Leading zeros are accepted, as Kubernetes does for old objects. */
 export function isIpv4(text: string): boolean {
   const parts = text.split('.');
   return parts.length === 4 && parts.every((part) => /^\d+$/.test(part) && Number(part) <= 255);

@@ -1,6 +1,6 @@
 /**
- * Amounts of resources by name, as pods ask for them and quotas limit them (k8s: ResourceList), and
- * what a whole pod comes to.
+ * Arithmetic on resource quantities by name, as in pod requests and quotas (k8s: ResourceList), and
+ * the totals of a pod.
  */
 import { listAt, objectAt, textAt } from './fields';
 import type { Json, JsonObject } from './object';
@@ -9,16 +9,16 @@ import { formatQuantity, parseQuantity, type Quantity } from './quantity';
 /** Amounts by the names of their resources. */
 export type Amounts = ReadonlyMap<string, Quantity>;
 
-/** Nothing at all. */
+/** An empty resource list. */
 export const NO_AMOUNTS: Amounts = new Map();
 const ZERO: Quantity = { nanos: 0n, family: 'decimal' };
 
-/** `count` pieces of something. */
+/** The quantity for a whole number, such as a count of objects. */
 export function pieces(count: number): Quantity {
   return { nanos: BigInt(count) * 1_000_000_000n, family: 'decimal' };
 }
 
-/** The amounts at a path of an object; what is no quantity is left out. */
+/** The amounts at a path of an object. Values that are not quantities are skipped. */
 export function amountsAt(value: Json | undefined, ...path: readonly string[]): Amounts {
   const list = objectAt(value, ...path);
   return new Map(
@@ -29,12 +29,12 @@ export function amountsAt(value: Json | undefined, ...path: readonly string[]): 
   );
 }
 
-/** Amounts as an object has them. */
+/** Formats amounts as a JSON ResourceList. */
 export function amountsJson(amounts: Amounts): JsonObject {
   return Object.fromEntries([...amounts].map(([name, each]) => [name, formatQuantity(each)]));
 }
 
-/** All together. */
+/** The sum per resource. */
 export function sumOf(lists: readonly Amounts[]): Amounts {
   return lists.reduce((sum, list) => merged(sum, list, (a, b) => a + b), NO_AMOUNTS);
 }
@@ -44,7 +44,7 @@ export function differenceOf(amounts: Amounts, less: Amounts): Amounts {
   return merged(amounts, less, (a, b) => a - b);
 }
 
-/** Of each resource what the one that asks for most of it asks for. */
+/** The maximum per resource. */
 export function largestOf(lists: readonly Amounts[]): Amounts {
   const [first = NO_AMOUNTS, ...others] = lists;
   return others.reduce((most, list) => merged(most, list, (a, b) => (a > b ? a : b)), first);
@@ -61,13 +61,13 @@ function merged(one: Amounts, other: Amounts, join: (a: bigint, b: bigint) => bi
   return all;
 }
 
-/** Resources that a pod can ask for as a whole. */
+/** Resources that can be specified at pod level. */
 const isForWholePod = (name: string): boolean => /^(cpu|memory|hugepages-.+)$/.test(name);
 
 /**
- * What a pod requests, or what it is limited to: the sum of its containers, or what one of those
- * needs that run before them, if that is more. Init containers that go on running count with both.
- * k8s: component-helpers/resource, PodRequests and PodLimits.
+ * A pod's total requests or limits: the sum over its containers, or the peak during initialization
+ * if that is larger. Sidecars (restartable init containers) count towards both. k8s:
+ * component-helpers/resource, PodRequests and PodLimits.
  */
 export function amountsOfPod(spec: Json | undefined, which: 'requests' | 'limits'): Amounts {
   const whole = [...amountsAt(spec, 'resources', which)].filter(([name]) => isForWholePod(name));
@@ -78,7 +78,7 @@ export function amountsOfPod(spec: Json | undefined, which: 'requests' | 'limits
   return sumOf([all, new Map([...overhead].filter(isAsked))]);
 }
 
-/** The same, of its containers alone. */
+/** Like {@link amountsOfPod}, without pod-level resources and overhead. */
 export function amountsOfContainers(spec: Json | undefined, which: 'requests' | 'limits'): Amounts {
   const amounts = (container: Json): Amounts => amountsAt(container, 'resources', which);
   let besides = NO_AMOUNTS;

@@ -1,6 +1,6 @@
 /**
- * The Kubernetes API without HTTP: `http/server.ts` puts it on a socket, tests and controllers
- * call it directly.
+ * The Kubernetes API as a function, independent of transport. `http/server/server.ts` serves it on
+ * a socket; tests and controllers call it directly.
  */
 
 /** A client certificate that the TLS layer verified against the cluster's CA. */
@@ -27,7 +27,7 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
 }
 
-/** An answer: either whole, or a stream whose chunks are written as the socket takes them. */
+/** A response. Its body is a buffer, or a stream that is written as the socket accepts it. */
 export interface ApiResponse {
   readonly status: number;
   /** Names in lower case; several values become several headers. */
@@ -41,5 +41,5 @@ export interface ApiResponse {
   readonly isProxied?: true;
 }
 
-/** The whole API as a function; failures become Status answers, it never rejects. */
+/** The whole API as a function. It never rejects: failures become Status responses. */
 export type ApiHandler = (request: ApiRequest) => Promise<ApiResponse>;

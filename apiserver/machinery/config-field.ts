@@ -1,7 +1,7 @@
 /**
- * Configuration files in Kubernetes' forms (YAML with apiVersion and kind), read field by field.
- * Every complaint names the field and what it holds. A field that nobody reads is refused: one that
- * is misspelt would else be without effect, and with it whatever it was to protect.
+ * Reads Kubernetes-style configuration files (YAML with apiVersion and kind), field by field.
+ * Errors name the field and its value. Unknown fields are rejected, because a misspelt one would
+ * silently disable whatever it was meant to protect.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import {
@@ -15,12 +15,12 @@ import { isJsonArray, isJsonObject } from './json';
 import type { Json } from './object';
 import { parseYaml } from './yaml';
 
-/** What is wrong with a configuration file, complete but for the file's name. */
+/** An error in a configuration file. The caller adds the file's name. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
 }
 
-/** A value in a configuration file, with its place. */
+/** A value in a configuration file, with its field path. */
 export class ConfigField {
   readonly path: string;
   readonly value: Json | undefined;
@@ -30,7 +30,7 @@ export class ConfigField {
     this.value = value ?? undefined;
   }
 
-  /** The fields of a map, by name; any other in it is refused. */
+  /** The named fields of a map. Any other field is rejected. */
   fields<Name extends string>(...names: readonly Name[]): Readonly<Record<Name, ConfigField>> {
     const { value = {} } = this;
     if (!isJsonObject(value)) this.#refuseKind('must be a map');
@@ -50,7 +50,7 @@ export class ConfigField {
     return value.map((item, i) => new ConfigField(`${this.path}[${String(i)}]`, item));
   }
 
-  /** A text that must be there. */
+  /** A required string. */
   text(): string {
     const { path, value } = this;
     if (value === undefined || value === '') this.refuse(requiredField(path, ''));
@@ -58,12 +58,12 @@ export class ConfigField {
     return value;
   }
 
-  /** A list of texts, one of which may be empty: the core group is. */
+  /** A list of strings. An item may be empty, as the name of the core group is. */
   texts(): readonly string[] {
     return this.items().map((item) => (item.value === '' ? '' : item.text()));
   }
 
-  /** One of a few texts. */
+  /** A string that must be one of `choices`. */
   choice<Choice extends string>(choices: readonly Choice[]): Choice {
     const text = this.text();
     const found = choices.find((choice) => choice === text);
@@ -77,13 +77,13 @@ export class ConfigField {
     return this.#refuseKind('must be true or false');
   }
 
-  /** The value itself is not shown: with a dash too few or too many there may be a secret in it. */
+  /** Omits the value, which after an indentation or dash mistake may contain a secret. */
   #refuseKind(detail: string): never {
     const kind = isJsonArray(this.value) ? 'list' : isJsonObject(this.value) ? 'map' : 'scalar';
     return this.refuse(invalidField(this.path, kind, detail));
   }
 
-  /** Fails with what is wrong. */
+  /** Throws a {@link ConfigError} for a field error. */
   refuse(error: FieldError): never {
     throw new ConfigError(fieldErrorsText([error]));
   }

@@ -15,7 +15,7 @@ function message(text: string): string {
   return result.kind === 'invalid' ? result.message : 'parsed';
 }
 
-t.test('JSON mistakes are told in the words of Go (K30)', (t) => {
+t.test("JSON syntax errors have Go's messages (K30)", (t) => {
   const cases: readonly (readonly [string, string])[] = [
     ['', 'unexpected end of JSON input'],
     ['{', 'unexpected end of JSON input'],
@@ -43,7 +43,7 @@ t.test('JSON mistakes are told in the words of Go (K30)', (t) => {
   t.end();
 });
 
-t.test('the parser reads what JSON.parse reads, whatever it is', (t) => {
+t.test('the parser agrees with JSON.parse on any valid input', (t) => {
   fc.assert(
     fc.property(fc.json(), (text) => {
       const again: unknown = JSON.parse(stringifyJson(parsed(text)));
@@ -83,16 +83,16 @@ t.test('int64 survives with all its digits (K32, T18)', (t) => {
   "b": []
 }`,
   );
-  // The mark of a big number in a client's own text stays text.
+  // The big number marker stays a string if a client sends it.
   t.equal(stringifyJson(['keelson:big-number']), '["keelson:big-number"]');
   t.equal(parsed('18446744073709551616'), 18446744073709551616);
   t.match(message('1e400'), /value out of range/);
-  // Where its value is found exactly first, this takes more than a minute.
+  // This would take over a minute if the exact value were computed first.
   t.match(message('1'.repeat(30_000_000)), /value out of range/);
   t.end();
 });
 
-t.test('half a character becomes the sign for one that is missing (K32)', (t) => {
+t.test('a lone surrogate becomes the replacement character (K32)', (t) => {
   t.equal(parsed('"a\\ud800b\\udc00\\ud83d\\ude00"'), 'a\ufffdb\ufffd\u{1f600}');
   t.end();
 });

@@ -1,7 +1,6 @@
 /**
- * Errors about one field of an object, as the causes of a 422 show them (K39). The texts are
- * protocol: clients and people match on them, so they are the ones of k8s
- * apimachinery/util/validation/field.
+ * Field errors, which become the causes of a 422 (K39). Clients and users match on the messages, so
+ * they are those of k8s apimachinery/util/validation/field.
  */
 import type { Json } from './object';
 

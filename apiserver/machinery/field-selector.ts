@@ -21,7 +21,7 @@ export interface SelectableField {
   valueOf(object: KubernetesObject): string;
 }
 
-/** Cuts at commas that are not escaped; the escapes stay. */
+/** Splits at unescaped commas, keeping the escapes. */
 function splitTerms(text: string): string[] {
   const terms: string[] = [];
   let start = 0;

@@ -1,4 +1,4 @@
-/** Reading fields of objects whose form is known from their kind: absent and wrong mean nothing. */
+/** Lenient accessors for JSON fields: an absent or mistyped value yields an empty result. */
 import { isJsonArray, isJsonObject } from './json';
 import { JsonNumber, type Json, type JsonObject } from './object';
 
@@ -49,12 +49,12 @@ export function isTrueAt(value: Json | undefined, ...path: readonly string[]): b
   return find(value, path) === true;
 }
 
-/** Whatever is at a path; null counts as nothing. */
+/** The value at a path; undefined if it is absent or null. */
 export function valueAt(value: Json | undefined, ...path: readonly string[]): Json | undefined {
   return find(value, path);
 }
 
-/** Validation does nothing more often than this, so the path is handed on as one array. */
+/** This is validation's hottest function, so the path is passed as an array and not spread. */
 function find(value: Json | undefined, path: readonly string[]): Json | undefined {
   let found = value;
   for (const name of path) {

@@ -1,17 +1,17 @@
 /**
- * The parser of request bodies. `JSON.parse` forgets duplicate fields (K50) and rounds int64
- * (K32), and its error texts are not Kubernetes', so this one reads character by character. The
- * texts are those of Go's decoder, which clients have seen for years.
+ * The JSON parser for request bodies. `JSON.parse` hides duplicate fields (K50), rounds int64 (K32)
+ * and has different error messages, so this one reads character by character. Its messages are
+ * those of Go's decoder, which clients expect.
  */
 import { JsonNumber, type Json } from './object';
 
-/** k8s: nesting beyond this is an attack, not an object; less than Go's 10,000, for our stack. */
+/** The nesting limit. It is lower than Go's 10,000 to fit Node's call stack. */
 export const jsonDepthMax = 1000;
 
 /** k8s: strict errors beyond the hundredth are not listed. */
 const duplicatesMax = 100;
 
-/** A mistake in the text. Internal: `parseJson` returns it as a value. */
+/** A syntax error. Internal: `parseJson` returns it as a value. */
 export class JsonSyntaxError extends Error {
   override readonly name = 'JsonSyntaxError';
   readonly offset: number;
@@ -43,7 +43,7 @@ export class JsonParser {
     this.#options = options;
   }
 
-  /** The value that the whole text is. */
+  /** Parses the whole text as one value. */
   parse(): Json {
     const value = this.#value();
     this.#skipSpace();
@@ -137,7 +137,7 @@ export class JsonParser {
         this.#at = at + 1;
         if (!hasEscape) return this.#text.slice(start + 1, at);
         const text = JSON.parse(this.#text.slice(start, at + 1)) as string;
-        // As Go does: half a character, which only an escape can be, is no text.
+        // As in Go, a lone surrogate, which only an escape can produce, becomes U+FFFD.
         return text.replace(/\p{Surrogate}/gu, '\ufffd');
       }
       if (code === 0x5c) {
@@ -262,10 +262,10 @@ export function fieldPath(path: readonly (string | number)[]): string {
 
 const int64Max = 9_223_372_036_854_775_807n;
 
-/** A double where that says the same; else the digits, if int64 can hold them. */
+/** A double if that is exact or the number is outside int64; otherwise its exact digits. */
 export function numberOf(text: string, isInteger: boolean): Json {
   const value = Number(text);
-  // A number of a million digits takes a second to be read exactly.
+  // Check the range first: `BigInt` takes a second to parse a million digits.
   if (!isInteger || Number.isSafeInteger(value) || Math.abs(value) > 2 ** 63) return value;
   const exact = BigInt(text);
   return exact <= int64Max && exact >= -int64Max - 1n ? new JsonNumber(exact.toString()) : value;

@@ -1,46 +1,45 @@
 /**
- * JSON patches (RFC 6902) as Kubernetes applies them (K52): a missing path fails, `-` appends,
- * negative indices count from the end. `replace` adds a field that is not there, `test` and `copy`
- * take it for null; a value that is left out is null too.
- * Pure: the document is never changed, the result shares what did not change. An object or list is
- * copied when it is changed first, and then changed in place: ten thousand operations on one large
- * map would else copy it ten thousand times.
+ * JSON Patch (RFC 6902) as Kubernetes applies it (K52): a missing path fails, `-` appends, and
+ * negative indices count from the end. `replace` adds an absent field, `test` and `copy` read it as
+ * null, and an omitted value is null too. The document is never mutated, and the result shares its
+ * unchanged parts. A container is copied on its first change and then modified in place, so ten
+ * thousand operations on one large map copy it only once.
  */
 import { isJsonArray, isJsonObject, sameJson } from './json';
 import { jsonDepthMax, setField } from './json-parser';
 import type { Json, JsonObject } from './object';
 
-/** Operations beyond this number are refused with 413 (K52). */
+/** A patch with more operations is rejected with 413 (K52). */
 export const jsonPatchOperationsMax = 10_000;
 
 /**
- * All `copy` operations of a patch together may add about so many bytes, as in k8s: thirty of them,
- * each of what the one before made, would else turn a short text into an endless object.
+ * The approximate total size that a patch's `copy` operations may add, as in Kubernetes. Without
+ * it, thirty copies that each double the document would exhaust memory.
  */
 export const jsonPatchCopyBytesMax = 3 * 1024 * 1024;
 
 /**
- * The lengths of lists that something is put into or taken out of may add up to so much, one for
- * each operation: it moves all that follow, but for what is put at the end. Ten thousand operations
- * on ten thousand items are fine, and take less than a second.
+ * Bounds the cost of list insertions and removals, which shift the items after them. Each such
+ * operation, except an append, is charged the list's length. Ten thousand operations on ten
+ * thousand items fit, and take less than a second.
  */
 export const jsonPatchItemsMax = 100_000_000;
 
-/** One operation, checked. Paths are unescaped. */
+/** One validated operation. Paths are unescaped. */
 export type JsonPatchOperation =
   | { readonly op: 'add' | 'replace' | 'test'; readonly path: Pointer; readonly value: Json }
   | { readonly op: 'remove'; readonly path: Pointer }
   | { readonly op: 'move' | 'copy'; readonly path: Pointer; readonly from: Pointer };
 
-/** The steps of a JSON pointer; none: the whole document, which can be replaced and tested. */
+/** The steps of a JSON pointer. Empty means the whole document, which can be replaced or tested. */
 export type Pointer = readonly string[];
 
-/** What parsing a patch gave. */
+/** The operations of a parsed patch, or why it is invalid. */
 export type JsonPatchParseResult =
   | { readonly kind: 'parsed'; readonly operations: readonly JsonPatchOperation[] }
   | { readonly kind: 'invalid'; readonly message: string };
 
-/** What applying a patch gave; the message says which operation failed and why. */
+/** The patched value, or a message that says which operation failed and why. */
 export type PatchResult =
   | { readonly kind: 'patched'; readonly value: Json }
   /** The result would nest deeper than the JSON parser accepts. */
@@ -53,7 +52,7 @@ export type PatchResult =
       readonly problem: string;
     };
 
-/** Checks the body of a patch. */
+/** Validates and parses the body of a patch. */
 export function parseJsonPatch(body: Json): JsonPatchParseResult {
   if (!isJsonArray(body)) return { kind: 'invalid', message: 'a JSON patch is a list' };
   const operations: JsonPatchOperation[] = [];
@@ -135,10 +134,10 @@ function nestsTooDeep(value: Json | undefined, before: Json | undefined, depth: 
   );
 }
 
-/** What may be changed in place: only the draft knows it. */
+/** A container that the draft owns, and so may mutate. */
 type Container = Json[] | Record<string, Json>;
 
-/** A document on its way to another one. */
+/** A copy-on-write draft of a document. */
 class Draft {
   #value: Json;
   readonly #own = new Set<Json>();
@@ -156,7 +155,7 @@ class Draft {
     this.#value = value;
   }
 
-  /** The container in which a path ends, to be changed; `moves`: items may come or go there. */
+  /** The mutable container in which a path ends. `moves` says that list items may shift. */
   parentOf(path: Pointer, { moves = true } = {}): Container {
     let parent = this.#owned(this.#value);
     this.#value = parent;
@@ -174,7 +173,7 @@ class Draft {
     return parent;
   }
 
-  /** A value will be in two places: who changes it in one must leave the other as it is. */
+  /** Gives up ownership of a value that will be in two places, so that changing one copies it. */
   share(value: Json): void {
     if (!this.#own.delete(value)) return;
     for (const inner of Object.values(value as Container)) this.share(inner);
@@ -197,7 +196,7 @@ function escapeStep(step: string): string {
   return step.replaceAll('~', '~0').replaceAll('/', '~1');
 }
 
-/** What `copy` may still add. */
+/** The bytes that `copy` operations may still add. */
 interface CopyBudget {
   bytesLeft: number;
 }
@@ -235,7 +234,7 @@ function applyOperation(draft: Draft, operation: JsonPatchOperation, copies: Cop
   }
 }
 
-/** Takes about the printed size of a value from the budget; stops counting where it is used up. */
+/** Charges a value's approximate JSON size to the budget, and throws once that is exhausted. */
 function charge(copies: CopyBudget, value: Json, depth = 0): void {
   // Earlier operations can have nested a value deeper than the call stack allows.
   if (depth > jsonDepthMax) throw new PatchFailure('exceeded max depth');

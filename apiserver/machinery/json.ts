@@ -1,12 +1,13 @@
 /**
- * JSON in and out. Bodies of clients go through the exact parser of `json-parser.ts`; what this
- * server wrote itself goes through `JSON.parse`, unless it holds a number that needs its digits.
+ * JSON parsing and serialization. Request bodies use the exact parser of `json-parser.ts`. JSON
+ * that this server wrote uses `JSON.parse`, unless it may hold an integer that a double would
+ * round.
  */
 import { goQuote } from './go-quote';
 import { JsonParser, JsonSyntaxError, type JsonParseOptions } from './json-parser';
 import { bigNumberMark, JsonNumber, type Json, type JsonObject } from './object';
 
-/** What parsing a body gave. */
+/** A parsed value, or a syntax error. */
 export type JsonParseResult =
   | {
       readonly kind: 'parsed';
@@ -16,7 +17,7 @@ export type JsonParseResult =
       /** For YAML, how Kubernetes reports them: `line 4: key "a" already set in map`. */
       readonly duplicateErrors?: readonly string[];
     }
-  /** `message` is the one of Go's decoder: `invalid character '}' looking for beginning of value`. */
+  /** `message` is Go's, such as `invalid character '}' looking for beginning of value`. */
   | { readonly kind: 'invalid'; readonly message: string; readonly offset: number };
 
 /** Whether a value is an object: not null, not an array, not a big number. */
@@ -29,7 +30,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
   );
 }
 
-// The mark of byte order is kept: it is no JSON, and Kubernetes refuses it.
+// Keeps a byte order mark, which is invalid JSON and which Kubernetes rejects.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -50,7 +51,7 @@ export function parseJsonText(text: string, options?: JsonParseOptions): JsonPar
   }
 }
 
-/** Digits that a double may not hold; in a string they only cost the slower way. */
+/** Digits that a double may round. A false match inside a string only selects the slow parser. */
 const longDigits = /\d{16}/;
 
 /** Parses JSON that this server wrote itself: no duplicates, no errors, int64 exact. */
@@ -62,7 +63,7 @@ export function parseTrustedJson(bytes: Uint8Array): Json {
 /** The text of a value; big numbers keep their digits. `indent` 2 is `pretty=true`. */
 export function stringifyJson(value: Json, indent = 0): string {
   const text = JSON.stringify(value, undefined, indent);
-  // The mark may also be a client's own text: then the exact way only costs more.
+  // The marker may also be a client's own string, in which case the exact path is merely slower.
   return text.includes(bigNumberMark) ? exactText(value, indent, '\n') : text;
 }
 
@@ -89,7 +90,7 @@ export function canonicalJson(value: Json): string {
   if (typeof value === 'string') return quoted(value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (value instanceof JsonNumber) return value.text;
-  // Texts are added to, not joined from lists: that takes half the time.
+  // Concatenating strings takes half the time of joining arrays.
   let text = '';
   if (isJsonArray(value)) {
     for (const item of value) text += `${text === '' ? '' : ','}${canonicalJson(item)}`;
@@ -103,7 +104,7 @@ export function canonicalJson(value: Json): string {
   return `{${text}}`;
 }
 
-/** What needs no escapes, as nearly all names and most values. */
+/** Strings that need no escaping, which covers nearly all names and most values. */
 const PLAIN = /^[ !#-[\]-~]*$/;
 
 function quoted(text: string): string {
@@ -115,7 +116,7 @@ export function encodeJson(value: Json, indent = 0): Uint8Array {
   return encoder.encode(stringifyJson(value, indent));
 }
 
-/** Whether two values say the same: field order does not matter, list order does. */
+/** Deep equality. Field order does not matter, but list order does. */
 export function sameJson(a: Json | undefined, b: Json | undefined): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

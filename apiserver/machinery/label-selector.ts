@@ -55,7 +55,7 @@ function scan(text: string): Scanned[] {
   return tokens;
 }
 
-/** A syntax error on its way out of the parser. */
+/** A syntax error, which `parseLabelSelector` converts to a 400. */
 class SelectorError extends Error {}
 
 class Parser {

@@ -1,7 +1,7 @@
 /**
- * Rules of labels, annotations and label selectors, with the texts of k8s apimachinery
- * (api/validate/content, apis/meta/v1/validation): metadata, pod templates and selectors of all
- * kinds are judged by them.
+ * Validates labels, annotations and label selectors, with the messages of k8s apimachinery
+ * (api/validate/content, apis/meta/v1/validation). Used for the metadata, pod templates and
+ * selectors of all kinds.
  */
 import {
   appendErrors,
@@ -18,7 +18,7 @@ import type { Json, JsonObject } from './object';
 
 const annotationsBytesMax = 256 * 1024;
 
-/** What is wrong with a map of labels, or with one that selects by equality. */
+/** Validates a map of labels, or an equality selector. */
 export function labelErrors(labels: Json | undefined, at: string): readonly FieldError[] {
   const errors: FieldError[] = [];
   for (const [key, value] of textEntries(labels)) {
@@ -28,7 +28,7 @@ export function labelErrors(labels: Json | undefined, at: string): readonly Fiel
   return errors;
 }
 
-/** What is wrong with a map of annotations. */
+/** Validates the keys and total size of annotations. */
 export function annotationErrors(annotations: Json | undefined, at: string): readonly FieldError[] {
   const errors: FieldError[] = [];
   let bytes = 0;
@@ -42,7 +42,7 @@ export function annotationErrors(annotations: Json | undefined, at: string): rea
   return errors;
 }
 
-/** What is wrong with a selector of the form `{matchLabels, matchExpressions}`. */
+/** Validates a selector of the form `{matchLabels, matchExpressions}`. */
 export function labelSelectorErrors(selector: Json | undefined, at: string): readonly FieldError[] {
   if (!isJsonObject(selector)) return [];
   const errors = [...labelErrors(selector['matchLabels'], `${at}.matchLabels`)];

@@ -1,4 +1,4 @@
-/** Options of GET, LIST and WATCH: K3, K4, and the cells of K5 and K6, text by text. */
+/** Options of GET, LIST and WATCH, with their exact messages (K3 to K6). */
 import t from 'tap';
 import { getFreshness, parseListOptions, selectList, selectWatch } from './list-options';
 import { isApiError, type ApiError } from './status';
@@ -17,7 +17,7 @@ function options(query: string): ReturnType<typeof parseListOptions> {
   return parseListOptions(new URLSearchParams(query));
 }
 
-t.test('K4: options are judged before any read, row by row', (t) => {
+t.test('K4: options are validated before any read, row by row', (t) => {
   const list = (query: string) => (): unknown => selectList(options(query));
   const watch = (query: string) => (): unknown => selectWatch(options(`watch=1&${query}`));
   const without = (): unknown =>

@@ -5,7 +5,7 @@
  */
 import { badRequest, invalid, type StatusCause } from './status';
 
-/** How fresh an answer must be (K5). */
+/** How fresh a response must be (K5). */
 export type Freshness =
   /** `resourceVersion` empty: linearizable. */
   | { readonly kind: 'consistent' }
@@ -72,7 +72,7 @@ function integerParameter(query: URLSearchParams, name: string): number | undefi
   return value;
 }
 
-/** Reads the parameters without judging them. Throws a 400 for a number that is none. */
+/** Parses the parameters without validating their combination. Throws a 400 for a bad number. */
 export function parseListOptions(query: URLSearchParams): ListOptions {
   return {
     labelSelector: query.get('labelSelector') ?? '',
@@ -90,7 +90,7 @@ export function parseListOptions(query: URLSearchParams): ListOptions {
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** Whether a resourceVersion can be read as a number; empty is allowed. Throws K3's 400. */
+/** Throws a 400 unless a resourceVersion is empty or a uint64 (K3). */
 export function checkResourceVersion(text: string): void {
   if (text === '') return;
   const isNumber = /^[0-9]+$/.test(text);
@@ -159,7 +159,7 @@ function listFaults(options: ListOptions): StatusCause[] {
   return causes;
 }
 
-/** What a LIST asks for; throws K4's 422, then K3's and K5's 400. */
+/** Validates a LIST. Throws 422 for bad option combinations (K4), else 400 (K3, K5). */
 export function selectList(options: ListOptions): ListSelection {
   refuse(listFaults(options));
   const { resourceVersion, resourceVersionMatch: match, limit, continueToken } = options;
@@ -213,7 +213,7 @@ function watchFaults(options: ListOptions, isWatchListEnabled: boolean): StatusC
   return causes;
 }
 
-/** What a WATCH asks for (K6); throws K4's 422, then K3's 400. */
+/** Validates a WATCH (K6). Throws 422 for bad option combinations (K4), else 400 (K3). */
 export function selectWatch(
   options: ListOptions,
   server: { readonly isWatchListEnabled: boolean } = { isWatchListEnabled: true },

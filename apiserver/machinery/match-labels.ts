@@ -1,6 +1,5 @@
 /**
- * Label selectors as objects hold them (k8s: meta/v1 LabelSelector), in the terms of selectors in
- * text.
+ * Converts structured label selectors (k8s: meta/v1 LabelSelector) to requirements.
  *
  *   { matchLabels: { a: "b" }, matchExpressions: [{ key, operator: "In", values }] }
  */
@@ -15,7 +14,7 @@ const OPERATORS: ReadonlyMap<Json | undefined, LabelRequirement['operator']> = n
   ['DoesNotExist', 'doesNotExist'],
 ]);
 
-/** The terms of a selector; none selects everything. Undefined if it is absent or not valid. */
+/** A selector's requirements; an empty list selects everything. Undefined if absent or invalid. */
 export function requirementsOf(
   selector: Json | undefined,
 ): readonly LabelRequirement[] | undefined {

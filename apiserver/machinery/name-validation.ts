@@ -1,6 +1,4 @@
-/**
- * Which names are valid, with the texts of k8s apimachinery/util/validation and api/validation.
- */
+/** Validates names, with the messages of k8s apimachinery/util/validation and api/validation. */
 
 /** The rule a resource's names follow. */
 export type NameRule = 'dnsSubdomain' | 'dnsLabel' | 'pathSegment';
@@ -44,7 +42,7 @@ export function dnsLabelProblems(value: string): readonly string[] {
     'my-name',
     '123-abc',
   );
-  // A subdomain that is no label has dots, and nothing else is wrong with it.
+  // A valid subdomain that is not a valid label fails only because of its dots.
   const hasDots = problems.length > 0 && dnsSubdomainExpression.test(value);
   return [...tooLong(value, 63), ...(hasDots ? ['must not contain dots'] : problems)];
 }
@@ -133,12 +131,12 @@ function tooLong(value: string, most: number): readonly string[] {
   return value.length > most ? [`must be no more than ${String(most)} characters`] : [];
 }
 
-/** The newer rules of k8s count bytes and say so; what they allow has one byte a character. */
+/** Newer Kubernetes messages count bytes. Valid values are ASCII, so the length is the same. */
 function tooManyBytes(value: string, most: number): readonly string[] {
   return value.length > most ? [`must be no more than ${String(most)} bytes`] : [];
 }
 
-/** What an expression refuses, in the words and with the examples of k8s' RegexError. */
+/** The message for a value that does not match an expression, in the format of k8s' RegexError. */
 export function mismatch(
   value: string,
   expression: RegExp,

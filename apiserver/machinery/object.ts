@@ -11,7 +11,7 @@ export interface JsonObject {
   readonly [name: string]: Json | undefined;
 }
 
-/** A number whose text says more than a double can hold. */
+/** A number whose text a double cannot represent exactly. */
 export class JsonNumber {
   readonly text: string;
 
@@ -19,7 +19,7 @@ export class JsonNumber {
     this.text = text;
   }
 
-  /** What `JSON.stringify` writes: a mark that tells `stringifyJson` to write digits instead. */
+  /** A marker for `JSON.stringify`, which makes `stringifyJson` write the digits instead. */
   toJSON(): string {
     return bigNumberMark;
   }

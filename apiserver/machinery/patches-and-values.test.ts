@@ -271,7 +271,7 @@ t.test('quantities get their canonical form (K32)', (t) => {
   t.end();
 });
 
-t.test('a million digits are looked at once, where they are nothing too', (t) => {
+t.test('an invalid value with a million digits is rejected in linear time', (t) => {
   const digits = '1'.repeat(1_000_000);
   t.equal(canonicalQuantity(`${digits}x`), undefined);
   t.equal(formatOf('duration')?.(`${digits}@`), false);
@@ -313,7 +313,7 @@ t.test('times are UTC in whole seconds, micro times have six digits', (t) => {
   t.end();
 });
 
-t.test('ages are as long as kubectl users know them (K36)', (t) => {
+t.test('ages are formatted as kubectl users expect (K36)', (t) => {
   const [second, minute, hour, day] = [1, 60, 3600, 86_400];
   const cases: readonly (readonly [number, string])[] = [
     [-2, '<invalid>'],
@@ -368,7 +368,7 @@ t.test(
   },
 );
 
-t.test('names: rules and texts', (t) => {
+t.test('names: rules and messages', (t) => {
   t.strictSame(nameProblems('dnsSubdomain', 'a.b-c'), []);
   t.strictSame(nameProblems('dnsSubdomain', 'A'), [
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or " +

@@ -1,11 +1,11 @@
 /**
- * Runs a compiled regular expression: all threads of it at once (Pike's way), so that a text takes
- * at most its length times the size of the program. That can still be minutes, so each step is paid
- * for. Where a character leads from a set of threads is remembered, which makes one step of it for
- * nearly all characters of usual texts.
+ * Runs a compiled regular expression as a Pike VM, advancing all threads together, so the cost is
+ * at most the text's length times the program's size. That can still be minutes, so every step is
+ * charged to a budget. Transitions between thread sets are cached (a lazy DFA), so most characters
+ * of typical input cost one step.
  */
 
-/** Told of steps, of some 20 ns each; throws to end the search. */
+/** Charges steps of about 20 ns each. Throws to abort the search. */
 export type SpendSteps = (steps: number) => void;
 
 /** A program as re2js compiles it, which is as Go does (regexp/syntax/prog.go). */
@@ -17,18 +17,18 @@ export interface CompiledProgram {
 interface Instruction {
   readonly op: number;
   readonly out: number;
-  /** The second way to go on, or what an assertion asks for. */
+  /** The second branch of a fork, or the conditions of an assertion. */
   readonly arg: number;
   matchRune(rune: number): boolean;
 }
 
-/** Kinds of instructions. All from the last one on take a character. */
+/** Opcodes. Those from `character` upwards consume a character. */
 const ops = { fork: 1, lastFork: 2, capture: 3, assertion: 4, match: 6, nothing: 7, character: 8 };
 
-/** What assertions ask for, as bits. */
+/** The conditions of assertions, as bits. */
 const places = { lineStart: 1, lineEnd: 2, textStart: 4, textEnd: 8, wordEdge: 16, noWordEdge: 32 };
 
-/** What stands before a text and behind it. */
+/** The pseudo-character before the start and after the end of the text. */
 const NOTHING = -1;
 const NEWLINE = 10;
 
@@ -38,29 +38,29 @@ export interface Span {
   readonly end: number;
 }
 
-/** An instruction that is next, and where in the text its thread began. */
+/** A thread's next instruction, and the text offset at which it started. */
 interface Thread {
   readonly next: number;
   readonly start: number;
 }
 
-/** Threads that wait for a character, and where those lead that came before. */
+/** A DFA state: the threads that await a character, and the cached transitions. */
 interface State {
   readonly threads: readonly Thread[];
-  /** The character before, as far as assertions can tell. */
+  /** The previous character, reduced to the class that assertions distinguish. */
   readonly before: number;
   readonly leadsTo: Map<number, State | 'match'>;
 }
 
-/** So many characters and threads are remembered by each program: 1 or 2 MB. */
+/** The most transitions and threads that a program caches: 1 or 2 MB. */
 const REMEMBERED_MAX = 20_000;
-/** What one instruction costs, compared to a character whose way is remembered. */
+/** The cost of one instruction, relative to a cached transition. */
 const INSTRUCTION_STEPS = 10;
 
 /** An expression that can be run. */
 export class PatternProgram {
   readonly #program: CompiledProgram;
-  /** For each instruction the last step that came to it. */
+  /** For each instruction, the last step that visited it. */
   readonly #visited: Uint32Array;
   #step = 0;
   readonly #states = new Map<string, State>();
@@ -85,14 +85,14 @@ export class PatternProgram {
     return this.#follow(state, NOTHING, spend) === 'match';
   }
 
-  /** The first match from an index on: of several there, the one that backtracking would find. */
+  /** The leftmost match from an index on. Among several, the one that backtracking would find. */
   find(text: string, from: number, spend: SpendSteps): Span | undefined {
     let threads: readonly Thread[] = [];
     let found: Span | undefined;
     let before = from === 0 ? NOTHING : text.charCodeAt(from - 1);
     for (let i = from; ; i += before > 0xffff ? 2 : 1) {
       const character = text.codePointAt(i) ?? NOTHING;
-      // What begins later is worth less than all that is under way.
+      // A thread that starts here has lower priority than all running threads.
       const all =
         found === undefined ? [...threads, { next: this.#program.start, start: i }] : threads;
       const { passed, match } = this.#advance(all, { before, character }, spend);
@@ -130,7 +130,7 @@ export class PatternProgram {
     return state;
   }
 
-  /** Takes threads over a character, the preferred first; a match ends all that are behind it. */
+  /** Advances threads by one character, in priority order. A match drops the later threads. */
   #advance(
     threads: readonly Thread[],
     { before, character }: { readonly before: number; readonly character: number },
@@ -170,7 +170,7 @@ export class PatternProgram {
   }
 }
 
-/** One character for all that assertions do not tell apart. */
+/** One representative for each class of characters that assertions distinguish. */
 function kindOf(character: number): number {
   if (character === NOTHING || character === NEWLINE) return character;
   return isWord(character) ? 0x61 : 0x20;

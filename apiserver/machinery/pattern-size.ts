@@ -1,4 +1,4 @@
-/** How large a regular expression gets when it is compiled, known before that is done. */
+/** Estimates the compiled size of a regular expression without compiling it. */
 
 /** In this order: quoted text, escapes, classes, the beginning and end of groups, repetitions. */
 const tokens = [
@@ -11,8 +11,8 @@ const tokens = [
 const token = new RegExp(tokens.map(({ source }) => source).join('|'), 'g');
 
 /**
- * About the number of its instructions: each character is one, and what is repeated is there as
- * often as it can occur.
+ * The approximate number of instructions: one per character, with each repetition expanded to its
+ * maximum count.
  */
 export function patternSize(pattern: string): number {
   const around: number[] = [];

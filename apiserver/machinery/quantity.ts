@@ -17,10 +17,10 @@ export interface Quantity {
 const quantityFormatText =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
-/** Longer texts are none: nobody writes so many digits, and exact arithmetic takes its time. */
+/** Longer strings are invalid: no real value needs them, and exact arithmetic on them is slow. */
 export const quantityLengthMax = 1_000;
 
-/** A suffix begins with a letter: digits that may be one too are tried in quadratic time. */
+/** A suffix must start with a letter. If digits could start it, matching would be quadratic. */
 const pattern = /^([+-]?)(\d*)(?:\.(\d*))?(|[eEinumkKMGTP]+[-+]?\d*)$/;
 const binaryPowers = new Map([
   ['Ki', 10n],
@@ -51,12 +51,12 @@ const nanosMax = 9_223_372_036_854_775_807n * nano;
 /** Larger exponents count as this one, which bounds the cost of exact arithmetic. */
 const exponentMax = 1_000;
 
-/** Parses a quantity; undefined if the text is none. */
+/** Parses a quantity; undefined if it is invalid. */
 export function parseQuantity(text: string): Quantity | undefined {
   const match = pattern.exec(text);
   if (match === null || text.length > quantityLengthMax) return undefined;
   const [, sign = '', whole = '', fraction = '', suffix = ''] = match;
-  // k8s reads a sign, a point or a suffix without digits as zero, but for the largest suffixes.
+  // k8s reads a sign, point or suffix without digits as zero, except for the largest suffixes.
   if (text === '' || (whole + fraction === '' && /^[PE]i$/.test(suffix))) return undefined;
   const scale = scaleOf(suffix);
   if (scale === undefined) return undefined;
@@ -113,13 +113,13 @@ export function formatQuantity({ nanos, family }: Quantity): string {
   return digits.slice(0, end) + (suffix ?? '');
 }
 
-/** Small or broken numbers are written in decimals: binary suffixes would lose digits. */
+/** Small or fractional values use decimal suffixes, since binary ones would lose digits. */
 function isWholeAndLarge(nanos: bigint): boolean {
   const size = nanos < 0n ? -nanos : nanos;
   return size >= 1024n * nano && nanos % nano === 0n;
 }
 
-/** The text that k8s writes back for a quantity's text; undefined if it is none. */
+/** The string that Kubernetes stores for a quantity; undefined if it is invalid. */
 export function canonicalQuantity(text: string): string | undefined {
   if (/^[1-9]\d{0,2}(?:m|[KMGT]i)?$/.test(text)) return text;
   const trimmed = text.trim();
@@ -129,7 +129,7 @@ export function canonicalQuantity(text: string): string | undefined {
   return canonical.length > quantityLengthMax ? undefined : canonical;
 }
 
-/** k8s keeps the text of a short quantity that a rough test takes for canonical: `1.100`, `+1`. */
+/** k8s keeps a short quantity's spelling if its rough check deems it canonical: `1.100`, `+1`. */
 function keepsSpelling(text: string): boolean {
   const [, , whole = '', fraction = '', suffix = ''] = pattern.exec(text) ?? [];
   const scale = scaleOf(suffix);
@@ -144,7 +144,7 @@ function keepsSpelling(text: string): boolean {
   return digits.length <= 18 && power >= -9 && power % 3 === 0 && !digits.endsWith('000');
 }
 
-/** Why a text is not a quantity, in the words of k8s. */
+/** Kubernetes' error message for an invalid quantity. */
 export function quantityProblem(text: string): string {
   const suffix = pattern.exec(text.trim())?.[4];
   if (suffix === undefined || suffix === '') return quantityFormatText;

@@ -1,4 +1,4 @@
-/** Patterns of users: they match what re2js says, and what would take too long is ended. */
+/** User-supplied patterns match as in re2js, and searches that would take too long are aborted. */
 import { array, assert, constantFrom, property } from 'fast-check';
 import { RE2JS } from 're2js';
 import t from 'tap';
@@ -19,7 +19,7 @@ const expression = array(part, { maxLength: 12 }).map((parts) => parts.join(''))
 const character = constantFrom('a', 'b', 'A', ' ', '_', '\n', 'é', '😀', '+');
 const text = array(character, { maxLength: 12 }).map((parts) => parts.join(''));
 
-t.test('patterns match and find what re2js does, and their size is known before', (t) => {
+t.test('patterns match and find what re2js does, and their size is known in advance', (t) => {
   let compared = 0;
   assert(
     property(expression, text, (pattern, text) => {
@@ -40,7 +40,7 @@ t.test('patterns match and find what re2js does, and their size is known before'
   t.end();
 });
 
-t.test('a usual pattern goes through a text of 3 MB, one that needs minutes is ended', (t) => {
+t.test('a typical pattern scans 3 MB of text, and one that needs minutes is aborted', (t) => {
   const length = 3 << 20;
   const random = Array.from({ length }, (_, i) => 'ab'[hash(i) & 1]).join('');
   const isMatch = (pattern: string, text: string): boolean => {
@@ -67,7 +67,7 @@ t.test('a usual pattern goes through a text of 3 MB, one that needs minutes is e
   t.end();
 });
 
-t.test('a pattern that would be huge is refused before it is compiled', (t) => {
+t.test('a pattern that would be huge is rejected before it is compiled', (t) => {
   for (const pattern of [
     '(?:ab?cd?ef?){1000}',
     '((a{10}){10}b?){100}',

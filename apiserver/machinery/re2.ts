@@ -7,12 +7,12 @@ import { RE2JS, RE2JSSyntaxException } from 're2js';
 import { PatternProgram, type CompiledProgram, type SpendSteps } from './pattern-program';
 import { patternSize } from './pattern-size';
 
-/** A search that was ended because it took too many steps. */
+/** Thrown when a search exceeds its step budget. */
 export class StepsExceeded extends Error {
   override readonly name = 'StepsExceeded';
 }
 
-/** Lets searches have so many steps together; then they throw {@link StepsExceeded}. */
+/** A step budget that searches share. Once it is spent, they throw {@link StepsExceeded}. */
 export function limitedSteps(most: number): SpendSteps {
   let left = most;
   return (steps) => {
@@ -21,33 +21,33 @@ export function limitedSteps(most: number): SpendSteps {
   };
 }
 
-/** An expression that can be used, or Go's text about what is wrong with it. */
+/** A compiled expression, or Go's error message for an invalid one. */
 export type CompiledPattern =
   | {
       readonly kind: 'compiled';
       readonly matches: (text: string, spend: SpendSteps) => boolean;
-      /** The parts of a text that match, one after the other, so many at most. */
+      /** The successive matches in a text, up to `limit`. */
       readonly find: (text: string, limit: number, spend: SpendSteps) => readonly string[];
     }
   | { readonly kind: 'invalid'; readonly message: string };
 
 /**
- * Instructions of a program, about; the largest of well-known definitions has 161. Go takes a
- * hundred times as many, which are 100 MB here and a second of work.
+ * The approximate limit on instructions; the largest pattern in well-known CRDs has 161. Go allows
+ * a hundred times as many, which here would take 100 MB and a second.
  */
 const SIZE_MAX = 10_000;
-/** To compile one takes 2 to 5 µs. */
+/** Steps charged for compiling one instruction, which takes 2 to 5 µs. */
 const COMPILE_STEPS = 100;
 
-/** Schemas say the same thing in hundreds of places, and it takes up to a millisecond each time. */
+/** Caches compiled patterns: schemas repeat one hundreds of times, at up to a millisecond each. */
 const known = new Map<string, CompiledPattern>();
-/** Instructions of all that are known. */
+/** The limit on the total instructions of all cached patterns. */
 const KNOWN_SIZE_MAX = 100_000;
 let knownSize = 0;
 
 /**
- * Compiles an expression; it matches anywhere in a text unless it is anchored. What is not known
- * from before is paid for.
+ * Compiles an expression, which matches anywhere in a text unless it is anchored. Compilation is
+ * charged to the budget unless the pattern is cached.
  */
 export function compilePattern(pattern: string, spend: SpendSteps): CompiledPattern {
   const found = known.get(pattern);
@@ -93,7 +93,7 @@ function findAll(
     const match = program.find(text, from, spend);
     if (match === undefined) break;
     const { start, end } = match;
-    // Nothing, right behind a match, is none.
+    // An empty match directly after the previous match is skipped.
     if (end > from || start !== lastEnd) found.push(text.slice(start, end));
     from = end > from ? end : from + ((text.codePointAt(from) ?? 0) > 0xffff ? 2 : 1);
     lastEnd = end;

@@ -1,4 +1,4 @@
-/** Patches and selectors as nobody would write them: each is applied or refused, by its own rules. */
+/** Random and extreme patches and selectors: each is either applied correctly or rejected. */
 import fc from 'fast-check';
 import t from 'tap';
 import { parseFieldSelector, selectableFieldsOf } from './field-selector';
@@ -18,7 +18,7 @@ const { json } = fc.letrec<{ json: Json }>((tie) => ({
   ),
 }));
 
-t.test('operations together do what they do one by one (RFC 6902, K52)', (t) => {
+t.test('a patch equals its operations applied one by one (RFC 6902, K52)', (t) => {
   const pointer = fc.constantFrom(
     ...['/a', '/b', '/a/a', '/a/b', '/b/0', '/b/-', '/b/-1', '/a/a/a', '/a/b/a', '/b/0/a', '/c'],
     ...['/a/__proto__', '/a/', '/a/~1'],
@@ -56,7 +56,7 @@ t.test('operations together do what they do one by one (RFC 6902, K52)', (t) => 
   t.end();
 });
 
-t.test('many operations on a list are made, on an endless one they are refused (K52)', (t) => {
+t.test('many operations on a list succeed, unless the list is huge (K52)', (t) => {
   const list = (length: number): Json => ({ a: Array.from({ length }, () => 0) });
   for (const patch of [{ op: 'remove' }, { op: 'add' }, { op: 'move', from: '/a/1' }]) {
     const parsed = parseJsonPatch(
@@ -64,7 +64,7 @@ t.test('many operations on a list are made, on an endless one they are refused (
     );
     if (parsed.kind === 'invalid') throw new Error(parsed.message);
     t.match(applyJsonPatch(list(5_000), parsed.operations), { kind: 'patched' });
-    // Where the items are moved each time, this takes more than a minute.
+    // Without the limit, shifting the items each time would take over a minute.
     t.match(applyJsonPatch(list(5_000_000), parsed.operations), { message: /list is too long/ });
   }
   for (const [op, path] of [
@@ -78,7 +78,7 @@ t.test('many operations on a list are made, on an endless one they are refused (
   t.end();
 });
 
-t.test('every selector selects or is refused with a 400 (K24)', (t) => {
+t.test('every selector selects or is rejected with a 400 (K24)', (t) => {
   const words = ['a', 'b/c', '1', 'metadata.name', 'in', 'notin', '(', ')', ',', '!', '=', '=='];
   const part = fc.constantFrom(...words, '!=', '>', '<', ' ', '\\', '\\,', 'metadata.name=a');
   const text = fc.array(fc.oneof({ weight: 20, arbitrary: part }, fc.string()), { maxLength: 7 });

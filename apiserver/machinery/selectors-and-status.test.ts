@@ -1,4 +1,4 @@
-/** Selectors (K24) and Status errors (K39), text by text. */
+/** Selectors (K24) and Status errors (K39), with their exact messages. */
 import t from 'tap';
 import { labelsSatisfy, parseLabelSelector } from './label-selector';
 import { exactName, parseFieldSelector, pathField, selectableFieldsOf } from './field-selector';
@@ -74,7 +74,7 @@ t.test('K24: label selectors parse to requirements', (t) => {
   t.end();
 });
 
-t.test('K24: bad label selectors are 400 with the words of Kubernetes', (t) => {
+t.test("K24: bad label selectors are 400 with Kubernetes' messages", (t) => {
   const cases: Readonly<Record<string, string>> = {
     '=b': "found '=', expected: !, identifier, or 'end of string'",
     'a b': "unable to parse requirement: found 'b', expected: in, notin, =, ==, !=, gt, lt",

@@ -1,7 +1,7 @@
 /**
- * Failures of the API as values that know their own Status body (K39): the one place where a
- * failure gets its HTTP code, reason, text and details. Texts and JSON shapes are protocol, since
- * clients and people match on them. What the store's failures become is in `storage/errors.ts`.
+ * API errors, each carrying its Status body (K39). This is the one place that assigns a failure its
+ * HTTP code, reason, message and details. Messages and JSON shapes are part of the protocol, since
+ * clients and users match on them. `storage/errors.ts` maps store errors to these.
  */
 import {
   groupResourceName,
@@ -10,7 +10,7 @@ import {
   type JsonObject,
 } from './object';
 
-/** Why a field was refused; `message` is the text after the field (K39). */
+/** Why a field was rejected; `message` is the text after the field (K39). */
 export interface StatusCause extends JsonObject {
   /** `FieldValueRequired`, `FieldValueInvalid`, `ResourceVersionTooLarge`, … */
   readonly reason?: string;
@@ -28,7 +28,7 @@ export interface StatusDetails extends JsonObject {
   readonly retryAfterSeconds?: number;
 }
 
-/** The body of a failed answer, and of the answer to a finished deletion (k8s: Status). */
+/** The body of an error response, or of the response to a completed deletion (k8s: Status). */
 export interface Status extends JsonObject {
   readonly kind: 'Status';
   readonly apiVersion: 'v1';
@@ -40,19 +40,19 @@ export interface Status extends JsonObject {
   readonly code?: number;
 }
 
-/** The facts of a failure. */
+/** The fields from which an error's Status is built. */
 export interface ApiErrorOptions {
   readonly code: number;
   /** Empty for none. */
   readonly reason: string;
   readonly message: string;
   readonly details?: StatusDetails;
-  /** Lets a client go on paging after its token was compacted away (K13). */
+  /** Lets a client continue paging after its token's revision was compacted (K13). */
   readonly continueToken?: string;
   readonly cause?: unknown;
 }
 
-/** A request that fails with a Status. Thrown; the pipeline answers with `status`. */
+/** An error that fails a request. The pipeline responds with its `status`. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: Status;
@@ -82,7 +82,7 @@ export class ApiError extends Error {
     return this.status.reason ?? '';
   }
 
-  /** The value of the `Retry-After` header, if the answer has one (K39). */
+  /** The value of the `Retry-After` header, if the response has one (K39). */
   get retryAfterSeconds(): number | undefined {
     return this.status.details?.retryAfterSeconds;
   }
@@ -98,7 +98,7 @@ export function quoted(text: string): string {
   return JSON.stringify(text);
 }
 
-/** Whose details name a resource: `pods "x" …`. */
+/** The details of an error about a resource: `pods "x" …`. */
 function resourceDetails(resource: GroupResource, name: string): StatusDetails {
   return {
     ...(name === '' ? {} : { name }),
@@ -155,7 +155,7 @@ export function conflict(resource: GroupResource, name: string, why: string): Ap
   });
 }
 
-/** 409: another writer was faster. */
+/** 409: the object was modified concurrently. */
 export function objectModified(resource: GroupResource, name: string): ApiError {
   const why =
     'the object has been modified; please apply your changes to the latest version and try again';
@@ -247,7 +247,7 @@ export function forbidden(resource: GroupResource, name: string, why: string): A
   });
 }
 
-/** 403 with causes, as NamespaceLifecycle answers for a terminating namespace (K42). */
+/** 403 with causes, as NamespaceLifecycle returns for a terminating namespace (K42). */
 export function forbiddenWithCauses(
   resource: GroupResource,
   name: string,
@@ -351,7 +351,7 @@ export function serviceUnavailable(
   });
 }
 
-/** 504. A write that ends so may have happened: its outcome is unknown. */
+/** 504. For a write the outcome is unknown: it may have been applied. */
 export function timeout(
   message = 'request did not complete within the allotted timeout',
   retryAfterSeconds = 0,
@@ -366,7 +366,7 @@ export function timeout(
   });
 }
 
-/** 504: N was not reached in time (K8); clients know it by the cause. */
+/** 504: a revision was not reached in time (K8). Clients recognize it by the cause. */
 export function resourceVersionTooLarge(wanted: string, current: string): ApiError {
   const cause = 'Too large resource version';
   return new ApiError({

@@ -32,7 +32,7 @@ export type TableObjectPolicy = 'Metadata' | 'None' | 'Object';
 /** Version of `meta.k8s.io` that was negotiated. */
 export type TableVersion = 'v1' | 'v1beta1';
 
-/** What one table is made of. */
+/** The objects and options of one table. */
 export interface TableRequest {
   readonly printer: TablePrinter;
   readonly objects: readonly KubernetesObject[];

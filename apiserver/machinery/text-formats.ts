@@ -1,6 +1,6 @@
 /**
- * The formats that texts of custom resources may have. k8s: kube-openapi/pkg/validation/strfmt; the
- * list of apiextensions-apiserver/pkg/apiserver/validation/formats.go, all others are ignored.
+ * The string formats of custom resource schemas. k8s: kube-openapi/pkg/validation/strfmt, limited
+ * to the list in apiextensions-apiserver/pkg/apiserver/validation/formats.go. Others are ignored.
  */
 import { parseTime } from './time';
 import { isCidr, isIpv4, isIpv6, isMacAddress } from './addresses';
@@ -49,7 +49,7 @@ const formats: ReadonlyMap<string, Check> = new Map<string, Check>([
   ['uuid5', uuid('5[0-9a-f]{3}', '[89ab][0-9a-f]{3}')],
 ]);
 
-/** The check of a format of texts; undefined if it is none that Kubernetes knows. */
+/** The validator of a string format; undefined if Kubernetes does not know the format. */
 export function formatOf(name: string): Check | undefined {
   return formats.get(name.replaceAll('-', ''));
 }

@@ -1,11 +1,11 @@
 /**
- * Times as the API writes them, without a clock: RFC 3339 in UTC, whole seconds or microseconds,
- * and durations as tables show them. Civil dates are computed here, since the ambient `Date` is
- * not for floors that must be deterministic.
+ * Formats and parses the API's timestamps (RFC 3339 in UTC, in whole seconds or microseconds), and
+ * formats durations for tables. Calendar dates are computed here because deterministic layers may
+ * not use the global `Date`.
  */
 
 const dayMs = 86_400_000;
-/** Years of 400 are one era; a year begins in March, so that the leap day is its last. */
+/** Days in a 400-year era. Years start in March, so that the leap day comes last. */
 const eraDays = 146_097;
 /** Days from 0000-03-01 to 1970-01-01. */
 const epochDays = 719_468;
@@ -33,7 +33,7 @@ export interface ParsedTime {
 const pattern =
   /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])(\d\d):(\d\d))$/;
 
-/** Parses RFC 3339 with any offset; undefined if the text is none. */
+/** Parses RFC 3339 with any offset; undefined if the text is invalid. */
 export function parseTimestamp(text: string): ParsedTime | undefined {
   const match = pattern.exec(text);
   if (match === null) return undefined;
@@ -53,7 +53,7 @@ export function parseTimestamp(text: string): ParsedTime | undefined {
   return { wallMs: wholeMs + Math.floor(micros / 1000), micros };
 }
 
-/** Milliseconds since 1970; undefined if the text is no time. */
+/** Milliseconds since 1970; undefined if the text is invalid. */
 export function parseTime(text: string): number | undefined {
   return parseTimestamp(text)?.wallMs;
 }
@@ -81,7 +81,7 @@ function withinYears(text: string): string | undefined {
   return pattern.test(text) ? text : undefined;
 }
 
-/** Why a text is no time, in the words of Go's `time.Parse`. */
+/** The error message of Go's `time.Parse` for an invalid time. */
 export function timeProblem(text: string, layout: 'seconds' | 'micros'): string {
   const fraction = layout === 'micros' ? '.000000' : '';
   const shape = `2006-01-02T15:04:05${fraction}Z07:00`;
@@ -124,7 +124,7 @@ function rangeProblem(text: string): string {
 /** How long something took or is old, as tables show it: `5m`, `3d4h` (k8s: HumanDuration). */
 export function humanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000);
-  // Clocks of machines differ a little; more than a second in the future is no age.
+  // Tolerates a second of clock skew; a time further in the future is invalid.
   if (seconds < -1) return '<invalid>';
   if (seconds < 0) return '0s';
   if (seconds < 120) return `${String(seconds)}s`;
