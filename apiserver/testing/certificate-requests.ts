@@ -1,4 +1,4 @@
-/** Requests for certificates, made by OpenSSL: nothing here makes them, only reads them. */
+/** Certificate signing requests generated with OpenSSL, since keelson can only parse them. */
 
 /** From `/O=staff/CN=ann`. */
 export const STAFF_REQUEST =

@@ -1,7 +1,7 @@
 /**
- * A part of a real etcd for one test, with what tests ask of the model store: so the API server's
- * tests run on either. All tests of a process share one etcd; each has its keys below a prefix of
- * its own, and its leases end by its own clock.
+ * A slice of a real etcd with the model store's test interface, so that the API server's tests run
+ * on either. All tests of a process share one etcd. Each has its own key prefix, and its leases
+ * expire by its own clock.
  */
 import { concatBytes, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
@@ -36,13 +36,13 @@ export interface TestKv extends Kv {
   failNext(name: CallName, error: Error): void;
 }
 
-/** Operations of a transaction. */
+/** The most operations in one etcd transaction. */
 const WRITES_MAX = 128;
 
 let shared: Promise<EtcdProcess> | undefined;
 let parts = 0;
 
-/** One test's part of it. */
+/** One test's key prefix in the shared etcd. */
 export class EtcdTestKv implements TestKv {
   readonly calls: Calls = {
     ...{ get: 0, list: 0, count: 0, put: 0, delete: 0 },

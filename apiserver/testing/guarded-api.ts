@@ -1,6 +1,6 @@
 /**
- * A server with RBAC as `keelson apiserver` assembles it, but for certificates, and short ways to
- * ask it as different users.
+ * A test server with RBAC, assembled as by `keelson apiserver` except for certificates, and helpers
+ * to call it as different users.
  */
 import { delay } from '../../base/ports/clock';
 import {
@@ -23,16 +23,16 @@ import { MASTER, startTestApi, type TestAnswer, type TestApi, type TestRequest }
 
 /** RBAC's API. */
 export const RBAC = '/apis/rbac.authorization.k8s.io/v1';
-/** The API of reviews about who somebody is. */
+/** The API of authentication reviews. */
 export const AUTHENTICATION = '/apis/authentication.k8s.io/v1';
-/** The API of reviews about what somebody may do. */
+/** The API of authorization reviews. */
 export const AUTHORIZATION = '/apis/authorization.k8s.io/v1';
 /** The service accounts of `default`. */
 export const ACCOUNTS = '/api/v1/namespaces/default/serviceaccounts';
-/** Who issues tokens in these tests. */
+/** The token issuer of these tests. */
 export const ISSUER = 'https://issuer.test';
 
-/** What these tests look at of an answer, beside what all tests do. */
+/** The fields of a review response that tests read. */
 export interface Reviewed {
   readonly status: {
     readonly token: string;
@@ -47,10 +47,10 @@ export interface Reviewed {
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** An answer as a review. */
+/** Casts a response's body to a review. */
 export const reviewed = ({ json }: TestAnswer): Reviewed => json as unknown as Reviewed;
 
-/** Believes `x-user: name,group,…`; any other request goes on to the next method. */
+/** Trusts `x-user: name,group,…`, and leaves other requests to the next authenticator. */
 const byHeader: Authenticator = {
   authenticate({ headers }) {
     const [name, ...groups] = (headers['x-user'] ?? '').split(',');
@@ -69,7 +69,7 @@ const tokens = new ServiceAccountTokens({
   acceptedKeys: [],
 });
 
-/** Starts it; it is closed at the end of the test. */
+/** Starts a server with RBAC, which is closed at the end of the test. */
 export function startGuarded(test: Parameters<typeof startTestApi>[0]): Promise<TestApi> {
   return startTestApi(test, {
     authenticators: ({ storageOf, clock }) => [
@@ -82,7 +82,7 @@ export function startGuarded(test: Parameters<typeof startTestApi>[0]): Promise<
   });
 }
 
-/** Sends a request as somebody. */
+/** Sends a request as the given user. */
 export function as(
   api: TestApi,
   user: string,
@@ -100,7 +100,7 @@ export async function make(api: TestApi, url: string, body: object): Promise<voi
 
 const clock = new RealClock();
 
-/** Asks until the watch that feeds the authorizer has brought what was just written. */
+/** Polls until a condition holds, to let the authorizer's watch deliver a recent write. */
 export async function eventually(condition: () => Promise<boolean>): Promise<boolean> {
   for (let attempt = 0; attempt < 200; attempt++) {
     if (await condition()) return true;
@@ -109,7 +109,7 @@ export async function eventually(condition: () => Promise<boolean>): Promise<boo
   return false;
 }
 
-/** Binds a ClusterRole to a user and waits until that counts. */
+/** Binds a ClusterRole to a user and waits until that takes effect. */
 export async function grant(
   api: TestApi,
   user: string,

@@ -1,7 +1,6 @@
 /**
- * An API server on the model store and a clock in the test's hands, called without sockets: what
- * the tests of verbs, answers and stages share. With KEELSON_TEST_STORAGE=etcd it is on a real
- * etcd.
+ * An API server on the model store and a manual clock, called without sockets. The tests of verbs,
+ * responses and stages share it. With KEELSON_TEST_STORAGE=etcd it runs on a real etcd.
  */
 import { createRequire } from 'node:module';
 import { createSigningKey, readApiFile } from '../../base/node';
@@ -29,23 +28,23 @@ import { ManualClock } from '../../base/testing/manual-clock';
 import { ModelKv, type ModelWrite } from '../storage/testing/model-kv';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 
-/** A request in short. */
+/** The optional parts of a test request. */
 export interface TestRequest {
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
 }
 
-/** An answer, read to its end. */
+/** A fully read response. */
 export interface TestAnswer {
   readonly status: number;
   readonly headers: ApiResponse['headers'];
   readonly text: string;
-  /** The parsed body; empty if it is no JSON. */
+  /** The parsed body; empty if it is not JSON. */
   readonly json: TestDocument;
 }
 
-/** A parsed answer, as the tests look at it: a field that is not there is simply undefined. */
+/** A parsed response, loosely typed for tests: absent fields are simply undefined. */
 export interface TestDocument {
   readonly kind: string;
   readonly apiVersion: string;
@@ -83,7 +82,7 @@ export type TestBody = Readonly<Record<string, unknown>>;
 /** The user of all requests that send no `x-user`. */
 const ADMIN: UserInfo = { name: 'admin', uid: '', groups: ['testers'], extra: {} };
 
-/** Believes the header `x-user`, as `name` or `name,group`; `wrong` is a wrong credential. */
+/** Trusts the header `x-user`, as `name` or `name,group`; `wrong` is a wrong credential. */
 const trusting: Authenticator = {
   authenticate(request) {
     const given = request.headers['x-user'];
@@ -104,7 +103,7 @@ export interface TestWatch {
   readonly next: () => Promise<TestDocument>;
   /** Whether the stream ends here, cleanly. */
   readonly ended: () => Promise<boolean>;
-  /** Stops reading, as a client does that goes away. */
+  /** Stops reading, like a client that disconnects. */
   readonly close: () => Promise<void>;
 }
 
@@ -114,13 +113,13 @@ const load = createRequire(__filename);
 const isOnEtcd = process.env['KEELSON_TEST_STORAGE'] === 'etcd';
 
 /**
- * How much time passes between two looks of `until`, and how often it looks: what has not come by
- * then never does. A real store takes more turns for the same.
+ * The simulated time between two checks of `until`, and the number of checks before it fails. A
+ * real store needs more turns.
  */
 const [TURN_MS, TURNS_MAX] = isOnEtcd ? [2, 25_000] : [10, 5_000];
 /**
- * The default roles and bindings as the first server of this process stored them. Later ones find
- * them in their store: to write so many takes longer than most tests.
+ * The default roles and bindings as the first server of this process stored them. Later servers
+ * start with a copy, because writing them takes longer than most tests.
  */
 let defaults: readonly ModelWrite[] = [];
 
@@ -140,7 +139,7 @@ export class TestApi {
   readonly clock: ManualClock;
   readonly kv: TestKv;
   readonly server: ApiServer;
-  /** Of the requests that were sent: a test leaves its watches open. */
+  /** Aborts the requests that were sent, since tests leave their watches open. */
   readonly #clients = new AbortController();
 
   constructor(
@@ -156,7 +155,7 @@ export class TestApi {
       random: new SeededRandom('test'),
       logger: nullLogger,
       readApiFile,
-      // Nothing moves by itself unless a test is about that.
+      // No controllers run unless a test asks for them.
       controllers: [],
       authenticators: () => [trusting],
       authorizer: () => allowing,
@@ -172,7 +171,7 @@ export class TestApi {
     });
   }
 
-  /** Sends a request and hands back the answer as it comes. */
+  /** Sends a request and returns the response without reading its body. */
   send(method: string, url: string, options: TestRequest = {}): Promise<ApiResponse> {
     const [path = '', query = ''] = url.split('?');
     const { body } = options;
@@ -198,13 +197,13 @@ export class TestApi {
     return this.server.handle(request);
   }
 
-  /** Ends what is open, and the server. */
+  /** Aborts open requests and closes the server. */
   async close(): Promise<void> {
     this.#clients.abort();
     await this.server.close();
   }
 
-  /** Sends a request and reads the answer to its end. */
+  /** Sends a request and reads the whole response. */
   async call(method: string, url: string, options: TestRequest = {}): Promise<TestAnswer> {
     const { status, headers, body } = await this.send(method, url, options);
     const chunks: Uint8Array[] = [];
@@ -247,12 +246,12 @@ export class TestApi {
     return this.call('DELETE', url, { body });
   }
 
-  /** Lets the server work by itself, with a little time passing, until `isSo`. */
+  /** Advances the clock in small steps, letting the server work, until `isSo` holds. */
   async until(isSo: () => Promise<boolean>): Promise<void> {
     for (let turn = 0; turn < TURNS_MAX; turn++) {
       if (await isSo()) return;
       this.clock.advance(TURN_MS);
-      // What is not in this process answers in its own time: at least one question.
+      // etcd responds in real time, so wait for at least one round trip.
       if (isOnEtcd) await this.kv.currentRevision();
       // eslint-disable-next-line no-restricted-globals -- a turn of the event loop, not a time
       await new Promise((resolve) => setImmediate(resolve));

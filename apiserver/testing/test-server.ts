@@ -14,7 +14,7 @@ import type { ApiHandler, ApiRequest } from '../machinery/api-handler';
 import type { ApiError } from '../machinery/status';
 import type { Target } from './tls-client';
 
-/** An authority, and certificates: of it, and of another that has the same name. */
+/** A CA with its certificates, and a client certificate from another CA of the same name. */
 export interface TestPki {
   readonly authority: CertifiedKey;
   readonly serving: CertifiedKey;
@@ -76,7 +76,7 @@ export async function startServer(
 
 const encoder = new TextEncoder();
 
-/** Answers with what it saw of the request. */
+/** Responds with a JSON description of the request. */
 export const echo: ApiHandler = async (request: ApiRequest) => {
   try {
     const body = await request.readBody(16);
@@ -100,7 +100,7 @@ export const echo: ApiHandler = async (request: ApiRequest) => {
   }
 };
 
-/** A watch in the test's hands: it says when its request was aborted. */
+/** A streaming handler that the test controls. It reports when its request is aborted. */
 export class Stream {
   readonly aborted: Promise<void>;
   #aborted: () => void = () => undefined;

@@ -1,4 +1,4 @@
-/** A client of a TLS server for tests: HTTP/1.1 and HTTP/2, answers as streams. */
+/** A client of a TLS server for tests: HTTP/1.1 and HTTP/2, responses as streams. */
 import type { IncomingMessage } from 'node:http';
 import {
   connect,
@@ -8,13 +8,13 @@ import {
 } from 'node:http2';
 import { request as httpsRequest, type Agent } from 'node:https';
 
-/** PEM. */
+/** A certificate and its key, in PEM. */
 export interface KeyPair {
   readonly certificate: string;
   readonly key: string;
 }
 
-/** Where the server is, and whom it is to be believed by. */
+/** The server's port, and the CA that verifies it. */
 export interface Target {
   readonly port: number;
   readonly authority: string;
@@ -32,7 +32,7 @@ export interface Http1Request {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Opens an HTTP/1.1 request; resolves with the answer's headers. */
+/** Opens an HTTP/1.1 request; resolves with the response's headers. */
 export function open1(
   { port, authority }: Target,
   {
@@ -61,7 +61,7 @@ export function open1(
   });
 }
 
-/** An HTTP/1.1 answer, read to its end. */
+/** Sends an HTTP/1.1 request and reads the whole response. */
 export async function get1(
   target: Target,
   options: Http1Request = {},
@@ -87,7 +87,7 @@ export function session2(
   });
 }
 
-/** Opens an HTTP/2 request; resolves with the answer's headers. */
+/** Opens an HTTP/2 request; resolves with the response's headers. */
 export function open2(
   session: ClientHttp2Session,
   path: string,
