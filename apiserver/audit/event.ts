@@ -1,4 +1,4 @@
-/** One line of the audit log: an Event of audit.k8s.io/v1 as JSON. */
+/** Formats one line of the audit log: an audit.k8s.io/v1 Event as JSON. */
 import type { AuthorizationAttributes, UserInfo } from '../auth';
 import { isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
@@ -13,7 +13,7 @@ export interface AuditFacts {
   readonly requestUri: string;
   readonly attributes: AuthorizationAttributes;
   readonly impersonatedUser: UserInfo | undefined;
-  /** Of a created object, whose URL does not say it. */
+  /** The name of a created object, which is not in the request's URL. */
   readonly objectName: string | undefined;
   readonly sourceIp: string;
   readonly userAgent: string | undefined;
@@ -25,7 +25,7 @@ export interface AuditFacts {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** The line, without its end. */
+/** The event as JSON, without a newline. */
 export function auditEventLine(facts: AuditFacts, decision: AuditDecision): string {
   const { attributes, impersonatedUser, requestObject, responseObject } = facts;
   const annotations =
@@ -90,7 +90,7 @@ function objectRefOf(
   };
 }
 
-/** The object, or each item of a list, without the fields that say who set which field. */
+/** The object, or each item of a list, without `managedFields`. */
 function withoutManagedFields(object: Json): Json {
   if (!isJsonObject(object)) return object;
   const { metadata, items } = object;

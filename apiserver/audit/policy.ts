@@ -1,5 +1,5 @@
 /**
- * Which requests are written down, and how much of each, in the form of Kubernetes' audit Policy:
+ * Selects which requests are audited, and in how much detail, by Kubernetes' audit Policy:
  *
  *   apiVersion: audit.k8s.io/v1
  *   kind: Policy
@@ -11,7 +11,7 @@
  *       resources: [{ group: '', resources: [secrets] }]
  *     - level: Metadata
  *
- * The first rule that fits decides; a request that none fits is not written down.
+ * The first matching rule decides. A request that matches none is not audited.
  */
 import type { AuthorizationAttributes } from '../auth';
 import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
@@ -21,13 +21,13 @@ import { dnsSubdomainProblems } from '../machinery/name-validation';
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
 
-/** How much is written down. */
+/** How much of a request is logged. */
 export type AuditLevel = (typeof LEVELS)[number];
 
-/** When. */
+/** The point in a request's handling at which an event is logged. */
 export type AuditStage = (typeof STAGES)[number];
 
-/** What a policy wants of a request. */
+/** How a policy says to audit a request. */
 export interface AuditDecision {
   readonly level: AuditLevel;
   readonly omitStages: readonly AuditStage[];
@@ -40,7 +40,7 @@ interface ResourceRule {
   readonly resourceNames: readonly string[];
 }
 
-/** An empty list fits everything. */
+/** An empty list matches everything. */
 interface AuditRule {
   readonly decision: AuditDecision;
   readonly users: readonly string[];
@@ -53,7 +53,7 @@ interface AuditRule {
 
 const UNLISTED: AuditDecision = { level: 'None', omitStages: [], omitManagedFields: false };
 
-/** A policy that was read. */
+/** A parsed audit policy. */
 export class AuditPolicy {
   readonly #rules: readonly AuditRule[];
 
@@ -61,7 +61,7 @@ export class AuditPolicy {
     this.#rules = rules;
   }
 
-  /** What is to be written down about a request. */
+  /** The decision of the first rule that matches a request. */
   decide(attributes: AuthorizationAttributes): AuditDecision {
     return this.#rules.find((rule) => fits(rule, attributes))?.decision ?? UNLISTED;
   }
@@ -160,7 +160,7 @@ function fitsUrl(pattern: string, path: string): boolean {
   return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
 }
 
-/** `pods` is the resource alone, `pods/log` a subresource; `*`, `pods/*` and `*&#47;log` are more. */
+/** `pods` matches no subresource; `pods/log` one. `*`, `pods/*` and `*&#47;log` are wildcards. */
 function fitsResource(
   { group, resources, resourceNames }: ResourceRule,
   target: AuthorizationAttributes['target'] & { readonly kind: 'resource' },
