@@ -22,7 +22,7 @@ const RESOURCES = {
 let api: TestApi;
 let backend: WebhookServer;
 
-/** Returns an object's first event that contains `text`. The clock stands still meanwhile. */
+/** Returns an object's first event that contains `text`. The clock does not advance. */
 async function eventWith(collection: string, name: string, text: string) {
   const query = `watch&resourceVersion=0&fieldSelector=metadata.name=${name}`;
   const watch = await api.watch(`${collection}?${query}`);
