@@ -262,7 +262,7 @@ export function fieldPath(path: readonly (string | number)[]): string {
 
 const int64Max = 9_223_372_036_854_775_807n;
 
-/** A double if that is exact or the number is outside int64; otherwise its exact digits. */
+/** A double, unless the text is an int64 that a double would round; then its exact digits. */
 export function numberOf(text: string, isInteger: boolean): Json {
   const value = Number(text);
   // Check the range first: `BigInt` takes a second to parse a million digits.
