@@ -55,7 +55,7 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     t.same(await page.locator('.change a').allTextContents(), ['default/web', 'default/web']);
   });
 
-  await t.test('the stream stands still while a row is being read', async (t) => {
+  await t.test('the stream pauses while a row is being read', async (t) => {
     await page.keyboard.press('j');
     await setSize('huge');
     await sees(t, text('1 new'));

@@ -1,27 +1,27 @@
 /**
- * A small load: each writer counts in a key of its own, conditional on its last count. So it also
- * sees whether a count that was acknowledged is gone.
+ * The demo's load. Each writer increments its own key, conditional on its last write, and so also
+ * detects the loss of an acknowledged write.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store';
 import type { KvClient } from '../../store/wire';
 
 const WRITERS = 4;
-/** Enough to see something, and the machine stays quiet. */
+/** Pause between writes: enough load to be visible without keeping the machine busy. */
 const PAUSE_MS = 10;
-/** How many moments {@link DemoLoad.history} has. */
+/** The number of intervals in {@link DemoLoad.history}. */
 const MOMENTS = 40;
 const MOMENT_MS = 500;
 
-/** Writes from the moment it is made until it is closed. */
+/** Writes from construction until it is closed. */
 export class DemoLoad {
   acknowledged = 0;
-  /** Acknowledged counts that were not there afterwards. */
+  /** Acknowledged writes that were later missing. */
   lost = 0;
   longestGapMs = 0;
-  /** Writes acknowledged in each of the last moments, the newest last. */
+  /** Writes acknowledged in each recent interval, newest last. */
   readonly history: number[] = [];
-  /** Infinity before the first: a cluster that starts is not a gap. */
+  /** Infinity before the first write, so that startup does not count as a gap. */
   #lastMs = Infinity;
   #momentStart = 0;
   #isRunning = true;
@@ -43,7 +43,7 @@ export class DemoLoad {
     return ((this.history.at(-1) ?? 0) * 1_000) / MOMENT_MS;
   }
 
-  /** Also ends what waits for a leader, which would keep this process for seconds. */
+  /** Also aborts requests that wait for a leader, which would delay the exit by seconds. */
   close(): void {
     this.#isRunning = false;
     clearInterval(this.#timer);
@@ -62,12 +62,12 @@ export class DemoLoad {
           acknowledged = result.revision;
           this.#written();
         } else {
-          // A write of unknown outcome happened after all, or an acknowledged one is gone.
+          // Either a write with an unknown outcome was applied, or an acknowledged one is lost.
           known = result.keyValue?.modRevision ?? (0 as Revision);
           if (known < acknowledged) this.lost += 1;
         }
       } catch {
-        // There is no leader just now; the screen says so.
+        // There is no leader at the moment, which the screen already shows.
       }
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }

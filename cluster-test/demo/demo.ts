@@ -1,6 +1,6 @@
 /**
- * `keelson demo`: a small cluster under a small load, and keys that hurt it. Nothing of it is left
- * when it ends.
+ * `keelson demo`: a small cluster under light load, with keys that inject faults. It removes its
+ * processes and data on exit.
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,11 +19,11 @@ export interface DemoFlags {
 
 const DRAW_MS = 100;
 const PLAIN_MS = 1_000;
-/** Without keys the demo hurts itself: every so many lines. */
+/** Without a terminal, the demo kills the leader after this many lines. */
 const KILL_EVERY = 10;
 const NEWS = 4;
 
-/** Runs until it is told to stop. */
+/** Runs the demo until the user quits or a signal stops it. */
 export async function runDemo({ replicas }: DemoFlags): Promise<void> {
   const dataDir = mkdtempSync(join(tmpdir(), 'keelson-demo-'));
   const stopped = new Promise<void>((resolve) => {
@@ -61,7 +61,7 @@ class Demo {
     this.#controls = new MemberControls(cluster);
   }
 
-  /** With a terminal: resolves when somebody quits. */
+  /** Interactive mode. Resolves when the user quits. */
   show(): Promise<void> {
     return new Promise((resolve) => {
       const terminal = new Terminal(process.stdin, process.stdout, (key) => {
@@ -74,7 +74,7 @@ class Demo {
     });
   }
 
-  /** Without one: a line a second, and the leader is killed now and then. */
+  /** Non-interactive mode: prints a line per second, and kills the leader periodically. */
   async tell(stopped: Promise<void>): Promise<void> {
     process.stdout.write(
       'Not a terminal: keys are disabled, and the leader is killed periodically.\n',

@@ -1,10 +1,10 @@
-/** What the keys of the demo do to members. */
+/** The faults that the demo's keys inject into members. */
 import type { TestCluster } from '../harness/test-cluster';
 
-/** What was done to a member, and not undone yet. */
+/** The active fault of a member. */
 export type Plight = 'killed' | 'paused' | 'isolated';
 
-/** Hurts and heals members, one thing at a time for each. */
+/** Injects and heals faults, at most one per member at a time. */
 export class MemberControls {
   readonly #cluster: TestCluster;
   readonly #undo = new Map<string, { readonly plight: Plight; readonly heal: () => void }>();

@@ -1,4 +1,4 @@
-/** The screen of the demo as text: what there is to see, in lines. */
+/** Renders the demo's screen as lines of text. */
 import type { MemberSighting } from '../harness/time-line';
 import type { Plight } from './member-controls';
 
@@ -7,10 +7,10 @@ export interface ShownMember extends MemberSighting {
   readonly plight: Plight | undefined;
 }
 
-/** All that is shown. */
+/** The data of one frame. */
 export interface DemoView {
   readonly members: readonly ShownMember[];
-  /** Which member the keys are for: an index of `members`. */
+  /** Index in `members` of the member that the keys act on. */
   readonly chosen: number;
   readonly perSecond: number;
   readonly history: readonly number[];
@@ -18,24 +18,24 @@ export interface DemoView {
   readonly longestGapMs: number;
   readonly acknowledged: number;
   readonly lost: number;
-  /** The latest last. */
+  /** Newest last. */
   readonly news: readonly string[];
 }
 
-/** How a piece of text looks. */
+/** Applies a terminal style to text. */
 export type Paint = (style: keyof typeof STYLES, text: string) => string;
 
 const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36, inverse: 7 } as const;
 const BARS = ' ▁▂▃▄▅▆▇█';
-/** No write for so long is worth a word. */
+/** A gap in writes is shown once it is this long. */
 const SILENCE_MS = 300;
 
-/** With colours, or with none. */
+/** Returns a `Paint` that uses ANSI styles, or one that leaves text plain. */
 export function paintFor(hasColors: boolean): Paint {
   return (style, text) => (hasColors ? `\u001b[${STYLES[style]}m${text}\u001b[0m` : text);
 }
 
-/** The lines of the screen. */
+/** Renders one frame. */
 export function drawDemo(view: DemoView, paint: Paint): readonly string[] {
   const { members, chosen, history, silentMs, longestGapMs, acknowledged, lost } = view;
   const most = Math.max(1, ...history);
@@ -82,7 +82,7 @@ function keys(members: number, paint: Paint): string {
   ].join('   ');
 }
 
-/** `0.31 s` */
+/** Formats a duration, such as `0.31 s`. */
 export function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(2)} s`;
 }

@@ -1,4 +1,4 @@
-/** The whole terminal for a while; however the process ends, it is as it was before. */
+/** Takes over the terminal, and restores it when the process ends. */
 import type { ReadStream, WriteStream } from 'node:tty';
 
 const ENTER = '\u001b[?1049h\u001b[?25l';
@@ -7,7 +7,7 @@ const HOME = '\u001b[H';
 const CLEAR_LINE = '\u001b[K';
 const CLEAR_BELOW = '\u001b[J';
 
-/** A screen that is drawn anew, and keys one by one. */
+/** A full-screen display with unbuffered key input. */
 export class Terminal {
   readonly #input: ReadStream;
   readonly #output: WriteStream;
@@ -17,7 +17,7 @@ export class Terminal {
     this.#input = input;
     this.#output = output;
     process.on('exit', this.#leave);
-    // One that was closed cannot be set back, and whoever sits there is gone: SIGHUP ends the rest.
+    // A closed terminal cannot be restored. Ignore the error; SIGHUP ends the process.
     input.on('error', () => undefined);
     output.write(ENTER);
     input.setRawMode(true);
@@ -27,7 +27,7 @@ export class Terminal {
     });
   }
 
-  /** Lines that are longer than the terminal would break the picture: they are not wrapped. */
+  /** Redraws the screen. Long lines are not wrapped, since that would break the layout. */
   draw(lines: readonly string[]): void {
     const shown = lines.slice(0, this.#output.rows - 1);
     const text = shown.map((line) => `${line}${CLEAR_LINE}\r\n`).join('');

@@ -1,4 +1,4 @@
-/** The API server's tests of what touches storage, on a real etcd; `npm run test:etcd` runs all. */
+/** Runs the API server's storage tests on a real etcd; `npm run test:etcd` runs all its tests. */
 import { join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';

@@ -1,13 +1,13 @@
 /**
- * Users of the differential test: root, and two whose rights come and go. What they may do is drawn
- * from few ranges that begin at different keys: etcd keeps a second permission for a key from which
- * another one begins, instead of changing it.
+ * The users of the differential test: root, and two whose permissions change. Permissions are drawn
+ * from a few ranges with distinct start keys, because etcd adds a second permission instead of
+ * updating the first when two share a start key.
  */
 import type { Random } from '../../base/ports/random';
 import type { Json } from '../../store/etcd/proto';
 import type { AuthStep, KeysStep, OperationStep } from './step';
 
-/** Those with few rights. */
+/** The users with limited permissions. */
 export const USERS = ['eve', 'adam'] as const;
 const ROLES = ['r1', 'r2', 'r3'] as const;
 const KINDS = ['READ', 'WRITE', 'READWRITE'] as const;
@@ -20,10 +20,10 @@ const RANGES: readonly KeysStep[] = [
   { from: '\0', to: 'b' },
   { from: '\xff' },
 ];
-/** Read by all: the comparison that never holds is about this key. */
+/** The key of the always-false comparison. Every user may read it. */
 export const COMMON_KEY = '\x01';
 
-/** What authentication needs before it is switched on for the first time. */
+/** The users and roles to create before authentication is first enabled. */
 export const SET_UP: readonly AuthStep[] = [
   auth('roleAdd', { name: 'all' }),
   grant('all', 'READ', { from: COMMON_KEY }),
@@ -42,7 +42,7 @@ export function passwordOf(name: string): string {
   return `password of ${name}`;
 }
 
-/** A request about users or roles; some are refused. */
+/** Draws a user or role request; some are invalid. */
 export function drawAuth(random: Random): AuthStep {
   const [user, role] = [random.pick(USERS), random.pick([...ROLES, 'none'])];
   const keys = random.pick(RANGES);
@@ -60,7 +60,7 @@ export function drawAuth(random: Random): AuthStep {
   ])();
 }
 
-/** Whether an operation names a range without room for a key: rights to those have no meaning. */
+/** Whether an operation has an empty key range, for which permissions are meaningless. */
 export function hasEmptyRange(step: OperationStep): boolean {
   if (step.do === 'txn') {
     const { compare, success, failure } = step;

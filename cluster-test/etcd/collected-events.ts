@@ -1,10 +1,10 @@
-/** What a watch has delivered, for somebody who waits until it has come far enough. */
+/** Buffers what a watch delivers, so that a caller can wait for a revision. */
 import type { Revision, WatchEvent } from '../../store';
 import type { WatchEnd } from './subject';
 
 const DEADLINE_MS = 30_000;
 
-/** Collects events and words of progress, and resolves waits. */
+/** Collects events and progress notifications, and resolves pending waits. */
 export class CollectedEvents {
   readonly #all: (WatchEvent | WatchEnd)[] = [];
   #progress: Revision | undefined;
@@ -21,7 +21,7 @@ export class CollectedEvents {
     this.#wake();
   }
 
-  /** Nothing more will come, for a reason that no store should give. */
+  /** Fails pending and later waits, because the watch ended with an unexpected error. */
   fail(error: Error): void {
     this.#failure = error;
     this.#wake();
@@ -34,7 +34,7 @@ export class CollectedEvents {
     );
   }
 
-  /** The newest word of progress, as soon as there is one. */
+  /** Resolves with the newest progress revision, as soon as there is one. */
   progress(): Promise<Revision> {
     return this.#waitFor('progress', () => this.#progress);
   }

@@ -1,4 +1,4 @@
-/** Takes steps one after the other to a keelson store and to etcd, and compares the answers. */
+/** Sends each step to a keelson store and to etcd, and compares the responses. */
 import { keyAfter } from '../../base/encoding/bytes';
 import type { Operation, Revision, Txn, WatchEvent } from '../../store';
 import { COMMON_KEY, SET_UP } from './auth-steps';
@@ -25,10 +25,10 @@ const IMPOSSIBLE = {
   number: 0,
 } as const;
 
-/** etcd feeds a watch of the past a tenth of a second later: several share that wait. */
+/** etcd serves a historical watch after up to 100 ms, so several watches share that wait. */
 const OPEN_WATCHES_MAX = 8;
 
-/** One run over a store of each kind, both empty at first. */
+/** One run against a keelson store and an etcd, both initially empty. */
 export class Comparison {
   readonly #keelson: Subject;
   readonly #etcd: Subject;
@@ -39,10 +39,10 @@ export class Comparison {
   #compactRevision = 0;
   #hasUsers = false;
   #isAuthOn = false;
-  /** How often each kind of step had which outcome: shows what a run has reached. */
+  /** Counts by step kind and outcome, to show the coverage of a run. */
   readonly outcomes = new Map<string, number>();
 
-  /** `report` is told of each difference. */
+  /** `report` is called with each difference. */
   constructor(
     subjects: { readonly keelson: Subject; readonly etcd: Subject },
     report: (difference: Difference) => void,
@@ -52,13 +52,13 @@ export class Comparison {
     this.#report = report;
   }
 
-  /** Takes one step. */
+  /** Runs one step on both stores. */
   async take(step: Step): Promise<void> {
     switch (step.do) {
       case 'watch':
         return this.#openWatch(step);
       case 'compact': {
-        // What an open watch has not delivered yet would be gone in one store and not in the other.
+        // Otherwise undelivered events could be compacted in one store and not in the other.
         await this.settle();
         const revision = toRevision(this.#present, step.back);
         const isDone = await this.#askBoth(step, (subject) => subject.compact(revision));
@@ -104,7 +104,7 @@ export class Comparison {
     const watches = this.#watches;
     this.#watches = [];
     for (const watch of watches) {
-      // The first key of its range: when that change is there, all before it are.
+      // Write a marker at the range's first key. Once it arrives, all earlier events have.
       const { keys, filter } = watch.step;
       const mark = { key: keys.from, value: 'end', lease: 0, withPrevious: false };
       do await this.#operate({ do: 'put', ...mark });
@@ -116,7 +116,7 @@ export class Comparison {
     }
   }
 
-  /** With open watches settled: ours end when their owner has no right any more. */
+  /** Settles open watches first, because keelson ends a watch whose user loses permission. */
   async #switchAuth(): Promise<void> {
     await this.settle();
     if (!this.#hasUsers) for (const step of SET_UP) await this.#change(step);
@@ -128,7 +128,7 @@ export class Comparison {
     await this.#become(this.#isAuthOn ? 'root' : undefined);
   }
 
-  /** Where the store is asked over its own wire there are no users. */
+  /** Skipped over keelson's native protocol, which has no users. */
   async #change(step: AuthStep): Promise<boolean> {
     if (this.#keelson.users === undefined) return false;
     const revision = this.#revision;
@@ -164,7 +164,7 @@ export class Comparison {
     });
   }
 
-  /** The store draws the id, etcd is given the same: so compares of leases have one order. */
+  /** keelson chooses the id and etcd gets the same one, so that lease comparisons agree. */
   async #grantLease(step: Extract<Step, { readonly do: 'grantLease' }>): Promise<void> {
     let leaseId: string | undefined;
     const isDone = await this.#askBoth(step, async (subject) => {
@@ -175,7 +175,7 @@ export class Comparison {
     if (isDone && leaseId !== undefined) this.#leases.set(step.lease, leaseId);
   }
 
-  /** Asks one after the other, etcd with what ours refused, if it did; whether ours answered. */
+  /** Calls keelson, then etcd (with keelson's rejection, if any). True if keelson succeeded. */
   async #askBoth(
     step: Step,
     ask: (subject: Subject, refusal?: string) => Promise<Answered<unknown>>,
@@ -230,14 +230,14 @@ export class Comparison {
 }
 
 /**
- * The operation in a branch that is never taken: etcd looks for keys that would change twice in all
- * branches, but not well, and what only one store has done would make everything after it differ.
+ * Wraps an operation in a branch that is never taken. etcd checks all branches for duplicate keys,
+ * but misses some, and a write applied by only one store would make all later results differ.
  */
 function untaken(operation: Operation): Operation {
   return { kind: 'txn', txn: { compare: [IMPOSSIBLE], success: [operation], failure: [] } };
 }
 
-/** The same for rights: etcd 3.4 does not look at those that nested transactions need. */
+/** The same for permissions, which etcd 3.4 does not check in nested transactions. */
 function untakenParts({ compare, success, failure }: Txn): readonly Operation[] {
   return [
     { kind: 'txn', txn: { compare: [...compare, IMPOSSIBLE], success, failure: [] } },
@@ -245,7 +245,7 @@ function untakenParts({ compare, success, failure }: Txn): readonly Operation[] 
   ];
 }
 
-/** What was delivered up to `last`, each revision as one text; the end of a watch is at 0. */
+/** The events up to `last`, as one text per revision. The end of a watch is at revision 0. */
 function byRevision(
   events: readonly (WatchEvent | WatchEnd)[],
   last: Revision,

@@ -1,6 +1,6 @@
 /**
- * The store's operations and answers in the JSON of etcd's gateway: bytes are base64, 64-bit
- * numbers are strings, and what is zero or empty is left out.
+ * Converts the store's operations and responses to and from the JSON of etcd's gateway: bytes are
+ * base64, 64-bit numbers are strings, and zero or empty fields are omitted.
  */
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -36,12 +36,12 @@ const NUMBERS = {
   modRevision: 'mod_revision',
 } as const;
 
-/** A lease as etcd names it: the same 64 bits as a decimal number. */
+/** A lease id in etcd's form: the same 64 bits as a decimal number. */
 export function leaseToJson(leaseId: string): string {
   return BigInt(`0x${leaseId}`).toString();
 }
 
-/** The other way round; absent for none. */
+/** The inverse of `leaseToJson`; an absent lease is `NO_ID`. */
 export function leaseFromJson(lease: unknown): string {
   return lease === undefined
     ? NO_ID
@@ -50,7 +50,7 @@ export function leaseFromJson(lease: unknown): string {
         .padStart(16, '0');
 }
 
-/** `key` and `range_end`. The first key of all and the end of all keys are both written `\0`. */
+/** `key` and `range_end`. `\0` stands for both the start and the end of the key space. */
 export function rangeToJson(range: KeyRange | { readonly key: Uint8Array }): Json {
   if ('key' in range) return { key: base64(range.key) };
   const zero = Uint8Array.of(0);
@@ -122,12 +122,12 @@ function compareToJson(compare: Compare): Json {
   }
 }
 
-/** The current revision in an answer's header. */
+/** The current revision in a response's header. */
 export function headerRevision(answer: Json): Revision {
   return numberOf((answer['header'] as Json | undefined)?.['revision']) as Revision;
 }
 
-/** The answer to an operation of this kind. */
+/** Decodes the response to an operation of this kind. */
 export function resultFromJson(kind: Operation['kind'], answer: Json): OperationResult {
   switch (kind) {
     case 'put':
@@ -158,7 +158,7 @@ function txnFromJson(answer: Json): TxnResult {
   return { revision: headerRevision(answer), succeeded: answer['succeeded'] === true, results };
 }
 
-/** One event of a watch. */
+/** Decodes a watch event. */
 export function eventFromJson(event: Json): WatchEvent {
   return {
     kind: event['type'] === 'DELETE' ? 'delete' : 'put',
@@ -182,17 +182,17 @@ function pairFromJson(json: Json): KeyValue {
   };
 }
 
-/** The keys of a lease, in their order: etcd has none. */
+/** Decodes and sorts the keys of a lease, which etcd returns unordered. */
 export function keysFromJson(json: unknown): readonly Uint8Array[] {
   return ((json ?? []) as readonly string[]).map(bytesOf).sort((a, b) => Buffer.compare(a, b));
 }
 
-/** A list of messages; absent if empty. */
+/** Decodes a repeated field, which is absent if empty. */
 export function listOf(json: unknown): readonly Json[] {
   return (json ?? []) as readonly Json[];
 }
 
-/** A 64-bit number; absent if zero. */
+/** Decodes a 64-bit number, which is absent if zero. */
 export function numberOf(json: unknown): number {
   return Number(json ?? 0);
 }

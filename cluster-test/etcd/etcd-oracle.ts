@@ -1,9 +1,9 @@
-/** The real etcd that is compared with. */
+/** The real etcd that serves as the reference. */
 import { execFileSync } from 'node:child_process';
 import { startEtcd } from './etcd-process';
 import { GrpcSubject } from './grpc-subject';
 
-/** The version of an etcd; undefined if there is none. */
+/** The version of an etcd binary; undefined if it cannot be run. */
 export function etcdVersion(command: string): string | undefined {
   try {
     const printed = execFileSync(command, ['--version'], { encoding: 'utf8' });
@@ -13,7 +13,7 @@ export function etcdVersion(command: string): string | undefined {
   }
 }
 
-/** Why an etcd cannot be compared with; undefined if it can. */
+/** Why an etcd binary cannot serve as the reference; undefined if it can. */
 export function whyUnusable(command: string): string | undefined {
   const version = etcdVersion(command);
   if (version === undefined) return `there is no etcd: received ${command}`;
@@ -22,9 +22,9 @@ export function whyUnusable(command: string): string | undefined {
   return isOld ? `etcd is older than 3.4: received version ${version}` : undefined;
 }
 
-/** Starts an empty one, and resolves when it answers. */
+/** Starts an empty etcd, and resolves when it serves. */
 export async function startOracle(command: string): Promise<GrpcSubject> {
-  // An election timeout as the local store has, so that the shortest lease is equal.
+  // Use the local store's election timeout, so that the minimum lease TTL is the same.
   const times = ['--heartbeat-interval', '50', '--election-timeout', '500'];
   const etcd = await startEtcd(command, times);
   return new GrpcSubject(`127.0.0.1:${etcd.port}`, () => etcd.close());

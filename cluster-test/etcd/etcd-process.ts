@@ -5,17 +5,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, waitFor } from '../harness/processes';
 
-/** One that runs. */
+/** A running etcd member. */
 export interface EtcdProcess {
   readonly port: number;
   readonly url: string;
-  /** Ends it as a crash does, and removes its data. */
+  /** Kills it and removes its data. */
   close(): Promise<void>;
 }
 
 /**
- * Runs a command until standard input ends, which it does with this process, however that ends;
- * then removes the directory `$0`.
+ * A shell script that runs a command until standard input closes, which happens however this
+ * process ends, and then removes the directory `$0`.
  */
 export const GUARD = `trap '' INT TERM HUP; "$@" & read -r _; kill -9 $!; wait $! 2>&-; rm -rf "$0"`;
 
@@ -54,7 +54,7 @@ async function startMember(
   },
   flags: readonly string[],
 ): Promise<EtcdProcess> {
-  // How it syncs is not what is tested: in memory, where there is such a directory.
+  // etcd's syncs are not under test, so keep its data in memory where possible.
   const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
   const directory = mkdtempSync(join(parent, 'keelson-test-etcd-'));
   const client = urlOf(member.client, flags.includes('--cert-file') ? 'https' : 'http');
@@ -70,7 +70,7 @@ async function startMember(
   const guard = spawn('sh', ['-c', GUARD, directory, command, ...all.flat()], {
     stdio: ['pipe', 'ignore', 'inherit'],
   });
-  // It does not keep this process, with which it ends.
+  // The guard must not keep this process alive; it exits when this process does.
   guard.unref();
   (guard.stdin as unknown as { unref(): void }).unref();
   const exited = new Promise<void>((resolve) => guard.once('exit', () => resolve()));

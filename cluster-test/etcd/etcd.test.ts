@@ -1,6 +1,6 @@
 /**
- * The store gives etcd's answers, but for the known differences. A short run with a fixed seed, so
- * that a failure is due to the change at hand; `npm run diff:etcd` searches with others.
+ * The store responds as etcd does, except for the known differences. This short run has a fixed
+ * seed, so that a failure is due to the current change; `npm run diff:etcd` tries other seeds.
  */
 import t from 'tap';
 import { installNativeCrc32 } from '../../base/node';

@@ -1,4 +1,4 @@
-/** The `etcd3` package of npm does with keelson what it does with etcd. */
+/** The `etcd3` npm package behaves the same with keelson as with etcd. */
 import { Etcd3, type IKeyValue } from 'etcd3';
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
@@ -7,7 +7,7 @@ import { startServedStore } from './keelson-store';
 
 t.setTimeout(120_000);
 
-/** Uses the package in many ways; gives all that it answered, without ids. */
+/** Exercises the package, and returns all its results without ids. */
 async function useClient(address: string): Promise<readonly unknown[]> {
   const client = new Etcd3({ hosts: `http://${address}` });
   const seen: unknown[] = [];
@@ -77,7 +77,7 @@ t.test('etcd3 sees no difference', { skip: whyUnusable('etcd') ?? false }, async
   t.same(await useClient(keelson.address), await useClient(etcd.address));
 });
 
-/** Makes users, and uses the store as one of them; gives all that it answered. */
+/** Creates users, uses the store as one of them, and returns all results. */
 async function useUsers(address: string): Promise<readonly unknown[]> {
   const hosts = `http://${address}`;
   const client = new Etcd3({ hosts });

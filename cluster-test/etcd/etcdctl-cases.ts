@@ -1,16 +1,16 @@
 /**
- * What etcdctl is asked to do, to keelson and to a real etcd, in this order: all its commands that
- * need a server, but for those of `NOT_COMPARED`.
+ * The etcdctl commands that are run, in this order, against keelson and a real etcd: all that need
+ * a server, except those in `NOT_COMPARED`.
  */
 
 /** One run of etcdctl. */
 export interface EtcdctlCase {
-  /** `$NAME` stands for what an earlier case has kept under that name. */
+  /** `$NAME` stands for the value that an earlier case captured under that name. */
   readonly args: readonly string[];
   readonly input?: string;
-  /** It goes on until it is stopped: after so many lines. */
+  /** For a command that does not exit: stop it after this many lines. */
   readonly lines?: number;
-  /** What later cases need of the output, which differs: the first group is kept. */
+  /** Captures the pattern's first group from the output, for later cases. */
   readonly keep?: readonly [name: string, pattern: RegExp];
 }
 
@@ -31,7 +31,7 @@ const words = (text: string): EtcdctlCase => ({ args: text.split(' ') });
 const asRoot = (text: string): EtcdctlCase => words(`--user=root:secret ${text}`);
 const asAlice = (text: string): EtcdctlCase => words(`--user=alice:wonder ${text}`);
 
-/** Users and roles, authentication on, and off again. */
+/** Cases for users and roles, and for enabling and disabling authentication. */
 const AUTH_CASES: readonly EtcdctlCase[] = [
   words('auth enable'),
   words('user add root:secret'),
@@ -130,7 +130,7 @@ const AUTH_CASES: readonly EtcdctlCase[] = [
   words('role delete reader'),
 ];
 
-/** All of them. */
+/** The cases, in the order in which they run. */
 export const ETCDCTL_CASES: readonly EtcdctlCase[] = [
   words('put a 1'),
   words('put a 2 --prev-kv'),

@@ -1,4 +1,4 @@
-/** What must differ in what etcdctl prints of keelson and of etcd: each is shown as a word. */
+/** The parts of etcdctl's output that necessarily differ. Each is replaced by a placeholder. */
 
 /** A part of the output that is not compared. */
 export interface UncomparedPart {
@@ -57,7 +57,7 @@ export const UNCOMPARED_PARTS: readonly UncomparedPart[] = [
   { reason: 'lines of the log have a time', pattern: /\{"level".*\}/g, shown: 'LOG' },
 ];
 
-/** Output as it is compared. */
+/** Replaces the uncompared parts of an output with their placeholders. */
 export function compared(output: string): string {
   let text = output;
   for (const { pattern, shown } of UNCOMPARED_PARTS) text = text.replace(pattern, shown);

@@ -1,6 +1,6 @@
 /**
- * Goal: whoever has etcdctl can use it with keelson, and sees what etcd would have said. Method:
- * the same commands, one after the other, to an empty store of each kind; every output compared.
+ * etcdctl works with keelson and prints what it would with etcd. The same commands run in order
+ * against an empty store of each kind, and every output is compared.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -14,12 +14,12 @@ import { compared } from './etcdctl-differences';
 import { startServedStore } from './keelson-store';
 
 const DEADLINE_MS = 120_000;
-/** Its own are two and five seconds. */
+/** The defaults are two and five seconds. */
 const PATIENCE = ['--dial-timeout=60s', '--command-timeout=60s'] as const;
 
 t.setTimeout(300_000);
 
-/** Exit code and everything printed; what goes on for ever is stopped after its lines. */
+/** Returns the output and exit code. A command that does not exit is stopped after `lines`. */
 function etcdctl(
   args: readonly string[],
   { input = '', lines }: Pick<EtcdctlCase, 'input' | 'lines'> = {},
@@ -46,14 +46,14 @@ function etcdctl(
     child.stdin.end(input);
     child.on('close', (code) => {
       clearTimeout(deadline);
-      // What it printed until the signal reached it is chance.
+      // Lines printed before the signal arrived depend on timing.
       const shown = output.split('\n').slice(0, lines).join('\n');
       resolve(`${shown}\nexit ${isStopped ? 'stopped' : String(code)}`);
     });
   });
 }
 
-/** All outputs of one server. */
+/** Runs all cases against one server, and returns their outputs. */
 async function runCases(address: string, file: string): Promise<readonly string[]> {
   const kept = new Map([['file', file]]);
   const outputs: string[] = [];
@@ -61,7 +61,7 @@ async function runCases(address: string, file: string): Promise<readonly string[
     const args = each.args.map((word) =>
       word.replace(/\$(\w+)/, (_, name: string) => kept.get(name) ?? ''),
     );
-    // Given as a URL, which etcdctl 3.4 puts into a header that does not admit one.
+    // Use a URL, which etcdctl 3.4 copies into a header where it is not valid.
     const output = await etcdctl(['--endpoints', `http://${address}`, ...PATIENCE, ...args], each);
     if (each.keep !== undefined) kept.set(each.keep[0], each.keep[1].exec(output)?.[1] ?? '');
     outputs.push(output);
@@ -70,7 +70,7 @@ async function runCases(address: string, file: string): Promise<readonly string[
 }
 
 t.test(
-  'etcdctl prints the same of keelson and etcd',
+  'etcdctl prints the same output for keelson and etcd',
   { skip: whyUnusable('etcd') ?? false },
   async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-ctl-'));
@@ -92,7 +92,7 @@ t.test(
 );
 
 t.test(
-  'every command of etcdctl is compared, or has a reason',
+  'every etcdctl command is compared, or has a reason not to be',
   { skip: whyUnusable('etcd') ?? false },
   async (t) => {
     const help = await etcdctl(['--help']);

@@ -1,7 +1,7 @@
 /**
- * Draws the steps of the differential test: few keys, so that they meet; bytes at both ends of the
- * order; now and then what must be refused. A new option of the store is one more draw here, a
- * field in `step.ts` and its lines in `request.ts` and `etcd-codec.ts`.
+ * Generates the steps of the differential test. It uses few keys, so that operations collide; bytes
+ * at both ends of the sort order; and occasional invalid requests. A new store option needs a draw
+ * here, a field in `step.ts`, and its conversion in `request.ts` and `etcd-codec.ts`.
  */
 import type { Random } from '../../base/ports/random';
 import { drawAuth, hasEmptyRange, USERS } from './auth-steps';
@@ -33,7 +33,7 @@ const FILTERS = [{}, { noPuts: true }, { noDeletes: true }, { noPrevious: true }
 
 type Draw = (random: Random) => Step;
 
-/** Each kind of step, with its share. */
+/** Each kind of step, with its weight. */
 const SHARES: readonly (readonly [share: number, draw: Draw])[] = [
   [330, drawPut],
   [260, drawRange],
@@ -52,7 +52,7 @@ const SHARES: readonly (readonly [share: number, draw: Draw])[] = [
   [150, drawAs],
 ];
 
-/** One step. */
+/** Draws a step by the weights in `SHARES`. */
 export function drawStep(random: Random): Step {
   let at = random.below(SHARES.reduce((sum, [share]) => sum + share, 0));
   const row = SHARES.find(([share]) => (at -= share) < 0);
@@ -71,7 +71,7 @@ function drawAs(random: Random): Step {
   }
 }
 
-/** One of many operations is within nobody's rights. */
+/** A transaction small enough that a user's permissions may cover it. */
 function drawSmallTxn(random: Random): TxnStep {
   const [success, failure] = [[drawPut(random)], [drawRange(random)]];
   const compare = isRare(random, 2) ? [] : [drawCompare(random)];
@@ -83,7 +83,7 @@ function drawPut(random: Random): OperationStep {
   return {
     do: 'put',
     key: drawKey(random),
-    // Both are refused.
+    // A value with `ignoreValue`, or a lease with `ignoreLease`, is rejected.
     value: keepsValue && !isRare(random, 5) ? '' : random.pick(VALUES),
     lease: isRare(random, 6) ? drawLease(random) : 0,
     withPrevious: isRare(random, 2),
@@ -130,7 +130,7 @@ function drawTxn(random: Random, depth: number): TxnStep {
   return { do: 'txn', compare, success: branch(), failure: branch() };
 }
 
-/** Only reads, as it must be the number that decides whether it is refused. */
+/** Contains only reads, so that only the number of operations can get it rejected. */
 function drawLargeTxn(random: Random): TxnStep {
   const reads = (count: number): OperationStep[] =>
     Array.from({ length: count }, () => ({
@@ -138,7 +138,7 @@ function drawLargeTxn(random: Random): TxnStep {
       keys: drawSome(random),
       back: 0,
     }));
-  // Two beside each other: only the larger one counts with those around them.
+  // Of two sibling transactions, only the larger counts toward the enclosing one's limit.
   const sizes = [1 + random.below(30), 1 + random.below(30)];
   const nested = sizes.map((size): TxnStep => ({
     do: 'txn',
@@ -171,7 +171,7 @@ function drawKeys(random: Random): KeysStep {
   return { from, to: isRare(random, 4) ? '' : drawRangeEnd(random) };
 }
 
-/** As {@link drawKeys}, but there is room for a key. */
+/** Like {@link drawKeys}, but never an empty range. */
 function drawSome(random: Random): KeysStep {
   for (;;) {
     const keys = drawKeys(random);
@@ -180,7 +180,7 @@ function drawSome(random: Random): KeysStep {
   }
 }
 
-/** etcd reads the end `\0` as "to the end of the key space"; here that is the empty one. */
+/** Avoids the range end `\0`, which etcd reads as unbounded; steps use '' for that. */
 function drawRangeEnd(random: Random): string {
   const key = drawKey(random);
   return key === '\0' ? 'b' : key;
@@ -201,14 +201,14 @@ function drawTimeToLive(random: Random): Step {
 }
 
 /**
- * Long enough that none ends during a run, or more than there may be. Far from each other, so that
- * both stores have them in one order; in the middle of a thousand, see `shownLease`.
+ * Draws a TTL that outlasts the run, or one above the maximum. TTLs are far apart, so that both
+ * stores order them alike, and halfway between thousands, for `shownLease`.
  */
 function drawTtl(random: Random): number {
   return isRare(random, 20) ? 9_000_000_001 : 100_500 + 1_000 * random.below(10);
 }
 
-/** Once in `n` times. */
+/** True with probability 1/`n`. */
 function isRare(random: Random, n: number): boolean {
   return random.below(n) === 0;
 }

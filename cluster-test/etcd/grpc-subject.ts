@@ -1,6 +1,6 @@
 /**
- * A store behind etcd's gRPC API, whoever serves it: both sides of the comparison are asked by the
- * same client. What goes in and out is written down in the JSON of etcd's gateway.
+ * A store behind etcd's gRPC API, so that the same client calls both sides of the comparison.
+ * Requests and responses are expressed in the JSON of etcd's gateway.
  */
 import type {
   KeyRange,
@@ -40,7 +40,7 @@ import type { Answered, LeaseLeft, Subject, SubjectUsers, SubjectWatch } from '.
 
 type WatchResponse = Of<typeof Watch.watch.response>;
 
-/** What was refused, in etcd's own words. */
+/** A rejected request, with etcd's status code and message. */
 export class EtcdRefusal extends Error {
   readonly code: number;
 
@@ -51,7 +51,7 @@ export class EtcdRefusal extends Error {
   }
 }
 
-/** One server. */
+/** A client of one server, keelson or etcd. */
 export class GrpcSubject implements Subject {
   readonly address: string;
   readonly #caller: EtcdCaller;
@@ -85,7 +85,7 @@ export class GrpcSubject implements Subject {
     forget: () => this.#tokens.clear(),
   };
 
-  /** By root, whoever asks otherwise. */
+  /** Reads as root, regardless of the current user. */
   async read(key: Uint8Array): Promise<KeyValue | undefined> {
     const token = this.#tokens.get('root');
     const { kvs } = await this.#caller.ask(KV.range, { key }, token === undefined ? {} : { token });
@@ -136,7 +136,7 @@ export class GrpcSubject implements Subject {
   }
 
   async compact(revision: Revision): Promise<Answered<undefined>> {
-    // Physical: else what is gone would depend on how far the work in the background has come.
+    // Physical, or else the result would depend on the progress of background compaction.
     const answer = await this.#ask(KV.compact, { revision, physical: true });
     return { revision: headerRevision(answer), result: undefined };
   }

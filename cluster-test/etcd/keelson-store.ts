@@ -1,7 +1,7 @@
 /**
- * The store under test: the real code on LevelDB behind its own wire, without a log. What is
- * answered is decided below the log, and the simulator shows that the log keeps it; so this costs
- * a tenth of what etcd takes, and still goes through each codec and both read paths.
+ * The store under test: the real code on LevelDB behind its native protocol, without a Raft log.
+ * Responses are determined below the log, and the simulator checks the log. This takes a tenth of
+ * etcd's time and still covers every codec and both read paths.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -46,7 +46,7 @@ export class KeelsonStore implements Subject {
   readonly #client: KvClient;
   readonly #close: () => Promise<void>;
 
-  /** Starts an empty one. */
+  /** Starts an empty store. */
   static async start(random: Random): Promise<KeelsonStore> {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-diff-'));
     const engine = await openLevelEngine({ directory });
@@ -78,7 +78,7 @@ export class KeelsonStore implements Subject {
     this.#close = close;
   }
 
-  /** One key as it is now. */
+  /** Reads the current state of a key. */
   async read(key: Uint8Array): Promise<KeyValue | undefined> {
     return (await this.#client.get(key)).keyValue;
   }
@@ -149,11 +149,11 @@ export class KeelsonStore implements Subject {
     return this.#close();
   }
 
-  /** Reads outside of transactions have a way of their own, with a call for each use. */
+  /** Reads outside a transaction take their own path, with a separate call for each use. */
   async #range(operation: RangeOperation): Promise<Answered<OperationResult>> {
     const { revision: at, limit, keysOnly, countOnly, selection } = operation;
     const key = 'key' in operation.range ? operation.range.key : undefined;
-    // Only a get refuses an empty key: as the begin of a range it means the very first one.
+    // Only a get rejects an empty key; as a range start it means the first key.
     const isPlain = !keysOnly && !countOnly && selection === undefined;
     if (key !== undefined && (key.length === 0 || isPlain)) {
       const { revision, keyValue } = await this.#client.get(key, { revision: at });

@@ -1,33 +1,32 @@
 /**
- * Where keelson and etcd answer differently on purpose, or because of a fault of etcd: each with
- * its reason and the versions of etcd that were seen to do it. A run of some length fails if one of
- * them does not occur any more.
+ * Where keelson and etcd respond differently, on purpose or because of an etcd bug. Each entry has
+ * its reason and the etcd versions that show it. A long enough run fails if one no longer occurs.
  */
 import type { Step } from './step';
 
-/** Two answers to one step that are not equal; of a watch, what it delivered of one revision. */
+/** Two different responses to one step; for a watch, the events of one revision. */
 export interface Difference {
   readonly step: Step;
   readonly keelson: string;
   readonly etcd: string;
-  /** Only of a watch: whether that revision was the compact revision when it began. */
+  /** For a watch: whether that revision was the compact revision when the watch started. */
   readonly isAtCompactRevision?: boolean;
 }
 
-/** A difference that is no failure. */
+/** An expected difference. */
 export interface KnownDifference {
   readonly name: string;
   readonly reason: string;
-  /** Versions of etcd that answer so. */
+  /** The etcd versions that show it. */
   readonly versions: RegExp;
   readonly explains: (difference: Difference) => boolean;
-  /** A long run may do without it. */
+  /** A long run need not encounter it. */
   readonly isRare?: boolean;
   /** Over the etcd API this difference is a failure. */
   readonly isNativeOnly?: boolean;
 }
 
-/** What keelson names, and what etcd does where both are true. */
+/** For a request with two errors: the one that keelson reports, and the one that etcd does. */
 const FAULTS_SEEN_FIRST: readonly (readonly [keelson: string, etcd: RegExp])[] = [
   ['duplicate key', /(key is not|value is|lease is) provided/],
   ['mvcc: required revision', /(lease|key) not found/],
@@ -35,7 +34,7 @@ const FAULTS_SEEN_FIRST: readonly (readonly [keelson: string, etcd: RegExp])[] =
   ['permission denied', /duplicate key|too many operations|(value|lease) is provided/],
 ];
 
-/** All of them. */
+/** The differences that do not fail a run. */
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: 'double changes that etcd overlooks',
@@ -84,7 +83,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
 ];
 
-/** Whether etcd delivered of the compact revision just these events, without what was before. */
+/** Whether etcd delivered only these events of the compact revision, without previous values. */
 function isLeftAtCompaction(
   { keelson, etcd, isAtCompactRevision }: Difference,
   isThere: (event: string) => boolean,

@@ -1,7 +1,7 @@
 /**
- * `npm run diff:etcd`: random operations to a keelson store and to a real etcd, every answer
- * compared. A difference is printed with a short list of steps that leads to it.
- * Every run first calls each method of the API through a follower of each cluster.
+ * `npm run diff:etcd`: sends random operations to a keelson store and a real etcd, and compares
+ * every response. A difference is printed with a short list of steps that reproduces it. Every run
+ * first calls each method of the API through a follower of each cluster.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

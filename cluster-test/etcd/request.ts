@@ -1,21 +1,21 @@
-/** Turns a step into what the stores are asked, given what is there at that moment. */
+/** Resolves a step to a request, given the current state of the store. */
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, KeyRange, KeyValue, Operation, Revision, Selection } from '../../store';
 import type { CompareStep, KeysStep, OperationStep, SelectionStep } from './step';
 
-/** What steps are told from. */
+/** The current state, to which steps are relative. */
 export interface Present {
   readonly revision: Revision;
   readonly leases: ReadonlyMap<number, string>;
   readonly read: (key: Uint8Array) => Promise<KeyValue | undefined>;
 }
 
-/** The bytes of a text with one character each. */
+/** Encodes a string with one byte per character. */
 export function toBytes(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text, 'latin1'));
 }
 
-/** A key or a range in the store's words. */
+/** Converts a step's keys to the store's key or range. */
 export function toRange({ from, to }: KeysStep): KeyRange | { readonly key: Uint8Array } {
   if (to === undefined) return { key: toBytes(from) };
   return { start: toBytes(from), end: to === '' ? undefined : toBytes(to) };
@@ -26,12 +26,12 @@ export function toRevision({ revision }: Present, back: number | undefined): Rev
   return (back === undefined ? 0 : Math.max(1, revision - back)) as Revision;
 }
 
-/** The id that a lease has, or one that no lease has. */
+/** The id of a numbered lease; an unused id if it was not granted. */
 export function toLeaseId({ leases }: Present, lease: number): string {
   return lease === 0 ? NO_ID : (leases.get(lease) ?? `${'0'.repeat(15)}${lease}`);
 }
 
-/** An operation in the store's words. */
+/** Converts a step to the store's `Operation`. */
 export async function toOperation(present: Present, step: OperationStep): Promise<Operation> {
   switch (step.do) {
     case 'put': {

@@ -1,8 +1,8 @@
 /**
- * Goal: beside reading and writing keys, everybody may do what etcd lets him do. Method: root, a
- * user without rights, somebody without a token and one with a wrong token ask everything of a store
- * of each kind. Etcd closed several doors only in 2026 (CVE-2026-33413): what an older one still
- * admits is refused here as newer ones do.
+ * Authorization of requests other than key reads and writes matches etcd's. Root, a user without
+ * permissions, a client without a token and one with an invalid token send every request to both
+ * stores. etcd added several checks only in 2026 (CVE-2026-33413); keelson rejects what newer
+ * versions reject, even if an older one allows it.
  */
 import { finished } from 'node:stream/promises';
 import t from 'tap';
@@ -27,12 +27,12 @@ type Headers = Readonly<Record<string, string>>;
 type Ask = (caller: EtcdCaller, headers: Headers) => Promise<unknown>;
 
 const MISSING = idOf(1);
-/** A lease of a key to which nobody but root has a right. */
+/** A lease on a key that only root may access. */
 const LEASE = idOf(2);
 const key = utf8('x');
 const FUTURE = 999_999 as never;
 
-/** Questions, by whom etcd 3.7 admits to them: all with any right, users, or root alone. */
+/** Requests, grouped by who etcd 3.7 allows to make them: any client, any user, or only root. */
 const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record<string, Ask>>>> = {
   everybody: { 'whether there are users': unary(Auth.authStatus, {}) },
   users: {
@@ -64,7 +64,7 @@ const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record
     'all users': unary(Auth.userList, {}),
     'who another is': unary(Auth.userGet, { name: 'adam' }),
     'what a role may do': unary(Auth.roleGet, { role: 'none' }),
-    // The last one: the lease is gone for root.
+    // Must be last, because root's request revokes the lease.
     'the end of a lease': unary(Lease.revoke, { leaseId: LEASE }),
   },
 };
@@ -72,7 +72,7 @@ const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record
 const NO_NAME = '3 etcdserver: user name is empty';
 const WRONG_TOKEN = '16 etcdserver: invalid auth token';
 const DENIED = '7 etcdserver: permission denied';
-/** What is answered to whom etcd does not admit; undefined if he is admitted. */
+/** The error that etcd returns to each caller for each group; undefined if it is allowed. */
 const REFUSALS: Readonly<
   Record<string, Readonly<Record<keyof typeof QUESTIONS, string | undefined>>>
 > = {
@@ -100,7 +100,7 @@ function stream<Request extends object>(
   };
 }
 
-/** Answers by question and caller: `yes`, or code and text of a refusal. */
+/** The outcome for each request and caller: `yes`, or the error's code and message. */
 async function answersOf(address: string): Promise<ReadonlyMap<string, string>> {
   const caller = new EtcdCaller(address);
   const logIn = async (name: string): Promise<Headers> => {
@@ -136,7 +136,7 @@ async function answersOf(address: string): Promise<ReadonlyMap<string, string>> 
 }
 
 t.test(
-  'whom etcd refuses is refused here, all others are answered alike',
+  'callers that etcd rejects are rejected, and all others get the same responses',
   { skip: whyUnusable('etcd') ?? false, timeout: 120_000 },
   async (t) => {
     const etcd = await startOracle('etcd');

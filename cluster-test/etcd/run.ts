@@ -1,4 +1,4 @@
-/** Runs lists of steps on fresh stores, and makes a list that fails short. */
+/** Runs lists of steps on fresh stores, and minimises a list that fails. */
 import { SeededRandom, type Random } from '../../base/ports/random';
 import { minimise } from '../sim/shrink/delta-debugging';
 import { Comparison } from './comparison';
@@ -11,45 +11,45 @@ import { KNOWN_DIFFERENCES, type Difference, type KnownDifference } from './know
 import type { Step } from './step';
 import type { Subject } from './subject';
 
-/** Each round has stores of its own: what fails then has few steps before it. */
+/** Each round has fresh stores, so that few steps precede a failure. */
 const ROUND_STEPS = 5_000;
-/** From so many operations on, each known difference must have been met. */
+/** A run of at least this many operations must encounter each known difference. */
 const COMPLETE_OPERATIONS = 20_000;
 const MINIMISE_MS = 180_000;
 
-/** What a run is asked for. */
+/** The parameters of a differential run. */
 export interface RunOptions {
   /** The command that starts etcd. */
   readonly etcd: string;
   readonly seed: string;
-  /** How the store is asked: as etcd is, also through a follower, or over keelson's own wire. */
+  /** How keelson is called: by gRPC, by gRPC through a follower, or by its native protocol. */
   readonly face: 'grpc' | 'follower' | 'wire';
   readonly operations: number;
-  /** Where to go on: so many were taken before. */
+  /** The number of operations already done, when resuming a run. */
   readonly from?: number;
-  /** Told after each round how many were taken. */
+  /** Called after each round with the number of operations done. */
   readonly onProgress?: (operations: number) => void;
 }
 
-/** What a list of steps led to. */
+/** The result of one list of steps. */
 export interface RoundReport {
-  /** The first difference that nothing explains, and how many steps were taken until then. */
+  /** The first unexplained difference, and the number of steps up to it. */
   readonly failure: { readonly difference: Difference; readonly steps: number } | undefined;
   readonly outcomes: ReadonlyMap<string, number>;
-  /** Names of the known differences that were met. */
+  /** Names of the known differences that occurred. */
   readonly known: ReadonlySet<string>;
 }
 
-/** What a run led to. */
+/** The result of a whole run. */
 export interface RunReport {
-  /** One sentence each; empty if all is well. */
+  /** One sentence per problem; empty if the run passed. */
   readonly complaints: readonly string[];
   readonly outcomes: ReadonlyMap<string, number>;
   /** The shortest list that was found to fail. */
   readonly failing: readonly Step[];
 }
 
-/** Takes as many random steps as asked for, and stops at the first round that fails. */
+/** Runs the requested number of random steps, stopping at the first round that fails. */
 export async function runSteps(options: RunOptions): Promise<RunReport> {
   const { seed, operations, from = 0, onProgress } = options;
   const outcomes = new Map<string, number>();
@@ -83,7 +83,7 @@ export async function runSteps(options: RunOptions): Promise<RunReport> {
   return { complaints, outcomes, failing: [] };
 }
 
-/** Takes these steps on fresh stores, until one fails. */
+/** Runs these steps on fresh stores, until one fails. */
 export async function runRound(
   { etcd: command, seed, face }: Omit<RunOptions, 'operations'>,
   steps: readonly Step[],
@@ -123,12 +123,12 @@ async function startSubject(face: RunOptions['face'], random: Random): Promise<S
   return new GrpcSubject(follower.address, () => follower.close());
 }
 
-/** One difference as a person reads it. */
+/** Formats a difference for the report. */
 export function describe({ step, keelson, etcd }: Difference): string {
   return `${JSON.stringify(step)}\n  keelson ${keelson}\n  etcd    ${etcd}`;
 }
 
-/** Leaves out what the failure does not need, as far as that can be found out in some minutes. */
+/** Removes the steps that the failure does not need, for up to `MINIMISE_MS`. */
 async function shorten(
   options: Omit<RunOptions, 'operations'>,
   steps: readonly Step[],

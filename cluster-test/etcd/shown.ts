@@ -1,6 +1,6 @@
 /**
- * Answers as text that can be compared and read: what both stores must agree about, and nothing of
- * ids, members and hashes. A refusal is etcd's code and text, whoever refused.
+ * Formats responses as comparable text: only what both stores must agree on, without ids, members
+ * or hashes. A rejection by either store is shown as etcd's code and message.
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import {
@@ -14,7 +14,7 @@ import {
 import { EtcdRefusal } from './grpc-subject';
 import type { Answered, LeaseLeft, WatchEnd } from './subject';
 
-/** What etcd says in place of our errors; `STORE_INVALID` has several, told by their message. */
+/** etcd's equivalents of the store's errors. `STORE_INVALID` has several, chosen by message. */
 const REFUSALS: readonly (readonly [StoreErrorCode, RegExp, code: number, text: string])[] = [
   ['STORE_COMPACTED', /./, 11, 'mvcc: required revision has been compacted'],
   ['STORE_FUTURE_REVISION', /./, 11, 'mvcc: required revision is a future revision'],
@@ -31,7 +31,7 @@ const REFUSALS: readonly (readonly [StoreErrorCode, RegExp, code: number, text: 
 type ReadRange = Extract<Operation, { readonly kind: 'range' }>;
 type RangeResult = Extract<OperationResult, { readonly kind: 'range' }>;
 
-/** An answer or a refusal; fails on what neither may give. */
+/** Formats a response or a rejection; rethrows an error that neither store should return. */
 export async function shownOutcome(asked: Promise<Answered<unknown>>): Promise<string> {
   try {
     const { revision, result } = await asked;
@@ -41,7 +41,7 @@ export async function shownOutcome(asked: Promise<Answered<unknown>>): Promise<s
   }
 }
 
-/** The answer to an operation. */
+/** The comparable form of an operation's result. */
 export function shownResult(result: OperationResult, operation: Operation): unknown {
   switch (result.kind) {
     case 'put':
@@ -53,7 +53,7 @@ export function shownResult(result: OperationResult, operation: Operation): unkn
       return { count, more, pairs: shownPairs(result, operation as ReadRange) };
     }
     case 'txn': {
-      // etcd leaves the revision out of nested answers; the one of the whole is compared above.
+      // etcd omits the revision in nested responses; the outer one is compared above.
       const { succeeded, results } = result.result;
       const { success, failure } = (operation as Extract<Operation, { kind: 'txn' }>).txn;
       const taken = succeeded ? success : failure;
@@ -65,13 +65,13 @@ export function shownResult(result: OperationResult, operation: Operation): unkn
   }
 }
 
-/** What is left of a lease, roughly: the two stores are not asked in the same moment. */
+/** A lease with its remaining time rounded, since the stores are queried at different times. */
 export function shownLease({ ttlSeconds, remainingSeconds, keys }: LeaseLeft): unknown {
   const thousandsLeft = Math.floor(remainingSeconds / 1_000);
   return { ttlSeconds, thousandsLeft, keys: keys.map(shownBytes) };
 }
 
-/** An event, or the end of a watch. */
+/** Formats an event, or the end of a watch. */
 export function shownEvent(event: WatchEvent | WatchEnd): string {
   if ('compactRevision' in event) return `compacted at ${event.compactRevision}`;
   const { kind, keyValue, previous } = event;
@@ -79,8 +79,8 @@ export function shownEvent(event: WatchEvent | WatchEnd): string {
 }
 
 /**
- * In which order etcd has pairs that are equal in what they are sorted by is left to chance. So
- * those are shown in key order, and of the last ones of a cut list only what they are equal in.
+ * etcd orders pairs with equal sort values arbitrarily. So ties are shown in key order, and for the
+ * last tie of a truncated list only the sort value is shown.
  */
 function shownPairs({ keyValues, more }: RangeResult, { selection }: ReadRange): string[] {
   const { sortBy = 'key' } = selection ?? {};

@@ -1,8 +1,8 @@
 /**
- * What the differential test does, as data that can be printed and replayed. Revisions are told
- * from the present one, numbers of compares from what is there, and leases by a small number, so
- * that a list still means something after steps were left out of it. Keys and values are one
- * character a byte.
+ * The steps of the differential test, as data that can be printed and replayed. Revisions are
+ * relative to the current one, comparison operands to the current state, and leases have small
+ * numbers, so that a list stays meaningful when steps are removed. Keys and values have one
+ * character per byte.
  */
 import type { Compare, Selection, WatchFilter } from '../../store';
 import type { Auth, Json } from '../../store/etcd/proto';
@@ -13,20 +13,20 @@ export interface KeysStep {
   readonly to?: string;
 }
 
-/** One condition. */
+/** A comparison in a transaction. */
 export type CompareStep = { readonly keys: KeysStep; readonly operator: Compare['operator'] } & (
   | {
       readonly target: 'version' | 'createRevision' | 'modRevision';
-      /** Added to the number that the first key has at that moment. */
+      /** Added to the first key's current value of the target. */
       readonly offset: number;
     }
   | { readonly target: 'value'; readonly value: string }
   | { readonly target: 'leaseId'; readonly lease: number }
 );
 
-/** Which pairs of a range are wanted, and in which order. */
+/** The filter and sort order of a range. */
 export interface SelectionStep extends Pick<Selection, 'sortBy' | 'order'> {
-  /** Each so many revisions before the present one. */
+  /** Each as a number of revisions before the current one. */
   readonly bounds: Readonly<Partial<Record<BoundName, number>>>;
 }
 
@@ -49,7 +49,7 @@ export type OperationStep =
   | {
       readonly do: 'range';
       readonly keys: KeysStep;
-      /** So many revisions before the present one; absent for the latest state. */
+      /** The number of revisions before the current one; absent for the latest state. */
       readonly back?: number;
       readonly limit: number;
       readonly keysOnly: boolean;
@@ -58,7 +58,7 @@ export type OperationStep =
     }
   | TxnStep;
 
-/** The end of a lease. */
+/** Revokes a lease. */
 export interface RevokeStep {
   readonly do: 'revokeLease';
   readonly lease: number;
@@ -72,20 +72,20 @@ export interface TxnStep {
   readonly failure: readonly OperationStep[];
 }
 
-/** A request of the service `Auth`, as JSON has it. */
+/** A request to the `Auth` service, in JSON. */
 export interface AuthStep {
   readonly do: 'auth';
   readonly method: keyof typeof Auth;
   readonly request: Json;
 }
 
-/** One step. A watch goes on beside the following ones, until something must wait for it. */
+/** One step. A watch stays open during later steps, until one of them has to wait for it. */
 export type Step =
   | OperationStep
   | AuthStep
-  /** Authentication goes on or off, at first with new users. */
+  /** Toggles authentication, creating the users the first time. */
   | { readonly do: 'switchAuth' }
-  /** By a user with few rights while authentication is on; all other steps are root's. */
+  /** Runs as a limited user while authentication is on; all other steps run as root. */
   | { readonly do: 'as'; readonly user: string; readonly step: OperationStep | RevokeStep }
   | { readonly do: 'grantLease'; readonly lease: number; readonly ttlSeconds: number }
   | RevokeStep
@@ -93,7 +93,7 @@ export type Step =
   | { readonly do: 'leaseTimeToLive'; readonly lease: number; readonly withKeys: boolean }
   | { readonly do: 'leaseList' }
   | { readonly do: 'compact'; readonly back: number }
-  /** Without `back` from the compact revision on, where history begins. */
+  /** Without `back`, the watch starts at the compact revision. */
   | {
       readonly do: 'watch';
       readonly keys: KeysStep;

@@ -1,4 +1,4 @@
-/** A store as the differential test asks it, in the store's own words whoever answers. */
+/** The interface through which the differential test calls either store, in keelson's types. */
 import type {
   KeyRange,
   KeyValue,
@@ -11,38 +11,38 @@ import type {
 import type { Json } from '../../store/etcd/proto';
 import type { AuthStep } from './step';
 
-/** An answer, with the revision that the store was at. */
+/** A response, with the store's revision. */
 export interface Answered<T> {
   readonly revision: Revision;
   readonly result: T;
 }
 
-/** How a watch ended by itself. */
+/** The end of a watch whose start revision was compacted. */
 export interface WatchEnd {
   readonly compactRevision: number;
 }
 
-/** What a store says of one lease. */
+/** A lease's TTL, remaining time and keys. */
 export interface LeaseLeft {
   readonly ttlSeconds: number;
   readonly remainingSeconds: number;
   readonly keys: readonly Uint8Array[];
 }
 
-/** Users of a store, for whoever is asked over an API that has them. */
+/** User management, for subjects whose API has it. */
 export interface SubjectUsers {
-  /** Asks the service `Auth`, in JSON. */
+  /** Calls the `Auth` service, in JSON. */
   ask(method: AuthStep['method'], request: Json): Promise<Answered<unknown>>;
-  /** The token of this user goes with all requests from now on; without a name none does. */
+  /** Sends this user's token with all later requests; without a name, sends none. */
   become(name: string | undefined): Promise<void>;
-  /** All tokens are worthless. */
+  /** Discards all cached tokens. */
   forget(): void;
 }
 
-/** One of the two that are compared. What is refused throws. */
+/** One of the two stores under comparison. A rejected request throws. */
 export interface Subject {
   readonly users?: SubjectUsers;
-  /** One key as it is now. */
+  /** Reads the current state of a key. */
   read(key: Uint8Array): Promise<KeyValue | undefined>;
   operate(operation: Operation): Promise<Answered<OperationResult>>;
   /** Grants a lease, with this id where the caller can choose it. */
@@ -53,22 +53,22 @@ export interface Subject {
   revokeLease(leaseId: string): Promise<Answered<undefined>>;
   keepAliveLease(leaseId: string): Promise<Answered<{ readonly ttlSeconds: number }>>;
   leaseTimeToLive(leaseId: string, withKeys: boolean): Promise<Answered<LeaseLeft>>;
-  /** Their ids, the first to end first. */
+  /** The lease ids, in order of expiry. */
   leaseList(): Promise<Answered<readonly string[]>>;
   compact(revision: Revision): Promise<Answered<undefined>>;
-  /** Resolves when the watch stands: events of later revisions are certain to come. */
+  /** Resolves once the watch is established, so that it gets all later events. */
   watch(range: KeyRange, options: WatchOptions): Promise<SubjectWatch>;
   close(): Promise<void>;
 }
 
-/** A watch that collects. */
+/** A watch that buffers its events. */
 export interface SubjectWatch {
   /**
-   * All events so far, in order, as soon as one of at least `revision` is among them or the watch
-   * has ended by itself.
+   * Resolves with all events so far, in order, once one has at least `revision` or the server has
+   * ended the watch.
    */
   until(revision: Revision): Promise<readonly (WatchEvent | WatchEnd)[]>;
-  /** The revision up to which all was delivered, asked for when it was. */
+  /** Requests a progress notification, and resolves with its revision. */
   progress(): Promise<Revision>;
   close(): void;
 }

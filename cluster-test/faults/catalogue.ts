@@ -1,4 +1,4 @@
-/** All faults that there are, and how a command line names some of them. */
+/** The catalogue of faults, and their selection by name on the command line. */
 import { CLOCK_FAULTS } from './clock-faults';
 import { DISK_FAULTS } from './disk-faults';
 import type { Fault } from './fault';
@@ -17,14 +17,14 @@ export const CATALOGUE: readonly Fault[] = [
   ...MEMBER_FAULTS,
 ];
 
-/** The fault of a name; the name is from the catalogue. */
+/** Finds a fault by name; throws if it is not in the catalogue. */
 export function faultNamed(name: string): Fault {
   const fault = CATALOGUE.find((each) => each.name === name);
   if (fault === undefined) throw new Error(`Unknown fault ${name}`);
   return fault;
 }
 
-/** The faults of a scenario: names of faults and groups; undefined if one of them is neither. */
+/** Resolves a comma-separated list of faults and groups; undefined if a name is unknown. */
 export function faultsOf(scenario: string): readonly Fault[] | undefined {
   const chosen = new Set<Fault>();
   for (const word of scenario.split(',')) {

@@ -1,4 +1,4 @@
-/** Wall clocks that are wrong. Nothing that the cluster decides may depend on them. */
+/** Wall clock faults. No decision of the cluster may depend on wall time. */
 import type { Fault, Ongoing, Scene } from './fault';
 import { someOf } from './victims';
 
@@ -18,7 +18,7 @@ function jump({ cluster, random }: Scene, names: readonly string[]): Ongoing {
   };
 }
 
-/** All of them. */
+/** The faults of the `clocks` group. */
 export const CLOCK_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'move-clock', group: 'clocks', lastsMs: [1_000, 20_000] },

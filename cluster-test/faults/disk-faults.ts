@@ -1,4 +1,4 @@
-/** Disks that are slow, full or broken, and data that rots or is gone, of a minority always. */
+/** Slow, full and failing disks, and corrupted or lost data, which only ever affects a minority. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '../../base/ports/random';
@@ -16,10 +16,10 @@ import { replace } from './member-faults';
 import { described, leaderOf, someOf } from './victims';
 
 const group = 'disks';
-/** A member whose state is damaged ends once and then takes another's; one more end is for good. */
+/** A member with a damaged state exits once and rebuilds it; a second exit is permanent. */
 const ENDS_ALLOWED = 2;
 
-/** Starts a replica whose data was hurt; if it refuses that, another takes its place. */
+/** Starts a replica with damaged data, and replaces it if it rejects that data. */
 async function startOrReplace(cluster: TestCluster, name: string): Promise<void> {
   const victim = cluster.process(name);
   const sinceMs = performance.now();
@@ -35,7 +35,7 @@ async function startOrReplace(cluster: TestCluster, name: string): Promise<void>
   }
 }
 
-/** Stops a replica that nobody needs, and does something to its files. */
+/** Stops a replica that the quorum can spare, and damages its files. */
 async function damage(
   scene: Scene,
   hurt: (directory: string, random: Random) => string,
@@ -47,7 +47,7 @@ async function damage(
   return { what, targets: [name], heal: () => startOrReplace(cluster, name) };
 }
 
-/** Flips a bit somewhere in what a random file holds. */
+/** Flips a random bit in the content of a random file. */
 function flipBit(directory: string, names: RegExp, random: Random): string {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) =>
     names.test(file),
@@ -62,7 +62,7 @@ function flipBit(directory: string, names: RegExp, random: Random): string {
   return `a bit of ${file} flipped at ${at}`;
 }
 
-/** Takes the end away from the newest segment of the log. */
+/** Truncates the newest segment of the log. */
 function truncateLog(directory: string, random: Random): string {
   const log = join(directory, 'wal');
   const segment = readdirSync(log)
@@ -76,7 +76,7 @@ function truncateLog(directory: string, random: Random): string {
   return `WAL truncated to ${kept} bytes`;
 }
 
-/** Why LevelDB's syncs can be neither hurt nor noted here. */
+/** Why LevelDB's syncs cannot be intercepted on this machine; undefined if they can. */
 export function stateSyncsObstacle({ stateSyncs }: TestCluster): string | undefined {
   return stateSyncs?.obstacle;
 }
@@ -116,7 +116,7 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
   return { what: `disk of ${name} full`, targets: [name], heal };
 }
 
-/** Syncs of the log, which keelson makes. */
+/** Faults in keelson's own syncs of the WAL. */
 const LOG_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'slow-disk', group, lastsMs: [1_000, 20_000] },
@@ -143,7 +143,7 @@ const LOG_FAULTS: readonly Fault[] = [
   },
 ];
 
-/** Syncs of LevelDB's files, which LevelDB makes. */
+/** Faults in LevelDB's syncs of its files. */
 const STATE_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'slow-state', group, lastsMs: [2_000, 20_000], obstacle: stateSyncsObstacle },
@@ -166,7 +166,7 @@ const STATE_FAULTS: readonly Fault[] = [
   },
 ];
 
-/** What takes data away. */
+/** Faults that fill a disk, or damage or remove data. */
 const LOSSES: readonly Fault[] = [
   {
     ...{ name: 'full-disk', group, lastsMs: [3_000, 15_000], isAlone: true },
@@ -204,5 +204,5 @@ const LOSSES: readonly Fault[] = [
   },
 ];
 
-/** All of them. */
+/** The faults of the `disks` group. */
 export const DISK_FAULTS: readonly Fault[] = [...LOG_FAULTS, ...STATE_FAULTS, ...LOSSES];

@@ -1,41 +1,38 @@
-/** What a fault is: it begins, it is healed, and in between the cluster has to cope. */
+/** The interface of a fault, which is injected into a running cluster and later healed. */
 import type { Random } from '../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultGroup } from '../harness/time-line';
 
-/** Where a fault happens. */
+/** The context in which a fault is injected. */
 export interface Scene {
   readonly cluster: TestCluster;
   readonly observer: Observer;
-  /** Chooses victims and sizes; the same stream for the same fault of the same seed. */
+  /** Chooses targets and magnitudes. The stream is fixed by the seed and the fault. */
   readonly random: Random;
 }
 
-/** A fault in force. */
+/** An active fault. */
 export interface Ongoing {
   /** What it did: `replica-2 (leader) killed`. */
   readonly what: string;
   readonly targets: readonly string[];
-  /**
-   * Ends it. What it returns is awaited: then nothing of the fault is left but what the cluster has
-   * to catch up with.
-   */
+  /** Heals the fault. Once the result is awaited, the cluster only has to catch up. */
   readonly heal: () => unknown;
 }
 
-/** One line of the catalogue. */
+/** An entry in the catalogue. */
 export interface Fault {
-  /** `kill-leader` */
+  /** For example, `kill-leader`. */
   readonly name: string;
   readonly group: FaultGroup;
   /** For `--help`. */
   readonly summary: string;
-  /** The least and the most time in force. */
+  /** The minimum and maximum duration. */
   readonly lastsMs: readonly [least: number, most: number];
   /**
-   * It takes data away from a minority, as much as the cluster can bear, or has several steps: no
-   * other fault is in force then, and all members are well when it begins.
+   * Set if the fault destroys data on a minority, which is all that the cluster tolerates, or has
+   * several steps. It then starts only when all members are healthy, and overlaps no other fault.
    */
   readonly isAlone?: boolean;
   /** Why this machine or this cluster does not allow it; undefined if it does. */

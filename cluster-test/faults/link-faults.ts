@@ -1,13 +1,13 @@
-/** Links that are cut, one way or both, flap, are slow, or end without telling both sides. */
+/** Network faults: one-way and two-way cuts, flapping, slow links and half-open connections. */
 import type { Direction } from '../../runtime/faults/links';
 import type { Fault, Ongoing, Scene } from './fault';
 import { described, leaderOf, majorityOf, shuffled, someOf } from './victims';
 
 const group = 'links';
-/** Time for the others to elect and to write. */
+/** Time for the other replicas to elect a leader and write. */
 const ELECTION_MS = 1_500;
 
-/** From each of some to each of others. */
+/** The directions from each of `from` to each of `to`. */
 function directions(from: readonly string[], to: readonly string[]): readonly Direction[] {
   return from.flatMap((one) =>
     to.filter((other) => other !== one).map((to) => ({ from: one, to })),
@@ -22,7 +22,7 @@ function othersThan({ cluster }: Scene, names: readonly string[]): readonly stri
   return cluster.replicas.filter((name) => !names.includes(name));
 }
 
-/** Nothing arrives in these directions. */
+/** Blocks traffic in these directions. */
 function cut(
   { cluster }: Scene,
   held: readonly Direction[],
@@ -51,8 +51,8 @@ function flap(scene: Scene): Ongoing {
 }
 
 /**
- * The leader sleeps while others elect. Then it goes on, with requests in its sockets, and nobody
- * can tell it that it leads no more: it must not answer them by what it knew.
+ * Pauses and isolates the leader while the others elect a new one. It then resumes with requests in
+ * its sockets and no way to learn that it was deposed, and must not serve them from stale state.
  */
 async function wakeDeposed(scene: Scene): Promise<Ongoing> {
   const { cluster } = scene;
@@ -68,7 +68,7 @@ async function wakeDeposed(scene: Scene): Promise<Ongoing> {
   return ongoing;
 }
 
-/** Partitions. */
+/** Links that carry no traffic. */
 const PARTITIONS: readonly Fault[] = [
   {
     ...{ name: 'isolate-leader', group, lastsMs: [300, 20_000] },
@@ -142,7 +142,7 @@ const PARTITIONS: readonly Fault[] = [
   },
 ];
 
-/** Links that work, badly. */
+/** Links that are degraded rather than cut. */
 const BAD_LINKS: readonly Fault[] = [
   {
     ...{ name: 'flap', group, lastsMs: [2_000, 20_000] },
@@ -196,5 +196,5 @@ const BAD_LINKS: readonly Fault[] = [
   },
 ];
 
-/** All of them. */
+/** The faults of the `links` group. */
 export const LINK_FAULTS: readonly Fault[] = [...PARTITIONS, ...BAD_LINKS];

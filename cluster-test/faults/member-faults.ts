@@ -1,4 +1,4 @@
-/** What an operator does to a cluster that serves: members come, go and hand over; backups. */
+/** Operator actions on a serving cluster: membership changes, leadership transfer and backups. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { insistOnKeelson, READING_TIMEOUT_MS, runKeelson } from '../harness/command';
@@ -8,7 +8,7 @@ import { described, followerOf, someOf } from './victims';
 
 const group = 'members';
 
-/** Adds a replica and gives it a vote. */
+/** Adds a replica and promotes it to voter. */
 async function add(cluster: TestCluster): Promise<string> {
   const { name, address } = await cluster.prepareReplica();
   const directory = ['--data-dir', cluster.dataDir];
@@ -22,15 +22,15 @@ async function remove(cluster: TestCluster, name: string): Promise<void> {
   await cluster.left(name);
 }
 
-/** Puts a new replica in the place of one, which may be dead for good. */
+/** Replaces a replica, which may be permanently dead, with a new one. */
 export async function replace(cluster: TestCluster, name: string): Promise<void> {
   await remove(cluster, name);
   await add(cluster);
 }
 
-/** Begins something that is over by itself, and is waited for when it is healed. */
+/** Wraps an action that finishes on its own. Healing waits for it. */
 function underway(done: Promise<unknown>, what: string, targets: readonly string[]): Ongoing {
-  // A failure counts when it is waited for, and must not end the run before.
+  // A failure is reported by `heal`, and must not be an unhandled rejection before that.
   done.catch(() => undefined);
   return { what, targets, heal: () => done };
 }
@@ -42,7 +42,7 @@ async function growAndShrink({ cluster, random }: Scene): Promise<void> {
   await remove(cluster, random.pick(cluster.replicas));
 }
 
-/** A backup is taken, checked, and becomes a cluster of its own, which is looked at and dropped. */
+/** Takes and verifies a backup, restores it as a separate cluster, inspects that and deletes it. */
 async function backUp({ dataDir }: TestCluster): Promise<void> {
   const file = join(dataDir, 'backup');
   const restored = join(dataDir, 'restored');
@@ -55,7 +55,7 @@ async function backUp({ dataDir }: TestCluster): Promise<void> {
   await rm(restored, { recursive: true });
 }
 
-/** All of them. */
+/** The faults of the `members` group. */
 export const MEMBER_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'transfer', group, lastsMs: [1, 1] },
@@ -63,7 +63,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     begin: (scene) => {
       const name = followerOf(scene);
       const args = ['transfer-leadership', '--to', name, '--data-dir', scene.cluster.dataDir];
-      // It may be refused, for one when another fault is in force.
+      // It may be rejected, for example while another fault is active.
       const done = runKeelson(args).catch(() => undefined);
       return underway(done, `leadership transferred to ${name}`, [name]);
     },

@@ -1,4 +1,4 @@
-/** Plays a schedule on a cluster: each fault begins and is healed in its time, which is noted. */
+/** Plays a schedule on a cluster: injects and heals each fault on time, and records when. */
 import { SeededRandom } from '../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
@@ -6,28 +6,28 @@ import type { FaultSpan } from '../harness/time-line';
 import type { Ongoing } from './fault';
 import type { PlannedFault } from './schedule';
 
-/** What a player needs. */
+/** The cluster to play a schedule on, and when to stop. */
 export interface PlayerOptions {
   readonly cluster: TestCluster;
   readonly observer: Observer;
   readonly seed: string;
-  /** No fault begins later than this: some may have had to wait for others. */
+  /** No fault starts after this time, even if it was delayed by others. */
   readonly totalMs: number;
-  /** No fault begins any more when this is aborted, and those in force are healed at once. */
+  /** On abort, no more faults start, and the active ones are healed at once. */
   readonly signal: AbortSignal;
   readonly onChange: (span: FaultSpan) => void;
 }
 
-/** How long a cluster may take to be well again when nothing is done to it. */
+/** How long a cluster without faults may take to become healthy. */
 const RECOVERY_MS = 120_000;
 const LOOK_MS = 100;
 
-/** Plays one schedule. */
+/** Plays one schedule, and collects its fault spans and problems. */
 export class Player {
   /** In the order in which they began. */
   readonly spans: FaultSpan[] = [];
   readonly skipped: { readonly name: string; readonly reason: string }[] = [];
-  /** Faults that could not be begun or healed, and clusters that did not recover. */
+  /** Faults that could not be injected or healed, and failures to recover. */
   readonly problems: string[] = [];
   readonly #options: PlayerOptions;
   readonly #startMs = performance.now();
@@ -37,9 +37,9 @@ export class Player {
     this.#options = options;
   }
 
-  /** Resolves when all faults are healed and all members are well. */
+  /** Resolves when all faults are healed and all members are healthy. */
   async play(schedule: readonly PlannedFault[]): Promise<void> {
-    // Those that follow one that had to wait keep their distance to it.
+    // A delayed fault delays the later ones too, which keeps their spacing.
     let lateMs = 0;
     for (const planned of schedule) {
       await this.#pause(this.#startMs + planned.atMs + lateMs - performance.now());
@@ -55,7 +55,7 @@ export class Player {
     await this.#recovered();
   }
 
-  /** Faults that take data away are alone; members change one after the other. */
+  /** Waits for conflicting faults: `isAlone` ones overlap none, nor do two membership changes. */
   async #turnOf({ fault }: PlannedFault): Promise<void> {
     const inTheWay = [...this.#ongoing].filter(
       ([{ fault: other }]) =>

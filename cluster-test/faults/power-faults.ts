@@ -1,4 +1,4 @@
-/** Power that is gone for all replicas at once, with all that was not on their disks. */
+/** Power cuts of all replicas at once, which lose all unsynced data. */
 import type { TestCluster } from '../harness/test-cluster';
 import { stateSyncsObstacle } from './disk-faults';
 import type { Fault, Ongoing, Scene } from './fault';
@@ -6,22 +6,22 @@ import { kill } from './process-faults';
 import { leaderOf, majorityOf, shuffled } from './victims';
 
 const group = 'processes';
-/** Time for an election, in which the disks of those who vote hang. */
+/** Time for an election, during which the voters' disks hang. */
 const ELECTION_MS = 2_000;
 const HANGS_MS = 60_000;
 /** Time for replicas to notice a disk fault: the election follows the kill at once. */
 const NOTICE_MS = 60;
-/** Time for the others to elect and to write, before the last replicas start. */
+/** Time for the others to elect a leader and write, before the last replicas start. */
 const LATE_MS = 1_000;
 
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Takes away what dead replicas had not synced; returns how many bytes that were. */
+/** Discards the unsynced data of dead replicas; returns its size in bytes. */
 function forgetUnsynced(cluster: TestCluster, names: readonly string[]): number {
   const { stateSyncs } = cluster;
-  // The notes say what is safe: without them, nothing would be.
+  // Without the record of syncs, all data would count as unsynced.
   if (stateSyncs === undefined || stateSyncs.obstacle !== undefined) return 0;
   return names.reduce((sum, name) => {
     return sum + stateSyncs.forgetUnsynced(name, cluster.stateDirectoryOf(name));
@@ -29,9 +29,9 @@ function forgetUnsynced(cluster: TestCluster, names: readonly string[]): number 
 }
 
 /**
- * The leader dies, and so many disks hang that the replicas left can promise nothing to anybody. If
- * one of them is elected all the same, or acknowledges a write, then it is by words that are on no
- * disk; and those who gave them decide alone what happened, until the others start.
+ * Kills the leader while so many disks hang that no quorum can make anything durable. If a replica
+ * is still elected or acknowledges a write, it relied on unsynced votes or acknowledgements. The
+ * replicas that sent those restart first, and alone decide the history until the others start.
  */
 async function cutAtElection(scene: Scene): Promise<Ongoing> {
   const { cluster, random } = scene;
@@ -60,7 +60,7 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
   return { what, targets: cluster.replicas, heal };
 }
 
-/** All of them. */
+/** The power faults, which belong to the `processes` group. */
 export const POWER_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'power-cut', group, lastsMs: [1, 1_000] },

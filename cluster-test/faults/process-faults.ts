@@ -5,7 +5,7 @@ import { described, followerOf, leaderOf, majorityOf, someOf } from './victims';
 
 const group = 'processes';
 
-/** Kills without a warning, and starts again. */
+/** Kills the processes with SIGKILL; healing restarts them. */
 export async function kill(scene: Scene, names: readonly string[]): Promise<Ongoing> {
   const what = `${names.map((name) => described(scene, name)).join(', ')} killed`;
   const victims = names.map((name) => scene.cluster.process(name));
@@ -17,7 +17,7 @@ function startAll(victims: readonly ClusterProcess[]): void {
   for (const victim of victims) victim.start();
 }
 
-/** Stops by a signal, with all connections open, and lets it go on. */
+/** Pauses a process with its connections open; healing resumes it. */
 function pause(scene: Scene, name: string): Ongoing {
   const victim = scene.cluster.process(name);
   victim.pause();
@@ -25,9 +25,9 @@ function pause(scene: Scene, name: string): Ongoing {
   return { what, targets: [name], heal: () => victim.resume() };
 }
 
-/** One after the other is stopped in order and started again. */
+/** A rolling restart: stops each replica gracefully and starts it again. */
 async function restartEach({ cluster }: Scene): Promise<void> {
-  // Some may have left the cluster by the time that it is their turn.
+  // Resolve the processes first: some may have left the cluster by the time it is their turn.
   for (const process of cluster.replicas.map((name) => cluster.process(name))) {
     await process.stop();
     process.start();
@@ -35,7 +35,7 @@ async function restartEach({ cluster }: Scene): Promise<void> {
   }
 }
 
-/** All of them. */
+/** The faults of the `processes` group, except power cuts. */
 export const PROCESS_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'kill-leader', group, lastsMs: [1, 3_000] },
@@ -82,7 +82,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     summary: 'a rolling restart: each replica shuts down gracefully and restarts',
     begin: (scene) => {
       const done = restartEach(scene);
-      // It is awaited when it is healed, and must not count as unheard before.
+      // `heal` awaits it; it must not be an unhandled rejection before that.
       done.catch(() => undefined);
       const targets = scene.cluster.replicas;
       return { what: 'replicas restarted in turn', targets, heal: () => done };

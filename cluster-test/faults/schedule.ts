@@ -1,15 +1,15 @@
-/** Which faults a run will have, as data: drawn from a seed, printed, and so replayed. */
+/** The faults of a run as data, drawn from a seed, so that they can be printed and replayed. */
 import { SeededRandom, type Random } from '../../base/ports/random';
 import type { Fault } from './fault';
 
-/** A fault to come. Whom it hits is decided when it begins: nobody knows now who will lead then. */
+/** A scheduled fault. Its target is chosen when it starts, since roles are unknown until then. */
 export interface PlannedFault {
   /** Its place in the schedule, from 1. */
   readonly number: number;
   readonly fault: Fault;
-  /** Since the start of the run; it waits longer if another one must be over first. */
+  /** Start time from the beginning of the run; later if it has to wait for another fault. */
   readonly atMs: number;
-  /** From its begin until it is healed. */
+  /** Time from injection to healing. */
   readonly forMs: number;
 }
 
@@ -20,15 +20,15 @@ export interface ScheduleOptions {
   readonly faults: readonly Fault[];
 }
 
-/** Load alone comes first and last. */
+/** Fault-free periods at the start and the end of a run. */
 const CALM_MS = 3_000;
 const REST_MS = 8_000;
-/** Of a fault's time, at most this part of a run. */
+/** The maximum duration of a fault, as a fraction of the run. */
 const SHARE_MAX = 1 / 4;
-/** So often the next fault does not wait for the one before. */
+/** The probability that a fault overlaps the previous one. */
 const OVERLAPS = 0.35;
 
-/** Draws faults one after the other: each kind once before any comes again. */
+/** Draws a schedule in which every kind of fault occurs once before any repeats. */
 export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readonly PlannedFault[] {
   const random = new SeededRandom(`${seed}/schedule`);
   const planned: PlannedFault[] = [];
@@ -46,12 +46,12 @@ export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readon
   return planned;
 }
 
-/** Short times as often as long ones: half of 100 ms to 10 s are below 1 s. */
+/** Draws log-uniformly: between 100 ms and 10 s, half of the draws are below 1 s. */
 function draw([least, most]: readonly [number, number], random: Random): number {
   return Math.round(least * (most / least) ** random.unit());
 }
 
-/** One line for people. */
+/** Formats a scheduled fault as one line. */
 export function describePlanned({ number, fault, atMs, forMs }: PlannedFault): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   const lasts = forMs > 1 ? ` for ${seconds(forMs)}` : '';

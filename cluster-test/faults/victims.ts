@@ -1,4 +1,4 @@
-/** Who is hit. Roles are those of the last look: the cluster may have moved on a moment ago. */
+/** Chooses the targets of faults. Roles come from the last poll, and may be slightly stale. */
 import type { Random } from '../../base/ports/random';
 import type { Scene } from './fault';
 
@@ -17,22 +17,22 @@ export function followerOf(scene: Scene): string {
   return others.length === 0 ? leader : scene.random.pick(others);
 }
 
-/** Some replicas, any of them. */
+/** Picks `count` random replicas. */
 export function someOf({ cluster, random }: Scene, count: number): readonly string[] {
   return shuffled(cluster.replicas, random).slice(0, count);
 }
 
-/** How many replicas decide. */
+/** The quorum size. */
 export function majorityOf({ cluster }: Scene): number {
   return Math.floor(cluster.replicas.length / 2) + 1;
 }
 
-/** `replica-1 (leader)` */
+/** A replica's name for a message, such as `replica-1 (leader)`. */
 export function described({ observer }: Scene, name: string): string {
   return name === observer.leader?.name ? `${name} (leader)` : name;
 }
 
-/** The items in an order of their own. */
+/** Returns a shuffled copy. */
 export function shuffled<T>(items: readonly T[], random: Random): T[] {
   const rest = [...items];
   return items.map(() => rest.splice(random.below(rest.length), 1)[0] as T);

@@ -1,4 +1,4 @@
-/** The files of a new cluster, as `keelson up` makes them before it starts a process. */
+/** Creates the files of a new cluster, as `keelson up` does before it starts any process. */
 import { join } from 'node:path';
 import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
@@ -16,13 +16,13 @@ import { ensureSigningKey } from '../../runtime/pki/service-account-keys';
 import { LOOPBACK } from '../../runtime/cluster/options';
 import type { AdminIdentity, ApiServerPlace } from './running-cluster';
 
-/** Where everything is, and who belongs to the cluster. */
+/** The paths and membership of a cluster. */
 export interface ClusterFiles {
   readonly paths: DataPaths;
   readonly cluster: ClusterFile;
 }
 
-/** Makes identity, addresses and certificates in a directory that is empty or not there. */
+/** Creates the identity, addresses and certificates in an empty or missing directory. */
 export async function makeClusterFiles(
   { dataDir, replicas }: { readonly dataDir: string; readonly replicas: number },
   clock: Clock,
@@ -40,7 +40,7 @@ export async function makeClusterFiles(
   return { paths, cluster };
 }
 
-/** The certificate of the administrator, and who vouches for the API servers. */
+/** Reads the administrator's certificate and key, and the API servers' CA. */
 export function readAdmin(paths: DataPaths): AdminIdentity {
   const { apiAuthority, admin } = pkiPaths(paths.pki);
   return {

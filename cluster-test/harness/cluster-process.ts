@@ -1,6 +1,6 @@
 /**
- * A process of the cluster that is killed, stopped and started again on purpose. One that ends by
- * itself is started again as `keelson up` does it, and remembered: that may be what the test finds.
+ * A cluster process that the harness kills, stops and restarts. If it exits on its own, it is
+ * restarted as under `keelson up`, and the exit is recorded, since it may reveal a bug.
  */
 import {
   startChild,
@@ -10,15 +10,15 @@ import {
 } from '../../runtime/supervisor/child-process';
 import type { Guard } from '../../runtime/faults/guard';
 
-/** An end that nobody asked for. */
+/** An exit that the harness did not request. */
 export interface OwnEnd {
   readonly name: string;
   readonly atMs: number;
-  /** `exit code 1: Cannot …` */
+  /** For example, `exit code 1: Cannot …`. */
   readonly how: string;
 }
 
-/** What it is made of. */
+/** The command to run, and callbacks for its lifecycle. */
 export interface ClusterProcessOptions {
   readonly spec: ChildSpec;
   readonly guard: Pick<Guard, 'started' | 'ended'>;
@@ -27,17 +27,17 @@ export interface ClusterProcessOptions {
 }
 
 const RESTART_MS = 300;
-/** A process that is paused does not hear that it is to stop, and is killed then. */
+/** A paused process cannot handle a stop request, so it is killed after this time. */
 const STOP_MS = 20_000;
 
-/** One process, whoever runs under its name just now. */
+/** A named process of the cluster, across its restarts. */
 export class ClusterProcess {
   readonly name: string;
   readonly role: ChildSpec['role'];
   readonly #options: ClusterProcessOptions;
   #running: RunningChild | undefined;
   #isWanted = false;
-  /** Somebody asked it to end, and it has not yet. */
+  /** It has been asked to exit, and has not yet. */
   #isEnding = false;
   #isRetired = false;
   #isReady = false;
@@ -51,45 +51,45 @@ export class ClusterProcess {
     this.role = options.spec.role;
   }
 
-  /** `paused` is one that was stopped by a signal. */
+  /** `paused` means stopped by SIGSTOP. */
   get state(): 'dead' | 'starting' | 'running' | 'paused' {
     if (this.#running === undefined) return 'dead';
     if (this.#isPaused) return 'paused';
     return this.#isReady ? 'running' : 'starting';
   }
 
-  /** Starts it unless it runs; it is kept running from now on. */
+  /** Starts it unless it is running, and keeps it running from now on. */
   start(): void {
     if (this.#isRetired) return;
     this.#isWanted = true;
     if (this.#running === undefined) this.#spawn();
   }
 
-  /** Resolves when it says that it is ready, or was stopped for good. */
+  /** Resolves when it reports that it is ready, or has been retired. */
   async ready(): Promise<void> {
     while (!this.#isReady && !this.#isRetired) await this.#change();
   }
 
-  /** SIGKILL; resolves when it is dead, and stays so until it is started. */
+  /** Sends SIGKILL and resolves on exit. It stays down until `start`. */
   async kill(): Promise<void> {
     await this.#end((running) => running.kill('SIGKILL'));
   }
 
-  /** Stops it in order, as `keelson up` does, or by SIGTERM. */
+  /** Stops it gracefully, as `keelson up` does, or by SIGTERM. */
   async stop(how: 'order' | 'SIGTERM' = 'order'): Promise<void> {
     const late = setTimeout(() => this.#running?.kill('SIGKILL'), STOP_MS);
     await this.#end((running) => (how === 'order' ? running.stop() : running.kill(how)));
     clearTimeout(late);
   }
 
-  /** Stops it for good: its member was removed. */
+  /** Stops it permanently, after its member was removed. */
   async retire(): Promise<void> {
     this.#isRetired = true;
     this.#changed();
     await this.stop();
   }
 
-  /** It loses its supervisor, as if that had been killed; resolves when it has ended. */
+  /** Simulates the death of its supervisor; resolves when it has exited. */
   async abandon(): Promise<void> {
     await this.#end((running) => running.abandon());
   }
@@ -118,7 +118,7 @@ export class ClusterProcess {
       },
     });
     this.#running = running;
-    // One that could not be started has none, and `kill -1` would mean everybody.
+    // A process that failed to spawn has no pid, and `kill -1` would signal every process.
     if (running.pid > 0) guard.started(running.pid);
   }
 
@@ -129,7 +129,7 @@ export class ClusterProcess {
     this.#isPaused = false;
     this.#isEnding = false;
     if (this.#isWanted && end.isFinal !== true) {
-      // Somebody else started it while it was ending.
+      // `start` was called while it was exiting.
       if (wasAsked) this.start();
       else this.#endedByItself(end);
     }
@@ -144,7 +144,7 @@ export class ClusterProcess {
     }, RESTART_MS);
   }
 
-  /** Has the process that runs now end. */
+  /** Ends the current process with `ask`, and waits for its exit. */
   async #end(ask: (running: RunningChild) => void): Promise<void> {
     this.#isWanted = false;
     clearTimeout(this.#restart);

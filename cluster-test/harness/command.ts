@@ -1,15 +1,15 @@
-/** Commands of keelson as an operator types them, run to their end. */
+/** Runs keelson's CLI commands to completion, as an operator would. */
 import { execFile } from 'node:child_process';
 import { builtPath } from '../../base/node/package-info';
 
 const TIMEOUT_MS = 30_000;
-/** For commands that read a whole state, beside others that do. */
+/** Timeout for commands that read a whole state, possibly several at once. */
 export const READING_TIMEOUT_MS = 300_000;
 const RETRY_MS = 500;
-/** Longer than the longest fault that may be in a command's way. */
+/** Longer than the longest fault that may block a command. */
 const PATIENCE_MS = 90_000;
 
-/** Runs a command; resolves with what it prints, rejects with what it complains about. */
+/** Runs a command. Resolves with its output, or rejects with its error message. */
 export function runKeelson(args: readonly string[], timeout = TIMEOUT_MS): Promise<string> {
   return new Promise((resolve, reject) => {
     const command = [builtPath('bin/keelson.ts'), ...args];
@@ -23,7 +23,7 @@ export function runKeelson(args: readonly string[], timeout = TIMEOUT_MS): Promi
   });
 }
 
-/** The same, again and again until it succeeds: other faults may be in its way. */
+/** Retries a command for up to `PATIENCE_MS`, since other faults may block it. */
 export async function insistOnKeelson(args: readonly string[], timeout?: number): Promise<string> {
   const deadlineMs = performance.now() + PATIENCE_MS;
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * What a process of the cluster suffers from inside: the harness writes it to a small file, the
- * hook in the process (`member-hook.ts`) reads it.
+ * Faults injected inside a cluster process. The harness writes them to a small file, which the hook
+ * in the process (`member-hook.ts`) reads.
  */
 import { renameSync, writeFileSync } from 'node:fs';
 
@@ -9,17 +9,17 @@ export const CONDITIONS_VARIABLE = 'KEELSON_CONDITIONS';
 
 /** The contents of the file. */
 export interface Conditions {
-  /** The port of the harness that stands for an address, for this process alone. */
+  /** The harness's proxy port for each address that this process dials. */
   readonly ports: Readonly<Record<string, number>>;
-  /** How far its wall clock is off. */
+  /** The offset of its wall clock. */
   readonly clockOffsetMs: number;
   /** How much longer each sync of the log takes. */
   readonly syncDelayMs: number;
-  /** Whether the log's syncs fail, as those of a broken disk do. */
+  /** Whether syncs of the log fail, as on a broken disk. */
   readonly isSyncFailing: boolean;
 }
 
-/** A process that nothing is done to. */
+/** The conditions of a process without faults. */
 export const SOUND: Conditions = {
   ports: {},
   clockOffsetMs: 0,
@@ -27,7 +27,7 @@ export const SOUND: Conditions = {
   isSyncFailing: false,
 };
 
-/** Replaces the file in one step: a process never reads half of it. */
+/** Replaces the file atomically, so that a process never reads half of it. */
 export function writeConditions(path: string, conditions: Conditions): void {
   writeFileSync(`${path}.tmp`, JSON.stringify(conditions));
   renameSync(`${path}.tmp`, path);

@@ -1,4 +1,4 @@
-/** The harness itself: links do what they are told, schedules replay, and nothing outlives it. */
+/** Tests of the harness itself: link faults, reproducible schedules and process cleanup. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -32,7 +32,7 @@ function temporaryDirectory(t: Teardown): string {
   return directory;
 }
 
-/** A connection from `a` to `b` through links, and both its ends. */
+/** Opens a connection from `a` to `b` through `Links`, and returns both ends. */
 async function connected(t: Teardown): Promise<{ links: Links; a: Socket; b: Socket }> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -49,7 +49,7 @@ async function connected(t: Teardown): Promise<{ links: Links; a: Socket; b: Soc
   return { links, a, b };
 }
 
-/** Whether with an error or without. */
+/** Resolves when the socket closes, with or without an error. */
 function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.once('close', () => resolve()));
 }
@@ -59,7 +59,7 @@ async function heard(socket: Socket): Promise<string> {
   return bytes.toString();
 }
 
-t.test('a direction that is held keeps what is sent, and the other one flows', async (t) => {
+t.test('a held direction buffers its data while the other one flows', async (t) => {
   const { links, a, b } = await connected(t);
   a.write('first');
   t.equal(await heard(b), 'first');
@@ -79,7 +79,7 @@ t.test('a direction that is held keeps what is sent, and the other one flows', a
   t.pass('when nothing holds it any more');
 });
 
-t.test('a delay and a slow line add up, and keep the order', async (t) => {
+t.test('a delay and a bandwidth limit add up, and keep the order', async (t) => {
   const { links, a, b } = await connected(t);
   links.impose([{ from: 'a', to: 'b' }], { delayMs: 50 });
   links.impose([{ from: 'a', to: 'b' }], { bytesPerSecond: 100_000 });
@@ -107,7 +107,7 @@ t.test('a reset is seen by both ends, a half-open connection by one', async (t) 
   t.pass('both ends are closed');
 });
 
-t.test('a socket that is reset just after its end is closed all the same', async (t) => {
+t.test('a socket that is reset just after end() still closes', async (t) => {
   const { a } = await connected(t);
   a.end();
   reset(a);
@@ -128,33 +128,30 @@ t.test('links between processes flow while the harness itself is busy', async (t
   const way = await links.open('a', 'b', `127.0.0.1:${port.toString().trim()}`);
   const ask = `const s = require('net').connect(${way}, '127.0.0.1', () => s.write('heard'));
     s.on('data', (bytes) => { console.log(String(bytes)); process.exit(); })`;
-  // Nothing else runs on this thread until the other process has its answer.
+  // This blocks the thread until the other process has its response.
   const answer = execFileSync(process.execPath, ['-e', ask], { timeout: 60_000 });
   t.equal(answer.toString(), 'heard\n');
 });
 
-t.test(
-  'a process that is stopped by a signal does not outlive a harness that is gone',
-  async (t) => {
-    const guard = new Guard();
-    const stopped: ChildProcess = spawn('sleep', ['600']);
-    const ended: ChildProcess = spawn('sleep', ['600']);
-    t.teardown(() => [stopped, ended].forEach((child) => child.kill('SIGKILL')));
-    for (const { pid = 0 } of [stopped, ended]) guard.started(pid);
-    guard.ended(ended.pid ?? 0);
-    const directory = temporaryDirectory(t);
-    writeFileSync(join(directory, 'file'), '');
-    guard.temporary(directory);
-    stopped.kill('SIGSTOP');
-    const gone = once(stopped, 'exit');
-    await guard.release();
-    t.same(await gone, [null, 'SIGKILL']);
-    t.ok(isAlive(ended.pid ?? 0), 'what has ended is not killed again: another may have its id');
-    t.notOk(existsSync(directory), 'and what is temporary goes');
-  },
-);
+t.test('a paused process does not outlive the harness', async (t) => {
+  const guard = new Guard();
+  const stopped: ChildProcess = spawn('sleep', ['600']);
+  const ended: ChildProcess = spawn('sleep', ['600']);
+  t.teardown(() => [stopped, ended].forEach((child) => child.kill('SIGKILL')));
+  for (const { pid = 0 } of [stopped, ended]) guard.started(pid);
+  guard.ended(ended.pid ?? 0);
+  const directory = temporaryDirectory(t);
+  writeFileSync(join(directory, 'file'), '');
+  guard.temporary(directory);
+  stopped.kill('SIGSTOP');
+  const gone = once(stopped, 'exit');
+  await guard.release();
+  t.same(await gone, [null, 'SIGKILL']);
+  t.ok(isAlive(ended.pid ?? 0), 'what has ended is not killed again: another may have its id');
+  t.notOk(existsSync(directory), 'and what is temporary goes');
+});
 
-t.test('a process that could not be started is not killed: it has no id', async (t) => {
+t.test('a process that failed to spawn is not killed, since it has no pid', async (t) => {
   const { execPath } = process;
   t.teardown(() => (process.execPath = execPath));
   process.execPath = '/nowhere/node';
@@ -174,10 +171,10 @@ t.test('a process that could not be started is not killed: it has no id', async 
   t.same(started, []);
 });
 
-t.test('a schedule is a function of its seed, and has each fault once before any again', (t) => {
+t.test('a schedule is determined by its seed, and has each fault once before any repeats', (t) => {
   const options = { seed: 'x', totalMs: 3_600_000, faults: CATALOGUE };
   const schedule = drawSchedule(options);
-  // As text: a comparison of all faults with all their functions takes half a minute.
+  // Compare as text: a deep comparison of the faults and their functions takes half a minute.
   const textOf = (seed: string): string =>
     drawSchedule({ ...options, seed })
       .map(describePlanned)
@@ -192,7 +189,7 @@ t.test('a schedule is a function of its seed, and has each fault once before any
   t.end();
 });
 
-t.test('a scenario is made of faults and groups; a word that is neither is refused', (t) => {
+t.test('a scenario lists faults and groups, and an unknown name is rejected', (t) => {
   const names = (scenario: string): unknown => faultsOf(scenario)?.map(({ name }) => name);
   t.same(names('back-up,kill-leader'), ['kill-leader', 'back-up']);
   t.equal(faultsOf('links,flap')?.length, CATALOGUE.filter((f) => f.group === 'links').length);
@@ -200,7 +197,7 @@ t.test('a scenario is made of faults and groups; a word that is neither is refus
   t.end();
 });
 
-t.test('an end is explained by a broken disk of the same process alone', (t) => {
+t.test('an exit is explained only by a disk fault of the same process', (t) => {
   const fault = { name: 'broken-disk', what: '', targets: ['r1'], startMs: 100, endMs: 200 };
   const ends = [
     { name: 'r1', atMs: 150, how: 'its disk' },
@@ -214,7 +211,7 @@ t.test('an end is explained by a broken disk of the same process alone', (t) => 
   t.end();
 });
 
-t.test('the screen of the demo says who leads, who was hurt, and what was lost', (t) => {
+t.test("the demo's screen shows the leader, faulty members and lost writes", (t) => {
   const common = { term: 3, commitIndex: 1_234, appliedIndex: 1_234, revision: 9 };
   const lines = drawDemo(
     {

@@ -3,7 +3,7 @@ import { parentPort } from 'node:worker_threads';
 import { Links, type Direction } from '../../runtime/faults/links';
 import type { Flow } from '../../runtime/faults/relay';
 
-/** What it is told, in the order in which that is to happen. */
+/** A command to the thread. Commands are executed in order. */
 export type LinkOrder =
   | {
       readonly kind: 'open';
@@ -18,12 +18,12 @@ export type LinkOrder =
       readonly directions: readonly Direction[];
       readonly flow: Partial<Flow>;
     }
-  /** What was imposed with this number ends. */
+  /** Lifts the fault that was imposed with this id. */
   | { readonly kind: 'lift'; readonly id: number }
   | { readonly kind: 'reset' | 'halfOpen'; readonly one: string; readonly other: string }
   | { readonly kind: 'closeTo'; readonly listener: string };
 
-/** What it answers: the port of the way that was opened with this number. */
+/** The thread's response to `open`: the port of the proxy with this id. */
 export interface OpenedWay {
   readonly id: number;
   readonly port: number;

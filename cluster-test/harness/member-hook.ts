@@ -1,15 +1,15 @@
 /**
- * Loaded into each process of the cluster before keelson (`node --require`), which knows nothing of
- * it. Dials lead to the harness's links, the wall clock can be off, syncs of the log can be slow or
- * fail: whatever the process's file says just now (`conditions.ts`). Needs neither root nor a
- * compiler.
+ * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It routes
+ * connections through the harness's links, offsets the wall clock, and delays or fails syncs of the
+ * log, as the process's conditions file currently says (`conditions.ts`). It needs neither root nor
+ * a compiler.
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
 import { redirectDials } from '../../runtime/faults/redirect-dials';
 import type { Conditions } from './conditions';
 
-/** The file is read again when what is known of it is older. */
+/** Maximum age of the cached conditions. */
 const FRESH_MS = 50;
 
 const path = process.env['KEELSON_CONDITIONS'] ?? '';
@@ -39,15 +39,15 @@ function hookClock(): void {
   Date.now = () => now() + conditions().clockOffsetMs;
 }
 
-/** Bytes for the log that are on no disk yet. */
+/** A log write that has not reached the file yet. */
 interface HeldWrite {
   readonly bytes: Uint8Array;
   readonly position: number;
 }
 
 /**
- * What is written to a slow or broken disk is there only after its sync, as a page cache may have
- * it: a process that is killed before has never written it.
+ * Holds back writes to a slow or broken disk until their sync, as a page cache may. If the process
+ * is killed before the sync, they are lost.
  */
 function hookLog(): void {
   const { fdatasyncSync, writeSync } = fs;
@@ -85,7 +85,7 @@ function hookLog(): void {
   Object.assign(fs, { fdatasyncSync: sync, writeSync: write });
 }
 
-/** The log is written by a thread of its own, which would start without this hook. */
+/** The log is written by a worker thread, which would otherwise start without this hook. */
 function hookThreads(): void {
   const { Worker } = threads;
   class HookedWorker extends Worker {

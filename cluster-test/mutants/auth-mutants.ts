@@ -1,10 +1,10 @@
-/** Bugs in the rights of users (S51): each was a hole of some etcd. */
+/** Bugs in permission checks (S51). Each was a vulnerability in some etcd version. */
 import { test, type Mutant } from './mutant';
 
 const USERS = test('store/state/users');
 const FILE = 'store/command/rights-refusal.ts';
 
-/** What a command uses and nobody looks at. */
+/** Each skips a permission check that a command needs. */
 export const AUTH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an old revision of users is believed',

@@ -1,4 +1,4 @@
-/** Bugs of what a replica keeps in memory for speed: the overlay over LevelDB, and hot ranges. */
+/** Bugs in a replica's in-memory caches: the overlay over LevelDB, and hot ranges. */
 import { sim, test, type Mutant } from './mutant';
 
 const OVERLAY = test('store/engine/overlay/overlay');

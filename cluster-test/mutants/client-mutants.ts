@@ -1,7 +1,7 @@
-/** Bugs that clients of real processes see, and the faults that show them. */
+/** Bugs that clients of real processes see, and the faults that expose them. */
 import { cluster, test, type Mutant } from './mutant';
 
-/** Between the store and its clients. */
+/** Bugs between the store and its clients. */
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a write without an id is sent again after it may have happened',

@@ -1,4 +1,4 @@
-/** Bugs of `startRaftNode`. */
+/** Bugs in `startRaftNode`. */
 import { test, type Mutant, type Patch } from './mutant';
 
 function embedded(name: string, rule: string, patch: Patch): Mutant {

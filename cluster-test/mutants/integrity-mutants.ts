@@ -1,7 +1,7 @@
-/** Bugs of what keeps a state sound: alarms, the comparison between members, the scrubber. */
+/** Bugs in the integrity checks: alarms, state comparison between members, and the scrubber. */
 import { test, type Mutant } from './mutant';
 
-/** Each is seen by the test of its module. */
+/** Each is killed by its module's test. */
 export const INTEGRITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'apply does not look at alarms',

@@ -1,17 +1,17 @@
-/** All mutants on several cores. What does not pass on the sound sources kills nobody. */
+/** Runs all mutants in parallel. A killer that fails on the unmodified sources does not count. */
 import { nameOf, run } from './kill';
 import type { Killer, Mutant } from './mutant';
 import { Workshop } from './workshop';
 
-/** How a run of many ended. */
+/** The totals of a mutation run. */
 export interface Toll {
   readonly killed: number;
   readonly survived: number;
-  /** Suites that fail on the sound sources. */
+  /** Killers that fail on the unmodified sources. */
   readonly unfit: number;
 }
 
-/** Kills all; `say` gets a line for each. */
+/** Runs the killers of each mutant, and passes a result line per mutant to `say`. */
 export async function kill(
   mutants: readonly Mutant[],
   { jobs }: { readonly jobs: number },

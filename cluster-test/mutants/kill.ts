@@ -1,9 +1,9 @@
-/** Runs what should see a bug, on a copy. */
+/** Runs one killer on a copy of the build. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import type { Killer } from './mutant';
 
-/** What a killer said. */
+/** The result of running a killer. */
 export interface Verdict {
   readonly isKilled: boolean;
   readonly seconds: number;
@@ -13,13 +13,13 @@ export interface Verdict {
 
 const LIMIT_MS = 600_000;
 
-/** Names a killer. */
+/** A killer's name in the report. */
 export function nameOf(killer: Killer): string {
   if (killer.kind === 'test') return killer.file;
   return killer.kind === 'sim' ? `sim, ${killer.seeds} seeds` : `cluster-test, ${killer.faults}`;
 }
 
-/** Runs one killer on a copy. A process that ends badly or not at all counts as seeing it. */
+/** Runs one killer on a copy. A failing exit or a timeout counts as a kill. */
 export async function run(place: string, killer: Killer): Promise<Verdict> {
   const [script, ...flags] = commandOf(killer);
   const startMs = performance.now();

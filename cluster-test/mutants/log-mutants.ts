@@ -1,10 +1,10 @@
-/** Bugs of the write-ahead log (spec: testing 5, rows 17 to 19 and those named after the table). */
+/** Bugs in the write-ahead log. */
 import { sim, test, type Mutant } from './mutant';
 
 const WAL = test('raft/wal/wal');
 const DAMAGE = test('raft/wal/damage');
 
-/** In the order of the table. */
+/** Mutants of the WAL's syncing and recovery. */
 export const LOG_MUTANTS: readonly Mutant[] = [
   {
     name: '17 no sync of the directory after a rename',

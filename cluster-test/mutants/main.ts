@@ -1,8 +1,8 @@
 /**
- * `npm run mutants`: puts each bug of the lists into a copy of the sources and reports who saw it,
- * in how long. Ends with status 1 if one survived or a patch does not apply any more.
+ * `npm run mutants`: patches each listed bug into a copy of the build, and reports which killer
+ * found it and how fast. Exits with 1 if a mutant survives or a patch no longer applies.
  *
- *   npm run mutants -- --only=vote --jobs=1      those whose name has the word, one at a time
+ *   npm run mutants -- --only=vote --jobs=1      names that contain "vote", one at a time
  */
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';

@@ -1,15 +1,12 @@
-/**
- * A bug to be put into a copy of the sources on purpose (spec: testing 5): the tests are tested by
- * whether they see it.
- */
+/** A mutant is a deliberate bug in a copy of the sources, which the tests must detect. */
 
-/** Who should see the bug. */
+/** A test that should detect a mutant. */
 export type Killer =
   /** A test file, run alone. */
   | { readonly kind: 'test'; readonly file: string }
-  /** So many seeds of the simulator, up to the first that fails. */
+  /** This many simulator seeds, stopping at the first failure. */
   | { readonly kind: 'sim'; readonly seeds: number }
-  /** A minute of `keelson cluster-test`, under these faults alone. */
+  /** A minute of `keelson cluster-test` with only these faults. */
   | { readonly kind: 'cluster'; readonly faults: string };
 
 /** One textual change. */
@@ -22,12 +19,12 @@ export interface Patch {
 
 /** One bug. */
 export interface Mutant {
-  /** Says the bug. */
+  /** Describes the bug. */
   readonly name: string;
   /** The rule it breaks. */
   readonly rule: string;
   readonly patches: readonly Patch[];
-  /** The cheap ones first. */
+  /** Cheapest first. */
   readonly killers: readonly Killer[];
 }
 
@@ -41,12 +38,12 @@ export function sim(seeds = 60): Killer {
   return { kind: 'sim', seeds };
 }
 
-/** Real processes under some faults as a killer: names of the catalogue, with commas between. */
+/** `keelson cluster-test` as a killer; `faults` are comma-separated names from the catalogue. */
 export function cluster(faults: string): Killer {
   return { kind: 'cluster', faults };
 }
 
-/** The text with the patch; throws if it does not apply any more. */
+/** Applies a patch to `text`; throws unless it matches exactly once. */
 export function patched(text: string, { file, old, new: next }: Patch): string {
   const parts = text.split(old);
   if (parts.length !== 2) {

@@ -1,4 +1,4 @@
-/** Every mutant can still be made: a patch that went stale would kill nothing, unnoticed. */
+/** Checks that every patch still applies, so that a stale mutant does not go unnoticed. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -1,4 +1,4 @@
-/** All bugs that the tests are tried against. */
+/** The list of all mutants. */
 import { AUTH_MUTANTS } from './auth-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
@@ -12,7 +12,7 @@ import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
 
-/** Every one; the names begin with the row of the table where there is one. */
+/** What `npm run mutants` runs, unless `--only` narrows it. */
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...PACING_MUTANTS,
@@ -28,7 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SESSION_MUTANTS,
 ];
 
-/** Those that a minute of `keelson cluster-test` has to see by itself. */
+/** The mutants that a minute of `keelson cluster-test` must kill on its own. */
 export function mutantsForCluster(): readonly Mutant[] {
   return MUTANTS.map((mutant) => ({
     ...mutant,

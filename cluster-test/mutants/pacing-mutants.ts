@@ -1,4 +1,4 @@
-/** Bugs of heartbeat pacing and of crash detection. They cost availability or CPU, never safety. */
+/** Bugs in heartbeat pacing and crash detection. They cost availability or CPU, never safety. */
 import { test, type Killer, type Mutant, type Patch } from './mutant';
 
 const PACING = test('raft/core/pacing');

@@ -1,4 +1,4 @@
-/** Bugs of elections, log, commit and membership; those of reads have a file of their own. */
+/** Bugs in elections, the log, commit and membership. For reads, see `read-mutants.ts`. */
 import { EMBEDDED_MUTANTS } from './embedded-mutants';
 import { cluster, sim, test, type Mutant } from './mutant';
 
@@ -18,7 +18,7 @@ const CORE_SNAPSHOT = test('raft/core/snapshot');
 const NODE_SNAPSHOT = test('raft/node/snapshot');
 const BASE = test('base/base');
 
-/** In the order of the table. */
+/** Mutants of Raft's safety and liveness rules. */
 export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: '1 a vote is answered before its sync',

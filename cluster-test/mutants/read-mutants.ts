@@ -1,4 +1,4 @@
-/** Bugs of linearizable reads: by a round of heartbeats, and by lease. */
+/** Bugs in linearizable reads. */
 import { cluster, sim, test, type Mutant } from './mutant';
 
 const READS = test('raft/core/read-index');
@@ -6,7 +6,7 @@ const SCRIPTS = test('raft/core/scripts');
 const LEASE_READS = test('raft/node/lease-reads');
 const LEASE_READ = test('store/replica/lease-read');
 
-/** In the order of the table. */
+/** Mutants of ReadIndex and lease reads. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: '9 reads are answered before a commit in the term',

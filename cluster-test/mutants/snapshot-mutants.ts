@@ -1,10 +1,10 @@
-/** Bugs of states that come from elsewhere: a peer's after damage, a backup's in a new cluster. */
+/** Bugs in adopting another state: a peer's after damage, or a backup's in a new cluster. */
 import { test, type Mutant } from './mutant';
 
 const REBUILD = test('store/replica/recovery/state-rebuild');
 const RESTORE = test('store/state/snapshot/state-restore');
 
-/** In the order of their way. */
+/** Mutants of state rebuild and restore. */
 export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a rebuilt member takes a state that its log does not continue',

@@ -1,4 +1,4 @@
-/** Bugs of the store's apply, watches and leases (spec: testing 5, rows 16, 21 to 29). */
+/** Bugs in the store's state machine. */
 import { cluster, sim, test, type Mutant } from './mutant';
 
 const STATE = test('store/state/state-store');
@@ -13,11 +13,11 @@ const PROPOSALS = test('store/replica/proposals/proposals');
 const ENGINE_HOME = test('store/engine/engine-home');
 const LESSOR = test('store/lease/lessor');
 
-/** A thing that differs from member to member, as a local clock or cache would. */
+/** Source of a value that differs between members, as a local clock or cache would. */
 const LOCAL = `let calls = 0;\nfunction isOdd(): boolean {\n  calls += 1;\n  return calls % 7 === 0;\n}\n`;
 const EVALUATE_DOC = `/** What a command reads beyond single keys. */`;
 
-/** In the order of the table. */
+/** Mutants of apply, watches and leases. */
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: '16 the applied index is written before its data',

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import * as ts from 'typescript';
 import { patched, type Mutant } from './mutant';
 
-/** Where the copies are made. */
+/** Creates and removes the copies, under `.cache/`. */
 export class Workshop {
   readonly #root: string;
   readonly #place: string;
@@ -36,20 +36,20 @@ export class Workshop {
     }
   }
 
-  /** Copies the build as it is; returns the copy. */
+  /** Copies the unmodified build, and returns the copy's path. */
   build(): string {
     const place = join(this.#place, 'whole');
     rmSync(this.#place, { recursive: true, force: true });
-    // A package of its own, so that it starts its own processes.
+    // With its own package.json, the copy spawns its own scripts rather than the project's.
     for (const name of ['dist', 'package.json']) {
       cpSync(join(this.#root, name), join(place, name), { recursive: true });
     }
-    // The bundle would not have the patches.
+    // Bypass the bundle, which would not contain the patches.
     writeFileSync(join(place, 'dist', 'bin', 'main.js'), `require('../cli/main');`);
     return place;
   }
 
-  /** A copy of the copy with a bug in it; throws if a patch does not apply. */
+  /** Makes a copy with the mutant's patches; throws if one does not apply. */
   break(mutant: Mutant): string {
     const texts = new Map<string, string>();
     for (const patch of mutant.patches) {
@@ -78,7 +78,7 @@ export class Workshop {
       fileName: path,
     });
     const to = join(place, 'dist', path.replace(/ts$/, 'js'));
-    // A link must not be written through: the other copies share its bytes.
+    // Unlink before writing: the other copies share this file through hard links.
     rmSync(to, { force: true });
     writeFileSync(to, outputText);
   }
