@@ -8,7 +8,7 @@ import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../machi
 import { quoted } from '../../machinery/status';
 import { withMetadata } from '../../registry';
 
-/** One review. */
+/** The parameters of one ConversionReview. */
 export interface Review {
   /** `v1` or `v1beta1`. */
   readonly version: string;
@@ -46,7 +46,7 @@ export function reviewBody({ version, uid, objects, desiredApiVersion }: Review)
   };
 }
 
-/** How errors about the conversion of an object begin. */
+/** The prefix of errors about the conversion of an object. */
 export function errorSubject(object: JsonObject | undefined): string {
   return `conversion webhook for ${kindText(object)}`;
 }
@@ -89,7 +89,7 @@ function responseProblem({ version, uid }: Review, body: JsonObject): string | u
   );
 }
 
-/** Of the metadata a webhook may change labels and annotations. The rest is restored. */
+/** A webhook may change only labels and annotations; the rest of the metadata is restored. */
 function convertedObject(
   original: KubernetesObject,
   value: Json,

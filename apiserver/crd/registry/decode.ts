@@ -1,4 +1,4 @@
-/** Bodies of custom resources (K30, K50): typed metadata, and the rest as the schema wants it. */
+/** Decodes the bodies of custom resources (K30, K50): metadata by type, the rest by the schema. */
 import { conform, type DecodeResourceField } from '../schema';
 import { fieldErrorsText, invalidField } from '../../machinery/field-error';
 import { fieldPath } from '../../machinery/json-parser';
@@ -18,7 +18,7 @@ class BadMetadata extends Error {
   override readonly name = 'BadMetadata';
 }
 
-/** The object of a body; kind and apiVersion are those of the version, the caller compared them. */
+/** Decodes a body. The result has the version's kind and apiVersion; the caller compared them. */
 export function decodeCustom(
   types: BuiltinTypes,
   { kind, schema }: { readonly kind: GroupVersionKind; readonly schema: StructuralSchema },

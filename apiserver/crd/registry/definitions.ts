@@ -1,4 +1,4 @@
-/** A CustomResourceDefinition as resources like all others, one for each version. */
+/** Derives ordinary resource definitions from a CRD, one for each version. */
 import { createHash } from 'node:crypto';
 import {
   customPrinter,

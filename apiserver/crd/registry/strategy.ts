@@ -1,7 +1,6 @@
 /**
- * The strategy of a custom resource in one version (K43 to K46, K89): what its definition says
- * stands where Kubernetes has code for built-in kinds. k8s: apiextensions-apiserver/pkg/registry/
- * customresource.
+ * The strategy of a custom resource in one version (K43 to K46, K89). It takes from the CRD what
+ * built-in kinds have as code. k8s: apiextensions-apiserver/pkg/registry/customresource.
  */
 import {
   duplicateItems,
@@ -21,7 +20,7 @@ import { replicasErrors, statusScaleErrors } from './scale-errors';
 
 type Errors = readonly FieldError[];
 
-/** Makes the strategy of a version. */
+/** Builds a version's strategy from its schema and subresources. */
 export function customStrategy(version: DefinitionVersion): Strategy {
   const { schema, hasStatus, scale } = version;
   return strategyOf({
@@ -52,13 +51,13 @@ export function customStrategy(version: DefinitionVersion): Strategy {
   });
 }
 
-/** Faults after which a rule could only stumble over the same value. */
+/** After these errors CEL rules are skipped, since they would fail on the same value. */
 const blocking: readonly string[] = [
   ...['FieldValueNotSupported', 'FieldValueRequired', 'FieldValueTooLong'],
   ...['FieldValueTooMany', 'FieldValueTypeInvalid'],
 ];
 
-/** The errors with those of the schema's rules, which are asked last. */
+/** Appends the errors of the schema's CEL rules, which run last. */
 function withRules(
   schema: StructuralSchema,
   {
@@ -107,7 +106,7 @@ function newEmbeddedErrors(
   return errors.filter((error) => !existing.has(identity(error)));
 }
 
-/** Lists that had an item twice before may have it still. */
+/** Duplicate list items are tolerated if the stored object already had some. */
 function newDuplicates(
   { schema }: DefinitionVersion,
   object: KubernetesObject,
@@ -121,7 +120,7 @@ function newDuplicates(
 
 const plainFinalizers = ['foregroundDeletion', 'kubernetes', 'orphan'];
 
-/** k8s: a finalizer that does not say whose it is may be somebody else's too. */
+/** k8s: a finalizer name without a domain may collide with another controller's. */
 function finalizerWarnings(
   { metadata }: KubernetesObject,
   old: KubernetesObject | undefined,

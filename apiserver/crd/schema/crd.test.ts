@@ -26,7 +26,7 @@ function namesOf(definition: KubernetesObject): ResourceNames {
   return readNames(objectAt(definition, 'status', 'acceptedNames'));
 }
 
-t.test('names belong to whoever had them first in the group', (t) => {
+t.test('a name belongs to the first CRD in the group that was given it', (t) => {
   const first = withNamesJudged(widgetDefinition([{}]), [], '2024-01-01T00:00:00Z');
   t.same(conditionsOf(first), [
     'NamesAccepted True NoConflicts: no conflicts found',
@@ -48,7 +48,7 @@ t.test('names belong to whoever had them first in the group', (t) => {
   t.end();
 });
 
-t.test('a condition keeps its time while its status stays', (t) => {
+t.test('a condition keeps its time while its status is unchanged', (t) => {
   const first = withNamesJudged(widgetDefinition([{}]), [], 'then');
   const taken = withNamesJudged(
     widgetDefinition([{}], { names: { plural: 'gadgets', kind: 'Gadget', shortNames: ['w'] } }),
@@ -150,7 +150,7 @@ t.test('versions of a group, the preferred one first', (t) => {
   t.end();
 });
 
-t.test('a deprecated version says which one to use', (t) => {
+t.test('the warning for a deprecated version names its replacement', (t) => {
   const definition = readDefinition({
     ...widgetDefinition([
       { name: 'v1beta1', deprecated: true },

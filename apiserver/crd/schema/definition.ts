@@ -1,6 +1,6 @@
 /**
- * A CustomResourceDefinition as the server uses it: what was validated when it was written, read
- * once. Names are the accepted ones, not those that are asked for.
+ * A CustomResourceDefinition, parsed once into the form that the server uses. It was validated when
+ * it was written. Names are the accepted ones, not the requested ones.
  */
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -40,7 +40,7 @@ export interface DefinitionVersion {
   readonly isServed: boolean;
   readonly isStored: boolean;
   readonly isDeprecated: boolean;
-  /** What to tell those who use a deprecated version; empty: the usual sentence. */
+  /** The warning for clients of a deprecated version; empty for the default message. */
   readonly deprecationWarning: string;
   readonly schema: StructuralSchema;
   readonly hasStatus: boolean;
@@ -50,7 +50,7 @@ export interface DefinitionVersion {
   readonly selectableFields: readonly string[];
 }
 
-/** A definition whose names are accepted. */
+/** A parsed CRD, with its accepted names. */
 export interface CustomResourceDefinition {
   readonly name: string;
   readonly uid: string;
@@ -63,11 +63,11 @@ export interface CustomResourceDefinition {
   readonly webhook: JsonObject | undefined;
   /** Whether its objects are served. */
   readonly isEstablished: boolean;
-  /** Whether it is being deleted: no new object is taken. */
+  /** Whether it is being deleted, in which case creates are rejected. */
   readonly isTerminating: boolean;
 }
 
-/** Reads a definition. */
+/** Parses a stored CRD without validating it. */
 export function readDefinition(object: KubernetesObject): CustomResourceDefinition {
   const spec = objectAt(object, 'spec');
   const { name = '', uid = '', resourceVersion = '' } = object.metadata;

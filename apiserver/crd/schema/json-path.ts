@@ -5,7 +5,7 @@
  *   .spec.replicas   .metadata.annotations.a\.b\/c   .spec['a-b']   .spec.ports[0,2].port
  *   .spec.hosts[*]   .spec.list[-1:]   ..name   .status.conditions[?(@.type=="Ready")].status
  *
- * What is not there, or of another type than the path takes it for, selects nothing.
+ * A missing value, or one of another type than the path expects, selects nothing.
  */
 import { isJsonArray, isJsonObject, sameJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
@@ -13,17 +13,16 @@ import type { Json } from '../../machinery/object';
 /** Selects values in a value. */
 export type JsonPath = (value: Json) => readonly Json[];
 
-/** One step of a path. */
 type Step = (value: Json) => readonly Json[];
 
 class PathMistake extends Error {
   override readonly name = 'PathMistake';
 }
 
-/** Longer texts are no paths: what a path costs for each row grows with it. */
+/** Longer paths are rejected, because the cost for each row grows with the length. */
 const pathLengthMax = 1_000;
 
-/** Reads a path; undefined if it is none. */
+/** Parses a path; undefined if it is invalid. */
 export function parseJsonPath(text: string): JsonPath | undefined {
   if (text.length > pathLengthMax) return undefined;
   try {
@@ -34,13 +33,13 @@ export function parseJsonPath(text: string): JsonPath | undefined {
   }
 }
 
-/** Each value counts once: `..` behind `..` finds it in many ways, and more with each of them. */
+/** Deduplicates after each step: otherwise every further `..` would multiply the matches. */
 function pathOf(steps: readonly Step[]): JsonPath {
   return (value) =>
     steps.reduce<readonly Json[]>((found, step) => [...new Set(found.flatMap(step))], [value]);
 }
 
-/** A name behind a dot; a backslash takes the next character as it is. */
+/** A name after a dot; a backslash escapes the next character. */
 const namePattern = /^\.((?:\\.|[^\\.[\]\s])+)/;
 
 function parseSteps(text: string): readonly Step[] {
@@ -68,7 +67,7 @@ function parseSteps(text: string): readonly Step[] {
   return steps;
 }
 
-/** The place of the bracket that closes; those in quotes and filters do not count. */
+/** The index of the closing bracket, skipping those in quotes and filters. */
 function endOfBracket(text: string, start: number): number {
   let depth = 1;
   let quote = '';
@@ -150,7 +149,7 @@ function filterStep(text: string): Step {
 
 function sideOf(side: string): JsonPath {
   const text = side.trim();
-  // k8s: no filter stands in a filter. Each would look again at all that the outer one looks at.
+  // k8s: filters cannot be nested. Each level would rescan all that the outer one scans.
   if (/^@.*\[\s*\?/s.test(text)) throw new PathMistake(text);
   if (text.startsWith('@')) return pathOf(parseSteps(text.slice(1)));
   const quoted = /^'(.*)'$|^"(.*)"$/s.exec(text);

@@ -1,7 +1,7 @@
 /**
- * Which names a custom resource gets, and what its conditions say (k8s: naming_controller.go and
- * establishing_controller.go). A name belongs to whoever had it first in its group; a definition
- * that asks for a taken one keeps those it has and says `NamesAccepted: False`.
+ * Decides a CRD's accepted names and conditions (k8s: naming_controller.go and
+ * establishing_controller.go). A name belongs to the first CRD in its group that was given it. A
+ * CRD that requests a taken name keeps its current ones and reports `NamesAccepted: False`.
  */
 import { objectAt, objectsAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
@@ -22,8 +22,8 @@ export interface DefinitionCondition {
 }
 
 /**
- * The status that a definition should have if the others of its group have these names; `now` is
- * the time of conditions that change. The same object if that is its status already.
+ * The CRD with the status it should have, given the names of the other CRDs in its group. `now` is
+ * the time of conditions that change. Returns its argument if the status is already right.
  */
 export function withNamesJudged(
   definition: KubernetesObject,
@@ -40,7 +40,7 @@ export function withNamesJudged(
   return withCondition(judged, hasInvalidCaBundle ? invalidCaBundle : established, now);
 }
 
-/** The definition with a condition set; its time stays if its status does. */
+/** The CRD with a condition set. The condition's time changes only with its status. */
 export function withCondition(
   definition: KubernetesObject,
   condition: DefinitionCondition,
@@ -96,14 +96,14 @@ function conditionOf(definition: KubernetesObject, type: string): JsonObject | u
   return objectsAt(definition, 'status', 'conditions').find((each) => each['type'] === type);
 }
 
-/** Keeps the definition if it has these names, so that nothing is written for nothing. */
+/** Returns its argument if it already has these names, which avoids a needless write. */
 function withNames(definition: KubernetesObject, names: JsonObject): KubernetesObject {
   const status = objectAt(definition, 'status');
   if (sameJson(objectAt(status, 'acceptedNames'), names)) return definition;
   return { ...definition, status: { ...status, acceptedNames: names } };
 }
 
-/** The names it gets; the last conflict is the one that is told, as in Kubernetes. */
+/** The names to accept. As in Kubernetes, only the last conflict is reported. */
 function judgeNames(
   definition: KubernetesObject,
   taken: readonly ResourceNames[],

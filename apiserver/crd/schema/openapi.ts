@@ -1,7 +1,7 @@
 /**
  * The OpenAPI v3 document of a group version of custom resources (K60), which `kubectl explain` and
- * `create` read. The schemas of what all resources share, metadata above all, come from a document
- * of built-in kinds. k8s: apiextensions-apiserver/pkg/controller/openapi/builder.
+ * `create` read. Shared schemas, such as metadata, come from a document of built-in kinds. k8s:
+ * apiextensions-apiserver/pkg/controller/openapi/builder.
  */
 import { isJsonArray, isJsonObject } from '../../machinery/json';
 import { apiVersionOf, type Json, type JsonObject } from '../../machinery/object';
@@ -91,7 +91,7 @@ function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): Js
 const conventions =
   'https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md';
 
-/** Kind, apiVersion and metadata, with the texts that Scale has for them. */
+/** Kind, apiVersion and metadata, with the descriptions that Scale has for them. */
 function headProperties(builtin: JsonObject): JsonObject {
   const { properties } = isJsonObject(builtin[scale]) ? builtin[scale] : {};
   const { apiVersion, kind, metadata } = isJsonObject(properties) ? properties : {};
@@ -119,7 +119,7 @@ function shown(schema: StructuralSchema, builtin: JsonObject): JsonObject {
   };
 }
 
-/** The schemas that these need, themselves included. */
+/** The schemas that `roots` refer to, directly or not, and the roots themselves. */
 function reachable(schemas: JsonObject, roots: readonly string[]): ReadonlyMap<string, Json> {
   const found = new Map<string, Json>();
   const visit = (value: Json | undefined): void => {

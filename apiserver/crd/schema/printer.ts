@@ -19,7 +19,7 @@ const nameColumn: TableColumn = {
   priority: 0,
 };
 
-/** What is shown of a resource whose definition names no columns. */
+/** The default column of a CRD that declares none. */
 const ageColumn: PrinterColumn = {
   name: 'Age',
   type: 'date',
@@ -55,7 +55,7 @@ function tableColumn({ jsonPath, ...column }: PrinterColumn): TableColumn {
   return { ...column, type: column.type as TableColumn['type'], description };
 }
 
-/** A value that is not of the column's type shows nothing. */
+/** A value that is not of the column's type gives an empty cell. */
 function cellOf(type: string, value: Json | undefined, nowMs: number): TableCells[number] {
   if (value === undefined || value === null) return null;
   switch (type) {

@@ -1,4 +1,4 @@
-/** Definitions, objects and expressions as nobody would write them: whatever comes is answered. */
+/** Arbitrary CRDs, objects and expressions: each gets a result or an error, never a crash. */
 import fc from 'fast-check';
 import t from 'tap';
 import {
@@ -32,7 +32,7 @@ const rule = fc.constantFrom(
   ...['oldSelf == self', 'self.a + self.b > 0', 'self.?a.orValue(1) == 1', 'self + self == self'],
 );
 const bound = fc.constantFrom(0, 1, 2, -1, 1e9);
-/** Words that a schema may have or not, with values that mostly make sense. */
+/** Optional schema keywords, with mostly plausible values. */
 const words: fc.Arbitrary<StructuralSchema> = fc.record(
   {
     ...{ nullable: fc.constant(true), enum: fc.array(json, { minLength: 1, maxLength: 2 }) },
@@ -49,11 +49,11 @@ const words: fc.Arbitrary<StructuralSchema> = fc.record(
   { requiredKeys: [] },
 );
 const someWords = fc.tuple(words, fc.nat(9)).map(([given, at]): StructuralSchema => {
-  // Two of them at a time: with more hardly a schema would be let through.
+  // Two at a time: with more, hardly any schema would pass validation.
   return Object.fromEntries(Object.entries(given).slice(at, at + 2));
 });
 
-/** A schema that the type of definitions lets through, whether it makes sense or not. */
+/** A schema that decodes as part of a CRD, whether or not it is valid. */
 const { schema } = fc.letrec<{ schema: StructuralSchema }>((tie) => {
   const scalar = fc.constantFrom<StructuralSchema>(
     ...([
@@ -88,7 +88,7 @@ function definitionOf(spec: StructuralSchema): Parameters<typeof definitionError
   };
 }
 
-t.test('every schema is judged, and what it lets through can be used (K89)', (t) => {
+t.test('any schema can be validated, and an accepted one can be used (K89)', (t) => {
   let used = 0;
   fc.assert(
     fc.property(schema, json, json, (spec, value, old) => {
@@ -109,7 +109,7 @@ t.test('every schema is judged, and what it lets through can be used (K89)', (t)
   t.end();
 });
 
-t.test('every path of a column is a path or none', (t) => {
+t.test('any column path is either parsed or rejected', (t) => {
   const whole = ['.a', '.b', '.spec', '..', '[*]', '[0]', '[-1:]', "['a','b']", '[?(@.a)]'];
   const broken = ['.', '[', ']', '*', ':', "'", '?(', '@.a', ')', '==', '[?(@.a>0)]', '[::0]'];
   const text = fc.oneof(
@@ -130,7 +130,7 @@ t.test('every path of a column is a path or none', (t) => {
   t.end();
 });
 
-t.test('a path without end, or with filters in filters, is none', (t) => {
+t.test('an overlong path, or one with nested filters, is rejected', (t) => {
   const filters = (depth: number): string => '[?(@'.repeat(depth) + '.a' + ')]'.repeat(depth);
   t.same(parseJsonPath(`.list${filters(1)}`)?.({ list: [{ a: 1 }, {}] }), [{ a: 1 }]);
   for (const path of [filters(2), filters(100_000), `.a[${'0,'.repeat(500_000)}0]`]) {
@@ -177,7 +177,7 @@ const calls = [
   ...['self.b.all(x, self.b.exists(y, y == x))', "self.a.replace('', self.a).size()"],
 ];
 
-t.test('every expression is refused, or has a value within its budget', (t) => {
+t.test('every expression is rejected, or evaluates within its budget', (t) => {
   const self = typeNamed('dyn');
   const fields: Readonly<Record<string, CelValue>> = { a: 'abc', b: [3n, 1n, 2n] };
   const value: CelValue = { kind: 'map', keys: ['a', 'b'], get: (key) => fields[key as string] };

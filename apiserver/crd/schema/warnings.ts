@@ -1,10 +1,10 @@
-/** What is accepted in a definition but has no effect, for the one who writes it. */
+/** Warnings about parts of a CRD that are accepted but have no effect. */
 import { objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import { formatOf } from '../../machinery/text-formats';
 import { subschemasOf } from './subschemas';
 
-/** Names what the schemas ask for and nobody does; formats that `old` had already are not told. */
+/** Warns of unrecognized formats, which are not enforced, unless `old` already had them. */
 export function definitionWarnings(
   definition: KubernetesObject,
   old?: KubernetesObject,

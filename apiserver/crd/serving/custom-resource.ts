@@ -1,7 +1,7 @@
 /**
- * One custom resource as this server has it: its objects, with a watch cache of their own, and what
- * its served versions are answered with. A change of the definition replaces what it must and
- * leaves the rest alone: a watch of a version that did not change goes on (K89).
+ * One CRD's resource on this server: its objects, with their own watch cache, and the handlers'
+ * parts for each served version. A change to the CRD replaces only what it affects, so a watch on
+ * an unchanged version continues (K89).
  */
 import type { Logger } from '../../../base/ports/logger';
 import { customResources, CustomVersions, type ConversionWebhooks } from '../registry';
@@ -16,7 +16,7 @@ import type { ResourceDefinition, ResourceVersions } from '../../registry';
 import type { BuiltinTypes } from '../../schema';
 import type { Storage } from '../../storage';
 
-/** What custom resources are made of. */
+/** The dependencies that all custom resources share. */
 export interface CustomResourceParts {
   readonly types: BuiltinTypes;
   readonly logger: Logger;
@@ -28,14 +28,14 @@ export interface CustomResourceParts {
     versions: readonly ResourceDefinition[],
     formOf: (object: KubernetesObject) => KubernetesObject,
   ) => Storage;
-  /** Makes what a version is served with. */
+  /** Builds what the handlers need to serve a version. */
   readonly serve: (
     definition: ResourceDefinition,
     shared: { readonly storage: Storage; readonly versions: ResourceVersions },
   ) => ServedResource;
 }
 
-/** The objects of a resource, and what their storage was opened for. */
+/** A resource's storage, and the settings that it was opened with. */
 interface OpenStorage {
   readonly key: JsonObject;
   readonly storage: Storage;
@@ -48,7 +48,7 @@ interface OpenVersion {
   readonly storage: ConvertingStorage;
 }
 
-/** A custom resource. */
+/** The storage and served versions of one CRD, updated as the CRD changes. */
 export class CustomResource {
   readonly #parts: CustomResourceParts;
   #definition: CustomResourceDefinition;
@@ -66,7 +66,7 @@ export class CustomResource {
     return this.#definition;
   }
 
-  /** Its versions; none before the definition is established. */
+  /** Its served versions; none until the CRD is established. */
   get served(): readonly ServedResource[] {
     return this.#served;
   }
@@ -76,7 +76,7 @@ export class CustomResource {
     await this.#open?.storage.whenReady(signal);
   }
 
-  /** Makes everything as the definition says now. */
+  /** Updates the storage and versions to match the CRD's current state. */
   follow(object: KubernetesObject): void {
     const definition = readDefinition(object);
     this.#definition = definition;
@@ -115,7 +115,7 @@ export class CustomResource {
     }
   }
 
-  /** Ends its watches and forgets its objects. */
+  /** Ends its watches and drops its cache. */
   async close(): Promise<void> {
     const open = this.#open;
     this.#served = [];
@@ -129,7 +129,7 @@ export class CustomResource {
     versions: CustomVersions,
   ): OpenStorage {
     const fields = served.flatMap(({ custom }) => custom?.selectableFields ?? []);
-    // The cache has these fields as they were when it was filled, with the defaults of that time.
+    // The cache computed these fields when it was filled, with the defaults of that time.
     const defaults = fields.flatMap((field) =>
       this.#definition.versions.map(({ schema }) =>
         JSON.stringify(defaultsOnTheWay(schema, field)),
@@ -145,12 +145,12 @@ export class CustomResource {
     return this.#open;
   }
 
-  /** Keeps the cache current until the result is called. */
+  /** Keeps the cache current until the returned function is called. */
   #run(storage: Storage): () => Promise<void> {
     if (!(storage instanceof Cacher)) return () => Promise.resolve();
     const end = new AbortController();
     const running = storage.run(end.signal).catch((error: unknown) => {
-      // This resource alone is without a cache then.
+      // Only this resource loses its cache; the server keeps running.
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#parts.logger.error('a custom resource failed', { name: this.#definition.name, cause });
     });
@@ -161,7 +161,7 @@ export class CustomResource {
   }
 }
 
-/** All of a definition that the answers of one version depend on. */
+/** The parts of a CRD that the responses of one version depend on. */
 function shapeOf(object: KubernetesObject, { version, custom }: ResourceDefinition): JsonObject {
   const own = objectsAt(object, 'spec', 'versions').find(
     (each) => textAt(each, 'name') === version,

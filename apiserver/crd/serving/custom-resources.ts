@@ -1,10 +1,10 @@
 /**
- * All custom resources of one API server (K89). It follows the definitions in the store, as every
- * API server does for itself, so a resource is served everywhere as soon as it is established.
+ * All custom resources of one API server (K89). Every API server watches the CRDs in the store for
+ * itself, so a resource is served everywhere as soon as it is established.
  *
  *   definitions ── watch ──► resources with caches ──► router, discovery, OpenAPI, controllers
  *
- * A definition that cannot be served is logged and left out; nothing else suffers.
+ * A CRD that cannot be served is logged and skipped, without affecting the others.
  */
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -15,15 +15,15 @@ import type { ResourceDefinition } from '../../registry';
 import { everything, type Storage, type StoredObject } from '../../storage';
 import { CustomResource, type CustomResourceParts } from './custom-resource';
 
-/** What the service is made of. */
+/** The dependencies of {@link CustomResources}. */
 export interface CustomResourcesOptions extends CustomResourceParts {
-  /** The storage of the definitions. */
+  /** The storage of the CRDs. */
   readonly definitions: Storage;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Whether a group version is built in, so that no definition can add to it. */
+  /** Whether a group version is built in, so that no CRD can add to it. */
   readonly isBuiltin: (groupVersion: string) => boolean;
-  /** Called with all that is served whenever something has come, gone or changed. */
+  /** Called with all served versions whenever one is added, removed or changed. */
   readonly changed: (served: readonly ServedCustomResource[]) => void;
 }
 
@@ -40,10 +40,10 @@ interface Followed {
 }
 
 const WHOLE = { namespace: undefined, name: undefined };
-/** After the watch of the definitions has ended, which it does when its cache starts over. */
+/** Delay before the CRD watch is reopened. It ends whenever its cache is rebuilt. */
 const WATCH_AGAIN_MS = 100;
 
-/** The service. */
+/** Watches the CRDs and serves the resources of those that are established. */
 export class CustomResources {
   readonly #options: CustomResourcesOptions;
   #byUid: ReadonlyMap<string, Followed> = new Map();
@@ -60,8 +60,8 @@ export class CustomResources {
   }
 
   /**
-   * The resource of a request, with a filled cache; undefined if there is none. Before it says so
-   * it asks the store: another server may have established the definition a moment ago.
+   * The resource of a request, with a filled cache; undefined if there is none. On a miss it first
+   * reads the store, since another server may have established the CRD a moment ago.
    */
   async find(
     target: GroupVersionResource,
@@ -73,7 +73,7 @@ export class CustomResources {
     return found?.version;
   }
 
-  /** Follows the definitions until the signal aborts. */
+  /** Watches the CRDs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     while (!signal.aborted) {
@@ -112,7 +112,7 @@ export class CustomResources {
     await this.#refresh();
   }
 
-  /** One after the other, so that an older state never comes last. */
+  /** Refreshes run in sequence, so that an older state never overwrites a newer one. */
   #refresh(): Promise<void> {
     const refreshed = this.#refreshed.then(async () => {
       const { items } = await this.#options.definitions.list({
@@ -143,7 +143,7 @@ export class CustomResources {
     const served = this.#inOrder();
     const known = this.#served;
     this.#served = new Map(served.map((each) => [keyOf(each.version.definition), each]));
-    // A definition that is not established yet changes nothing for anybody.
+    // A CRD that is not yet established does not change what is served.
     const isKnown = [...this.#served].every(
       ([key, each]) => known.get(key)?.version === each.version,
     );

@@ -1,7 +1,6 @@
 /**
- * The OpenAPI documents of custom resources (K60), one for each group version. A document is made
- * when a client asks for it; its hash is that of the definitions it is made from, which is the same
- * on all API servers.
+ * The OpenAPI documents of custom resources (K60), one for each group version. A document is built
+ * on request. Its hash is derived from its CRDs, so it is the same on all API servers.
  */
 import { utf8 } from '../../../base/encoding/bytes';
 import { emptyHash128, hash128, hash128ToHex } from '../../../base/encoding/hash128';
@@ -21,7 +20,7 @@ export interface SharedSchemas {
   readonly schemas: () => JsonObject;
 }
 
-/** The documents of all that is served. */
+/** The documents of all served group versions. */
 export function customDocuments(
   served: readonly ServedCustomResource[],
   shared: SharedSchemas,
@@ -55,7 +54,7 @@ function documentOf(
     read: () => (bytes ??= encodeJson(make())),
     readV2: () => {
       const { paths, definitions } = openapiV2Document([make()]);
-      // The document that this becomes a part of has the schemas which all resources share.
+      // The merged v2 document already has the shared schemas.
       const own = withoutFields(objectAt(definitions), ...Object.keys(schemas()));
       return { paths: objectAt(paths), definitions: own };
     },

@@ -177,24 +177,27 @@ t.test(
   },
 );
 
-t.test('a CRD is established once its caBundle is valid, which it must then stay', async (t) => {
-  const api = await start(t);
-  const conversion = (caBundle: string | null) => ({
-    strategy: 'Webhook',
-    webhook: {
-      conversionReviewVersions: ['v1'],
-      clientConfig: { url: 'https://a.test', caBundle },
-    },
-  });
-  const setBundle = (caBundle: string | null) =>
-    api.patch(CRD, 'merge', { spec: { conversion: conversion(caBundle) } });
-  await api.post(CRDS, widgetDefinition([{}], { conversion: conversion('Cg==') }));
-  await untilCondition(api, CRD, 'Established', 'InvalidCABundle');
-  t.equal((await api.get(WIDGETS)).status, 404);
-  await setBundle(null);
-  await untilCondition(api, CRD, 'Established', 'InitialNamesAccepted');
-  t.match((await setBundle('Cg==')).json.message, /caBundle: .*unable to load root certificates/);
-});
+t.test(
+  'a CRD is established once its caBundle is valid, and the bundle must then stay valid',
+  async (t) => {
+    const api = await start(t);
+    const conversion = (caBundle: string | null) => ({
+      strategy: 'Webhook',
+      webhook: {
+        conversionReviewVersions: ['v1'],
+        clientConfig: { url: 'https://a.test', caBundle },
+      },
+    });
+    const setBundle = (caBundle: string | null) =>
+      api.patch(CRD, 'merge', { spec: { conversion: conversion(caBundle) } });
+    await api.post(CRDS, widgetDefinition([{}], { conversion: conversion('Cg==') }));
+    await untilCondition(api, CRD, 'Established', 'InvalidCABundle');
+    t.equal((await api.get(WIDGETS)).status, 404);
+    await setBundle(null);
+    await untilCondition(api, CRD, 'Established', 'InitialNamesAccepted');
+    t.match((await setBundle('Cg==')).json.message, /caBundle: .*unable to load root certificates/);
+  },
+);
 
 t.test('each version has its own path of the replicas', async (t) => {
   const scaled = (field: string) =>

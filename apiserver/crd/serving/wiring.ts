@@ -1,4 +1,4 @@
-/** Custom resources wired into one API server: where their objects are, and who hears of them. */
+/** Wires custom resources into one API server: their storage, and the parts that list them. */
 import type { MetricsRegistry } from '../../../base/metrics';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -38,7 +38,7 @@ export interface Surroundings {
   readonly resources: ResourceTable;
 }
 
-/** Makes the service; it does nothing before it runs. */
+/** Creates the service, which does nothing until it is run. */
 export function customResourcesOf(parts: Surroundings): CustomResources {
   const { definitions, storages, types, forStores } = parts;
   const builtin = new Set(definitions.map(apiVersionOf));
@@ -70,7 +70,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
   });
 }
 
-/** A field as objects have it now: a default may be younger than the object (K24). */
+/** Selects on the defaulted object, since a default may be newer than the stored one (K24). */
 function presentField(
   field: SelectableField,
   formOf: (object: KubernetesObject) => KubernetesObject,

@@ -1,4 +1,4 @@
-/** The rules of a schema, parsed and judged once (k8s: schema/cel/compilation.go). */
+/** Compiles and caches the CEL rules of a schema (k8s: schema/cel/compilation.go). */
 import {
   compileExpression,
   estimateCost,
@@ -14,18 +14,18 @@ import {
 import type { StructuralSchema, ValidationRule } from '../../../schema';
 import { isEmbedded, typeOfSchema } from './schema-types';
 
-/** A rule that can be used, or why not. */
+/** A compiled rule, or its compilation errors. */
 export interface CompiledRule {
   readonly rule: ValidationRule;
-  /** Undefined if there is a problem with it. */
+  /** Undefined if it did not compile. */
   readonly expression: CompiledExpression | undefined;
   readonly problem: string | undefined;
   readonly message: CompiledExpression | undefined;
   readonly messageProblem: string | undefined;
-  /** What the rule and its message cost at most, each time they run. */
+  /** The estimated maximum cost of one evaluation of the rule, and of its message. */
   readonly cost: number;
   readonly messageCost: number;
-  /** Whether it compares with what was there before. */
+  /** Whether it is a transition rule, which refers to `oldSelf`. */
   readonly usesOldSelf: boolean;
 }
 

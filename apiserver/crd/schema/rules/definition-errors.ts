@@ -1,4 +1,4 @@
-/** What is wrong with the expressions of a definition's rules. */
+/** Validates the expressions of a CRD's rules. */
 import { appendErrors, invalidField, type FieldError } from '../../../machinery/field-error';
 import type { JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
@@ -12,8 +12,8 @@ const UNTYPED =
   'x-kubernetes-validations rules: unable to convert structural schema to CEL declarations';
 
 /**
- * The faults of a schema's expressions, and of all schemas in it. What was there before may cost
- * what it does: `isOld` is a schema that did not change.
+ * The errors in the expressions of a schema and its subschemas. If `isOld`, the schema is unchanged
+ * and is exempt from the cost limits.
  */
 export function expressionErrors(
   schema: StructuralSchema,
@@ -25,10 +25,10 @@ export function expressionErrors(
   return [...errorsOf(schema, at, place, total), ...total.errors(at)];
 }
 
-/** Where a schema stands. */
+/** A schema's position within its root. */
 interface Place {
   readonly isRoot: boolean;
-  /** The schema around it whose parts cannot be told from one another after a change. */
+  /** The enclosing schema whose items cannot be correlated with their old values. */
   readonly uncorrelated: string | undefined;
   readonly count: Count;
   readonly isOld: boolean;

@@ -1,4 +1,4 @@
-/** Names of fields as CEL has them: what is no name there is written out (k8s: cel.Escape). */
+/** Escapes field names that are not valid CEL identifiers (k8s: cel.Escape). */
 import { RESERVED_WORDS } from '../../../cel';
 
 const escapes = [

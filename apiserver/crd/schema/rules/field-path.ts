@@ -1,4 +1,4 @@
-/** The field that a rule speaks of: `.spec.a`, or `.labels['a.b']` (k8s: ValidFieldPath). */
+/** The `fieldPath` of a rule: `.spec.a`, or `.labels['a.b']` (k8s: ValidFieldPath). */
 import type { StructuralSchema } from '../../../schema';
 
 /** The path as errors show it, below its rule's schema; undefined if there is no such field. */

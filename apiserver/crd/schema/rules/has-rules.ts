@@ -1,9 +1,9 @@
-/** Most schemas have no rules in most of their parts. */
+/** Lets validation skip the parts of a schema that have no rules, which is most of them. */
 import type { StructuralSchema } from '../../../schema';
 
 const withRules = new WeakMap<StructuralSchema, boolean>();
 
-/** Whether a schema has rules, itself or somewhere in it. */
+/** Whether a schema or any of its subschemas has rules. */
 export function hasRules(schema: StructuralSchema): boolean {
   const known = withRules.get(schema);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * Whether the rules of a definition can cost too much (k8s: apiextensions/validation, whose limits
- * and words these are). A rule costs as often as its schema's values can be in an object.
+ * Checks the estimated cost of a CRD's rules, with the limits and messages of k8s
+ * apiextensions/validation. A rule's cost is multiplied by how often its value can occur.
  */
 import { forbiddenField, type FieldError } from '../../../machinery/field-error';
 import type { StructuralSchema } from '../../../schema';
@@ -8,13 +8,13 @@ import { leastBytes, REQUEST_BYTES_MAX } from './schema-types';
 
 const RULE_COST_MAX = 10_000_000;
 const SCHEMA_COST_MAX = 100_000_000;
-/** So many are named of those that make a whole schema too expensive. */
+/** How many of the costliest rules an error about the total cost names. */
 const NAMED_MAX = 4;
 
-/** How often a schema's values can be in an object; undefined if no schema around it says so. */
+/** How often a schema's values can occur in an object; undefined if that is unbounded. */
 export type Count = number | undefined;
 
-/** How often what is inside of a schema can be there. */
+/** How often the children of a schema can occur in an object. */
 export function countInside(schema: StructuralSchema, count: Count): Count {
   const { type, additionalProperties, maxProperties, maxItems } = schema;
   const isMap = type === 'object' && additionalProperties !== undefined;
@@ -22,7 +22,7 @@ export function countInside(schema: StructuralSchema, count: Count): Count {
   return count === undefined || most === undefined ? undefined : count * most;
 }
 
-/** What a rule costs altogether: without bounds, as often as its values fit into a request. */
+/** A rule's total cost. An unbounded value counts as often as it fits into a request. */
 export function costOfAll(cost: number, schema: StructuralSchema, count: Count): number {
   return cost === 0
     ? 0

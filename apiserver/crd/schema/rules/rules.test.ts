@@ -35,7 +35,7 @@ function faults(rule: ValidationRule, spec: JsonObject, old?: JsonObject): reado
   return errors.map(({ field, message }) => `${field}: ${message}`);
 }
 
-t.test('rules are enforced in the words of Kubernetes (K89)', (t) => {
+t.test('rules are enforced with the messages of Kubernetes (K89)', (t) => {
   const rule = 'self.min <= self.max';
   t.same(faults({ rule }, { min: 1, max: 2 }), []);
   t.same(faults({ rule }, { min: 3, max: 2 }), [`spec: Invalid value: failed rule: ${rule}`]);
@@ -73,7 +73,7 @@ t.test('values have the types and names that the schema gives them', (t) => {
   t.end();
 });
 
-t.test('rules may compare with what was there; what did not change is forgiven', (t) => {
+t.test('rules can compare with the old value, and unchanged values are ratcheted', (t) => {
   const fixed = { rule: 'self.tags == oldSelf.tags', message: 'tags are fixed' };
   t.same(faults(fixed, { tags: ['a', 'b'] }), [], 'nothing to compare with');
   t.same(faults(fixed, { tags: ['a', 'b'] }, { tags: ['b', 'a'] }), [], 'a set has no order');
@@ -109,7 +109,7 @@ t.test('rules may compare with what was there; what did not change is forgiven',
   t.end();
 });
 
-t.test('a definition with a rule that cannot work is refused', (t) => {
+t.test('a CRD with an invalid rule is rejected', (t) => {
   const cases: readonly [ValidationRule, string][] = [
     [{ rule: 'self.nothing == 1' }, "rule: .*compilation failed: ERROR: <input>:1:.*'nothing'"],
     [{ rule: 'self.min' }, 'rule: .*cel expression must evaluate to a bool'],
@@ -141,7 +141,7 @@ t.test('a definition with a rule that cannot work is refused', (t) => {
   t.end();
 });
 
-t.test('what a rule costs at most is what Kubernetes says it costs', (t) => {
+t.test('the estimated cost of a rule equals that in Kubernetes', (t) => {
   const text = { type: 'string' } as const;
   const list = (items: StructuralSchema, maxItems?: number): StructuralSchema => ({
     ...{ type: 'array', items },
@@ -182,7 +182,7 @@ t.test('what a rule costs at most is what Kubernetes says it costs', (t) => {
   t.end();
 });
 
-t.test('rules that can cost too much are refused when they are written (K89)', (t) => {
+t.test('rules that can cost too much are rejected when they are written (K89)', (t) => {
   const each = { rule: 'self.all(x, self.all(y, x == y))' };
   const tags = (maxItems?: number): StructuralSchema => ({
     ...{ type: 'array', items: { type: 'string', maxLength: 100 } },
@@ -223,7 +223,7 @@ t.test('rules that can cost too much are refused when they are written (K89)', (
   t.end();
 });
 
-t.test('a rule can look at a long list or map for each of its items', (t) => {
+t.test('a rule can access a long list or map once for each of its items', (t) => {
   const schema: StructuralSchema = {
     type: 'object',
     properties: {

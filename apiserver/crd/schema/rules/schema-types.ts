@@ -1,14 +1,14 @@
 /**
- * The types that rules see in a schema, with the most that their values can hold: by that the cost
- * of a rule is estimated (k8s: apiserver/pkg/cel/common/schemas.go).
+ * The CEL types of a schema's values, with the maximum sizes from which the cost of a rule is
+ * estimated (k8s: apiserver/pkg/cel/common/schemas.go).
  */
 import { objectType, RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
 import type { StructuralSchema } from '../../../schema';
 import { escapedName } from './field-names';
 
-/** k8s: the largest request; what has no bounds is as large as fits into it. */
+/** k8s: the largest request, which bounds the size of values that have no declared limit. */
 export const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
-/** What a text can hold beside its quotes, and a list or map beside its brackets. */
+/** The room in a string without its quotes, or in a list or map without its brackets. */
 const CONTENT_BYTES_MAX = REQUEST_BYTES_MAX - 2;
 
 /**
@@ -102,7 +102,7 @@ export function withResourceFields(schema: StructuralSchema): StructuralSchema {
 
 const text: Type = { ...typeNamed('string'), most: CONTENT_BYTES_MAX };
 
-/** Sizes of texts are told in bytes, and a character can have four. */
+/** k8s estimates string sizes in bytes, and a character can take four. */
 function charactersMax(length: number): number {
   return Math.max(0, length) * 4;
 }
@@ -117,7 +117,7 @@ function textType({ format = '', maxLength, enum: values = [] }: StructuralSchem
   return { ...text, most: Math.max(...lengths) };
 }
 
-/** Texts that rules see as something else, with the least and the most that they are written in. */
+/** String formats that rules see as time types, with their minimum and maximum sizes in JSON. */
 const timedTexts: Readonly<
   Record<string, { readonly type: string; readonly least: number; readonly most: number }>
 > = {
@@ -138,7 +138,7 @@ export function leastBytes(schema: StructuralSchema): number {
     case 'string':
       return timedTexts[format]?.least ?? 2;
     case 'object':
-      // What has a default need not be written.
+      // A field with a default may be omitted.
       return Object.entries(properties)
         .filter(([name, each]) => required.includes(name) && each.default === undefined)
         .reduce((sum, [name, each]) => sum + name.length + leastBytes(each) + 4, 2);

@@ -1,6 +1,6 @@
 /**
- * What rules see of an object: its values with the types that the schema gives them, under names
- * that are names in CEL. k8s: apiserver/pkg/cel/common/valuesunstructured.go.
+ * Converts an object to CEL values, with the types from its schema and escaped field names. k8s:
+ * apiserver/pkg/cel/common/valuesunstructured.go.
  */
 import {
   parseDuration,
@@ -18,8 +18,8 @@ import { plainName } from './field-names';
 import { isEmbedded, withResourceFields } from './schema-types';
 
 /**
- * A value as rules see it; objects are converted field by field, each when it is looked at first: a
- * rule can ask for a long list as often as the list has items. Without a schema it is plain JSON.
+ * A value as rules see it. An object's fields are converted on first access and cached, since a
+ * rule may access a long list once for each of its items. Without a schema it is plain JSON.
  */
 export function valueForRules(value: Json, schema: StructuralSchema | undefined): CelValue {
   if (typeof value === 'string') return textValue(value, schema?.format ?? '');
@@ -90,11 +90,11 @@ class ObjectForRules implements CelMap {
     const hasFields = this.#schema?.properties !== undefined;
     const name = hasFields && !Object.hasOwn(this.#object, key) ? plainName(key) : key;
     const value = Object.hasOwn(this.#object, name) ? this.#object[name] : undefined;
-    // k8s: a field that is null is as absent as one that is not there; an entry of a map is not.
+    // k8s: a null field counts as absent, but a null map entry does not.
     if (value === undefined || (value === null && hasFields)) return undefined;
     if (this.#schema === undefined) return valueForRules(value, undefined);
     const schema = fieldSchema(this.#schema, name);
-    // What has no type is only preserved, and compared as it is.
+    // A value without a type is only preserved, and is compared as plain JSON.
     return schema && valueForRules(value, schema.type === undefined ? undefined : schema);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Validates an object by the rules of its schema (k8s: schema/cel/validation.go). All rules of one
- * write share a budget, so that no object and no rule can hold up the server.
+ * write share a budget, so that no object or rule can block the server.
  */
 import {
   CostExceeded,
@@ -39,7 +39,7 @@ const CALL_TOO_COSTLY = `${NO_FURTHER_RULES} due to call cost exceeds limit`;
 const OUT_OF_BUDGET = `failed due to running out of cost budget, ${NO_FURTHER_RULES}`;
 const messageLengthMax = 5 * 1024;
 
-/** What the rules of a custom resource's schema find; `old` is undefined for a new object. */
+/** Runs the rules of a custom resource's schema; `old` is undefined for a new object. */
 export function validateRules(schema: StructuralSchema, value: Json, old?: Json): Errors {
   if (!hasRules(schema)) return [];
   return errorsOf('stored', (run) => {
@@ -47,7 +47,7 @@ export function validateRules(schema: StructuralSchema, value: Json, old?: Json)
   });
 }
 
-/** What they find in the schema's own defaults, which share a budget too. */
+/** Runs the rules on the schema's own defaults, which also share one budget. */
 export function validateDefaultsByRules(schema: StructuralSchema, at: string): Errors {
   return errorsOf('new', (run) => {
     const visit = (each: StructuralSchema, place: string): void => {
@@ -69,7 +69,7 @@ export function validateDefaultsByRules(schema: StructuralSchema, at: string): E
   });
 }
 
-/** What a run finds until it has used up its budget. */
+/** The errors that a run collects before it ends or exhausts its budget. */
 function errorsOf(origin: Origin, visit: (run: RuleRun) => void): Errors {
   const run = new RuleRun(origin);
   try {
@@ -88,7 +88,7 @@ interface Change {
 interface Place {
   readonly path: string;
   readonly isRoot: boolean;
-  /** Whether this is part of something that did not change: its faults are forgiven. */
+  /** Whether this is part of an unchanged value, whose errors are ratcheted. */
   readonly isSame: boolean;
 }
 

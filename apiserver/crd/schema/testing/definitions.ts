@@ -1,7 +1,7 @@
 /** Definitions for tests: one kind, `Widget` of `example.com`, in as many versions as are given. */
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 
-/** What a version says beyond its name; the first one is stored. */
+/** A version's fields. The first version given is the storage version. */
 export type VersionParts = JsonObject & { readonly name?: string };
 
 /** A definition as a client sends it. */

@@ -5,7 +5,7 @@ import { formatOf } from '../../../machinery/text-formats';
 
 type Annotations = Readonly<Record<string, string>> | undefined;
 
-/** What the annotation says, in the words of the CRD's condition. */
+/** The state of the annotation, as the reason and message of the CRD's condition. */
 export interface Approval {
   readonly reason: `${'Approved' | 'Unapproved' | 'Missing' | 'Invalid'}Annotation`;
   readonly message: string;
@@ -31,7 +31,7 @@ export function approvalOf(group: string, annotations: Annotations): Approval | 
   return { reason: 'InvalidAnnotation', message };
 }
 
-/** What is wrong with the approval of a definition; one that stays as it was is fine. */
+/** Validates a CRD's approval annotation, unless an update leaves it unchanged. */
 export function approvalErrors(
   group: string,
   annotations: Annotations,

@@ -1,4 +1,4 @@
-/** What a version says beside its schema: columns, subresources, selectable fields. */
+/** Validates a version's printer columns, subresources and selectable fields. */
 import {
   duplicateField,
   invalidField,
@@ -17,7 +17,7 @@ const columnFormats = [
   ...['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'],
 ];
 
-/** What is wrong with `additionalPrinterColumns`. */
+/** Validates the names, types, formats and paths of `additionalPrinterColumns`. */
 export function columnErrors(columns: Json | undefined, at: string): Errors {
   return objectsAt(columns).flatMap((column, i) => errorsOfColumn(column, `${at}[${String(i)}]`));
 }
@@ -43,7 +43,7 @@ function pathErrors(path: string, at: string): Errors {
   return [invalidField(at, path, 'must be a simple json path starting with .')];
 }
 
-/** What is wrong with `subresources`: the paths of `scale`. */
+/** Validates the paths of `subresources.scale`. */
 export function subresourceErrors(subresources: Json | undefined, at: string): Errors {
   const scale = objectAt(subresources)['scale'];
   if (!isJsonObject(scale)) return [];
@@ -65,7 +65,7 @@ export function subresourceErrors(subresources: Json | undefined, at: string): E
 
 const selectableFieldsMax = 8;
 
-/** What is wrong with `selectableFields`: each names a scalar of the schema. */
+/** Validates `selectableFields`: each must name a scalar in the schema. */
 export function selectableFieldErrors(
   fields: Json | undefined,
   schema: JsonObject,
@@ -98,7 +98,7 @@ export function selectableFieldErrors(
   return [...errors, tooManyField(at, seen.size, selectableFieldsMax)];
 }
 
-/** The schema that a path leads to, or why it leads nowhere. */
+/** The schema at a path, or an error message. */
 function schemaAt(schema: JsonObject, path: string): JsonObject | string {
   if (path.includes('[')) return 'array notation is not allowed';
   if (!path.startsWith('.')) return `expected [ or . but got: ${path.split('.')[0] ?? ''}`;

@@ -1,17 +1,17 @@
 /**
- * Rules that narrow a field which the schema itself does not have. k8s: apiextensions-apiserver/
- * pkg/apiserver/schema/complete.go, which looks at the rules of the root alone.
+ * Finds fields that `allOf`, `anyOf`, `oneOf` or `not` constrain but the schema does not declare.
+ * k8s: apiextensions-apiserver/pkg/apiserver/schema/complete.go, which checks only the root's.
  */
 import { requiredField, type FieldError } from '../../../machinery/field-error';
 import type { StructuralSchema } from '../../../schema';
 
-/** Two places that belong together: in the schema, and in a rule about it. */
+/** Corresponding paths in the schema and in a constraint on it. */
 interface Places {
   readonly schema: string;
   readonly rule: string;
 }
 
-/** The fields that are missing from a schema although rules speak of them. */
+/** The errors for fields that are constrained but not declared. */
 export function unfoundedRules(schema: StructuralSchema, at: string): readonly FieldError[] {
   return rulesOf(schema, at).flatMap(([rule, place]) =>
     missingFrom(schema, rule, { schema: at, rule: place }),
@@ -40,7 +40,7 @@ function below(at: Places, part: string): Places {
   return { schema: `${at.schema}.${part}`, rule: `${at.rule}.${part}` };
 }
 
-/** The rules directly below a schema, each with its place. */
+/** A schema's direct constraints, each with its path. */
 function rulesOf(
   schema: StructuralSchema,
   at: string,

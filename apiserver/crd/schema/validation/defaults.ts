@@ -1,4 +1,4 @@
-/** Defaults of a schema must be what the schema itself would take (k8s: ValidateDefaults). */
+/** A default must be valid under its own schema (k8s: ValidateDefaults). */
 import {
   appendErrors,
   fieldErrorsText,
@@ -30,7 +30,7 @@ const asResource = (fields: JsonObject): JsonObject => ({
   ...fields,
 });
 
-/** What is wrong with the defaults of a structural schema. */
+/** Validates the defaults of a structural schema. */
 export function defaultErrors(schema: StructuralSchema, at: string): Errors {
   const errors: FieldError[] = [];
   const spend = limitedSteps(PATTERN_STEPS_MAX);

@@ -1,7 +1,7 @@
 /**
- * What Kubernetes refuses of a CustomResourceDefinition (K89), in its words and with its paths. It
- * looks at schemas, columns and subresources above the versions if all versions have the same
- * ones, so a definition with one version is told about `spec.validation`, not `spec.versions[0]`.
+ * Validates a CustomResourceDefinition (K89), with Kubernetes' messages and field paths. If all
+ * versions have the same schema, columns or subresources, these are validated once at the top
+ * level, so errors of a CRD with one version name `spec.validation`, not `spec.versions[0]`.
  */
 import {
   forbiddenField,
@@ -22,7 +22,7 @@ import { schemaErrors, type SchemaFacts } from './schema';
 
 type Errors = readonly FieldError[];
 
-/** What is wrong with a definition; `old` is what it replaces. */
+/** Validates a CRD; `old` is the one that it replaces. */
 export function definitionErrors(definition: KubernetesObject, old?: KubernetesObject): Errors {
   const spec = objectAt(definition, 'spec');
   const name = `${textAt(spec, 'names', 'plural')}.${textAt(spec, 'group')}`;
@@ -105,14 +105,14 @@ function deprecationErrors(version: JsonObject, at: string): Errors {
   return problems.map((problem) => invalidField(place, warning, problem));
 }
 
-/** A part that versions have, and where Kubernetes finds it. */
+/** A field of a version, and the path at which Kubernetes reports it. */
 interface Part {
   readonly version: JsonObject;
   readonly value: Json | undefined;
   readonly at: string;
 }
 
-/** One part above the versions if all have the same, else one for each version. */
+/** One top-level part if all versions have the same value, otherwise one for each version. */
 function partsOf(
   versions: readonly JsonObject[],
   name: string,
@@ -203,7 +203,7 @@ function preserveErrors(spec: JsonObject): Errors {
   return [invalidField('spec.conversion.strategy', strategy, detail), ...errors];
 }
 
-/** What the objects in the store depend on cannot change. */
+/** Fields that stored objects depend on are immutable. */
 function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
   const isEstablished = objectsAt(old, 'status', 'conditions').some(
     ({ type, status }) => type === 'Established' && status === 'True',
@@ -220,7 +220,7 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
     });
 }
 
-/** A version in which objects may still be stored has to stay. */
+/** A version in which objects may still be stored cannot be removed. */
 function storedVersionErrors(definition: KubernetesObject): Errors {
   const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
   return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {

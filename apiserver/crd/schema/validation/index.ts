@@ -1,4 +1,4 @@
-/** What is refused of a CustomResourceDefinition. */
+/** Validation of CustomResourceDefinitions. */
 export { approvalOf } from './approval';
 export { definitionErrors } from './definition';
 export { nameErrors } from './names';

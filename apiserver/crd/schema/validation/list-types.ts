@@ -1,4 +1,4 @@
-/** What a schema must say of a list that is a set or a map (`x-kubernetes-list-type`). */
+/** The requirements on the schema of a set or map list (`x-kubernetes-list-type`). */
 import {
   appendErrors,
   forbiddenField,
@@ -14,7 +14,7 @@ type Errors = readonly FieldError[];
 
 const listTypes = ['atomic', 'set', 'map'];
 
-/** What is wrong with the list type of a schema, its keys and its items. */
+/** Validates the list type of a schema, its keys and its items. */
 export function listTypeErrors(schema: JsonObject, at: string): Errors {
   const listType = textAt(schema, 'x-kubernetes-list-type');
   const isUnset = schema['x-kubernetes-list-type'] === undefined;
@@ -45,7 +45,7 @@ export function listTypeErrors(schema: JsonObject, at: string): Errors {
   return errors;
 }
 
-/** Items of a set are compared as a whole, so nothing in them can be owned for itself. */
+/** Items of a set are compared as a whole, so they must be atomic. */
 function setErrors(items: JsonObject, at: string): Errors {
   const text = 'must be atomic as item of a list with x-kubernetes-list-type=set';
   const listType = textAt(items, 'x-kubernetes-list-type');
@@ -92,7 +92,7 @@ function keyErrors(schema: JsonObject, at: string): Errors {
   return errors;
 }
 
-/** A key is a scalar that each item has. */
+/** A key must be a scalar that every item has. */
 function keyPropertyErrors(items: JsonObject, key: string, at: string): Errors {
   const property = objectAt(items, 'properties', key);
   const errors: FieldError[] = [];

@@ -1,10 +1,10 @@
-/** Names of a custom resource, as they are asked for and as they were accepted. */
+/** Validates the requested and the accepted names of a CRD. */
 import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
 import { textAt, textsAt } from '../../../machinery/fields';
 import { dns1035LabelProblems } from '../../../machinery/name-validation';
 import type { Json } from '../../../machinery/object';
 
-/** What is wrong with names; those that are missing are not. */
+/** Validates the names that are set. */
 export function nameErrors(names: Json | undefined, at: string): readonly FieldError[] {
   const errors: FieldError[] = [];
   const check = (name: string, place: string): void => {
@@ -35,7 +35,7 @@ export function nameErrors(names: Json | undefined, at: string): readonly FieldE
   return errors;
 }
 
-/** The names that must be asked for. */
+/** The errors for required names that are missing. */
 export function missingNames(names: Json | undefined, at: string): readonly FieldError[] {
   return ['plural', 'singular', 'kind', 'listKind']
     .filter((name) => textAt(names, name) === '')

@@ -1,4 +1,4 @@
-/** The form of rules in CEL (`x-kubernetes-validations`); their expressions are looked at later. */
+/** Validates the fields of CEL rules (`x-kubernetes-validations`). They are compiled later. */
 import {
   invalidField,
   requiredField,
@@ -16,7 +16,7 @@ const reasons = [
   'FieldValueRequired',
 ];
 
-/** What is wrong with the rules of a schema. */
+/** Validates a schema's own rules, without compiling them. */
 export function ruleErrors(schema: JsonObject, at: string): readonly FieldError[] {
   return objectsAt(schema, 'x-kubernetes-validations').flatMap((rule, i) =>
     errorsOf(schema, rule, `${at}.x-kubernetes-validations[${String(i)}]`),

@@ -1,7 +1,7 @@
 /**
- * The words of a schema that custom resources do not have, and those that contradict each other.
- * k8s: ValidateCustomResourceDefinitionOpenAPISchema. A schema may hold anything here that the
- * definition's own type allows, so it is read with care.
+ * Rejects schema keywords that CRDs do not support, and contradictory ones. k8s:
+ * ValidateCustomResourceDefinitionOpenAPISchema. The schema is not yet known to be structural: it
+ * may hold anything that the CRD's Go type allows.
  */
 import {
   appendErrors,
@@ -19,12 +19,12 @@ import { ruleErrors } from './rules';
 
 type Errors = readonly FieldError[];
 
-/** What a schema inherits from those around it. */
+/** What a schema inherits from its ancestors. */
 interface Surroundings {
   readonly isRoot: boolean;
   /** Whether it describes kind, apiVersion or metadata of a resource. */
   readonly isOfResource: boolean;
-  /** Why it may have no default; undefined: it may. */
+  /** Why a default is forbidden here; undefined if it is allowed. */
   readonly noDefaults: string | undefined;
 }
 
@@ -39,7 +39,7 @@ const unsupportedWords: readonly (readonly [word: string, text?: string])[] = [
   ['$ref'],
 ];
 
-/** What is wrong with the words of a schema and all schemas in it. */
+/** Validates the keywords of a schema and its subschemas. */
 export function schemaWordErrors(schema: JsonObject, at: string): Errors {
   const errors: FieldError[] = [];
   const around = { isRoot: true, isOfResource: false, noDefaults: undefined };

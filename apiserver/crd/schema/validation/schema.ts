@@ -1,4 +1,4 @@
-/** Everything a version's schema must be, in the order in which Kubernetes looks (K89). */
+/** All validation of a version's schema, in Kubernetes' order (K89). */
 import { forbiddenField, invalidField, type FieldError } from '../../../machinery/field-error';
 import { textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
@@ -8,7 +8,7 @@ import { defaultErrors } from './defaults';
 import { schemaWordErrors } from './schema-words';
 import { structuralErrors } from './structural';
 
-/** What the root may say if `status` is validated for itself, as k8s names it in Go. */
+/** The keywords that the root may have with a status subresource, by their Go names. */
 const rootWords: readonly string[] = [
   ...['Description', 'Type', 'Format', 'Title', 'Maximum', 'ExclusiveMaximum', 'Minimum'],
   ...['ExclusiveMinimum', 'MaxLength', 'MinLength', 'Pattern', 'MaxItems', 'MinItems'],
@@ -21,7 +21,7 @@ const UNREADABLE = / is not supported$|not an array$|must be true or undefined$/
 /** With more, rules are not checked: matching both kinds of errors takes quadratic time. */
 const KEYWORD_ERRORS_MAX = 100;
 
-/** What else matters of a schema. */
+/** The context in which a schema is validated. */
 export interface SchemaFacts {
   /** Whether there is a status subresource. */
   readonly hasStatus: boolean;
@@ -31,7 +31,7 @@ export interface SchemaFacts {
   readonly isUnpruned: boolean;
 }
 
-/** What is wrong with a schema. */
+/** Validates a schema's keywords, structure, defaults and CEL rules. */
 export function schemaErrors(
   schema: JsonObject,
   at: string,

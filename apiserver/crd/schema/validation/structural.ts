@@ -1,7 +1,7 @@
 /**
- * Whether a schema is structural: every field has its type where it stands, and `allOf`, `anyOf`,
- * `oneOf` and `not` only narrow what is said elsewhere. Only of such a schema one can tell which
- * fields are unknown. k8s: apiextensions-apiserver/pkg/apiserver/schema/validation.go.
+ * Checks that a schema is structural: every field declares its type, and `allOf`, `anyOf`, `oneOf`
+ * and `not` only constrain fields that are declared outside them. Pruning unknown fields needs such
+ * a schema. k8s: apiextensions-apiserver/pkg/apiserver/schema/validation.go.
  */
 import {
   appendErrors,
@@ -20,7 +20,7 @@ import { unfoundedRules } from './completeness';
 
 type Errors = readonly FieldError[];
 
-/** Where a schema stands, for the texts about its type. */
+/** A schema's position, which selects the message for a missing type. */
 type Level = 'root' | 'items' | 'field';
 
 const missingTypes: Readonly<Record<Level, string>> = {
@@ -29,7 +29,7 @@ const missingTypes: Readonly<Record<Level, string>> = {
   field: 'must not be empty for specified object fields',
 };
 
-/** What keeps a schema from being structural. */
+/** The reasons why a schema is not structural, sorted. */
 export function structuralErrors(schema: StructuralSchema, at: string): Errors {
   const errors: FieldError[] = [];
   addErrors({ errors, spend: limitedSteps(PATTERN_STEPS_MAX) }, schema, 'root', at);
@@ -38,7 +38,7 @@ export function structuralErrors(schema: StructuralSchema, at: string): Errors {
   return errors.sort((a, b) => (textOf(a) < textOf(b) ? -1 : 1));
 }
 
-/** What was found, and what pays for compiling patterns: so much that none runs out of it. */
+/** The errors so far, and the step budget for compiling the schema's patterns. */
 interface Findings {
   readonly errors: FieldError[];
   readonly spend: SpendSteps;
@@ -128,7 +128,7 @@ function resourceErrors(schema: StructuralSchema, level: Level, at: string): Err
   return errors;
 }
 
-/** Rules may narrow the two names and nothing else. */
+/** A schema may constrain only `name` and `generateName` of the metadata. */
 function isPlainMetadata({ properties = {}, ...others }: StructuralSchema): boolean {
   const names = Object.keys(properties);
   return (
@@ -143,7 +143,7 @@ function isIntOrString({ anyOf }: StructuralSchema): boolean {
   return sameJson(anyOf as Json | undefined, integerOrString);
 }
 
-/** The parts that only narrow; the way to write int-or-string is the one exception. */
+/** Checks `allOf`, `anyOf`, `oneOf` and `not`, which may have a type only for int-or-string. */
 function ruleErrors(schema: StructuralSchema, at: string, spend: SpendSteps): Errors {
   const { anyOf = [], allOf = [], oneOf = [], not, pattern = '' } = schema;
   const errors: FieldError[] = [];
@@ -182,7 +182,7 @@ function patternProblem(pattern: string, spend: SpendSteps): string | undefined 
   }
 }
 
-/** What a narrowing rule may not say, with the words for it. */
+/** The keywords that such a constraint may not have, with their messages. */
 const forbiddenInRules = [
   ['type', 'must be empty to be structural'],
   ['additionalProperties', 'must be undefined to be structural'],

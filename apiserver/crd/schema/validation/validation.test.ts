@@ -1,4 +1,4 @@
-/** What is refused of a CustomResourceDefinition, with Kubernetes' paths and texts (K89). */
+/** Validation of CustomResourceDefinitions, with Kubernetes' paths and messages (K89). */
 import t from 'tap';
 import { objectAt } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
@@ -20,7 +20,7 @@ function textsOf(definition: KubernetesObject, old?: KubernetesObject): readonly
 const root = 'spec.validation.openAPIV3Schema';
 const ofSpec = `${root}.properties[spec]`;
 
-/** Schemas of `spec`, and what is said of them. */
+/** Schemas of `spec`, and their expected errors. */
 const schemas: readonly (readonly [string, JsonObject, ...string[]])[] = [
   [
     'a field without a type',
@@ -127,7 +127,7 @@ const schemas: readonly (readonly [string, JsonObject, ...string[]])[] = [
   ],
 ];
 
-t.test('schemas must be structural, with defaults that they would take (K89)', (t) => {
+t.test('schemas must be structural, and their defaults valid (K89)', (t) => {
   for (const [name, spec, ...wanted] of schemas) {
     t.same(textsOf(widgetDefinition([versionWithSpec(spec)])), wanted, name);
   }
@@ -162,7 +162,7 @@ t.test('the root of a schema describes an object whose metadata is known', (t) =
   t.end();
 });
 
-/** Definitions, and what is said of them. */
+/** CRDs, and their expected errors. */
 const definitions: readonly (readonly [string, KubernetesObject, ...string[]])[] = [
   ['a good one', widgetDefinition([{}, {}])],
   [
@@ -222,14 +222,14 @@ const definitions: readonly (readonly [string, KubernetesObject, ...string[]])[]
   ],
 ];
 
-t.test('what a definition says of its resource (K89)', (t) => {
+t.test('the fields of a CRD outside its schema are validated (K89)', (t) => {
   for (const [name, definition, ...wanted] of definitions) {
     t.same(textsOf(definition), wanted, name);
   }
   t.end();
 });
 
-t.test('what the stored objects depend on stays', (t) => {
+t.test('fields that stored objects depend on cannot change', (t) => {
   const conditions = [{ type: 'Established', status: 'True' }];
   const status = { conditions, storedVersions: ['v1', 'v2'] };
   const old = { ...widgetDefinition([{}, {}]), status };

@@ -1,9 +1,9 @@
 /**
- * Makes a value what its schema says it is (K89), in one walk: fields the schema does not know are
- * dropped, nulls too where none may be, and defaults are filled in. The same is done to bodies and
- * to what is read from the store, so a default that was added to a schema shows at once.
+ * Conforms a value to its schema in one walk (K89): drops unknown fields and disallowed nulls, and
+ * fills in defaults. This applies both to request bodies and to objects read from the store, so a
+ * default that is added to a schema takes effect at once.
  *
- * An object that is like that already comes back as it is, not as a copy.
+ * An object that already conforms is returned as it is, not copied.
  */
 import { goQuote } from '../../../machinery/go-quote';
 import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
@@ -19,11 +19,11 @@ export type DecodeResourceField = (value: Json, path: readonly (string | number)
 export interface DecodedPart {
   /** Undefined to drop the field. */
   readonly value: Json | undefined;
-  /** Texts of strict decoding: `unknown field "spec.template.metadata.zz"`. */
+  /** Strict decoding errors: `unknown field "spec.template.metadata.zz"`. */
   readonly unknownFields: readonly string[];
 }
 
-/** What conforming gave. */
+/** The conformed object, and the fields that were dropped from it. */
 export interface Conformed {
   readonly object: JsonObject;
   /** `unknown field "spec.zz"`, in order (K50). */
@@ -31,8 +31,8 @@ export interface Conformed {
 }
 
 /**
- * The object as its schema wants it. Its own kind, apiVersion and metadata are left alone; those of
- * embedded resources as well, unless there is a function that decodes them.
+ * Prunes and defaults an object. Its own kind, apiVersion and metadata are left unchanged, as are
+ * those of embedded resources unless `decodeResourceField` is given.
  */
 export function conform(
   schema: StructuralSchema,
@@ -46,25 +46,24 @@ export function conform(
 }
 
 /**
- * The object without what its schema does not know. Kubernetes does no more than that when it shows
- * an object in another version; defaults are those of the version that it was written in.
+ * The object without its unknown fields. Kubernetes only prunes when it serves an object in another
+ * version; the defaults remain those of the version that it was written in.
  */
 export function pruned(schema: StructuralSchema, object: JsonObject): JsonObject {
   const walk = new Walk({ isPruningOnly: true });
   return walk.object(schema, object, { isRoot: true, isKept: isOpen(schema) });
 }
 
-/** The fields of a part of an object that its schema does not know: `unknown field "a.b"`. */
+/** The unknown fields in a part of an object, each as `unknown field "a.b"`. */
 export function unknownFieldsOf(schema: StructuralSchema, value: Json): readonly string[] {
   const walk = new Walk({});
   walk.value(schema, value, false);
   return walk.unknownFields;
 }
 
-/** Where an object stands. */
 interface Place {
   readonly isRoot: boolean;
-  /** Whether fields that the schema does not know stay. */
+  /** Whether unknown fields are preserved. */
   readonly isKept: boolean;
 }
 
@@ -146,7 +145,7 @@ class Walk {
     const own = property ?? values;
     if (value === null && own !== undefined && !this.#mayBeNull(own)) {
       if (this.#options.keepsNulls === true && own.default === undefined) return null;
-      // A property's default comes later, as for one that is not there.
+      // A property's default is applied later, as for an absent one.
       const fallback = property === undefined ? values?.default : undefined;
       return fallback === undefined ? undefined : this.value(own, fallback, false);
     }

@@ -2,7 +2,7 @@
 import type { Json } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 
-/** The defaults of a field, given by its dotted path, and of all that it is in. */
+/** The defaults of the field at a dotted path, and of each of its ancestors. */
 export function defaultsOnTheWay(schema: StructuralSchema, path: string): readonly Json[] {
   let current: StructuralSchema | undefined = schema;
   return path.split('.').map((name) => {

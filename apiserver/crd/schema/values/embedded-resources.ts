@@ -1,7 +1,7 @@
 /**
- * Whole resources inside of others (`x-kubernetes-embedded-resource`): kind, apiVersion and
- * metadata follow the rules of any object. k8s: apiextensions-apiserver/pkg/apiserver/schema/
- * objectmeta.
+ * Validates embedded resources (`x-kubernetes-embedded-resource`), whose kind, apiVersion and
+ * metadata follow the rules of any object. k8s:
+ * apiextensions-apiserver/pkg/apiserver/schema/objectmeta.
  */
 import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
@@ -22,7 +22,7 @@ export function isResourceField(name: string): boolean {
   return name === 'apiVersion' || name === 'kind' || name === 'metadata';
 }
 
-/** What is wrong with the resources embedded in a value. */
+/** The errors of all resources embedded in a value. */
 export function embeddedResourceErrors(
   schema: StructuralSchema,
   value: Json,

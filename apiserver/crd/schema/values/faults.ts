@@ -1,7 +1,7 @@
 /**
- * Faults of a value in the words of OpenAPI validation (K89), as Kubernetes prints them: field,
- * value, and a sentence that names the field again. k8s: kube-openapi/pkg/validation/errors, and
- * how apiextensions-apiserver makes field errors of them.
+ * OpenAPI validation errors as Kubernetes prints them (K89): the field, the value, and a sentence
+ * that names the field again. k8s: kube-openapi/pkg/validation/errors, and their conversion to
+ * field errors in apiextensions-apiserver.
  */
 import {
   forbiddenField,
@@ -16,29 +16,29 @@ import { stringifyJson } from '../../../machinery/json';
 import type { Json } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
 
-/** What was found so far. Written to by all checks, in the order of the walk. */
+/** The errors so far. All checks append to it, in the order of the walk. */
 export interface Findings {
   readonly errors: FieldError[];
   /**
-   * k8s: of several schemas of which none fits, the one with the most checks done explains why. So
-   * every check counts, as in kube-openapi.
+   * k8s: if no alternative schema matches, the errors of the one that ran the most checks are
+   * reported. So checks are counted exactly as in kube-openapi.
    */
   checks: number;
-  /** Pays for patterns: all of one value share a budget. */
+  /** The step budget that all patterns of one value share. */
   readonly spend: SpendSteps;
 }
 
-/** A place in an object: under which name faults are reported. */
+/** The path under which errors are reported. */
 export interface Place {
-  /** What stands before all names: `spec` for a part that is validated for itself. */
+  /** Precedes all names, as `spec` does when that part is validated on its own. */
   readonly prefix: string;
   /** `spec.items[0]`; empty for the root. */
   readonly name: string;
 }
 
 /**
- * Whether a text matches would take too long to find out. That ends the whole validation: a schema
- * may say that a value must not match.
+ * Matching a pattern would take too long. This aborts the whole validation instead of counting as a
+ * mismatch, because a schema may require that a value does not match.
  */
 export class UndecidedPattern extends Error {
   override readonly name = 'UndecidedPattern';
@@ -51,18 +51,18 @@ export class UndecidedPattern extends Error {
   }
 }
 
-/** Collects faults. */
+/** Starts an empty collection of errors, with a budget for patterns. */
 export function newFindings(spend: SpendSteps): Findings {
   return { errors: [], checks: 0, spend };
 }
 
-/** A sentence about the value at a place: `spec.n in body should be …`. */
+/** Adds an error of the form `spec.n in body should be …`. */
 export function addFault(findings: Findings, place: Place, value: Json, sentence: string): void {
   const text = `${place.name} in body ${sentence}`;
   findings.errors.push(invalidField(fieldOf(place), value, text));
 }
 
-/** The value is not of its type; `found` says what it is instead. */
+/** Adds a type mismatch; `found` is what the value is instead. */
 export function addTypeFault(
   findings: Findings,
   place: Place,
@@ -73,23 +73,23 @@ export function addTypeFault(
   findings.errors.push({ ...error, reason: 'FieldValueTypeInvalid' });
 }
 
-/** An object has a field that it may not have. */
+/** Adds an error for a forbidden property. */
 export function addForbidden(findings: Findings, place: Place, name: string): void {
   const text = `${place.name}.${name} in body is a forbidden property`;
   findings.errors.push(invalidField(fieldOf(place), name, text));
 }
 
-/** A field is missing. */
+/** Adds an error for a missing required field. */
 export function addRequired(findings: Findings, place: Place): void {
   findings.errors.push(requiredField(fieldOf(place), ''));
 }
 
-/** A text is too long. */
+/** Adds an error for a string that exceeds `maxLength`. */
 export function addTooLong(findings: Findings, place: Place, most: number): void {
   findings.errors.push(tooLongField(fieldOf(place), most));
 }
 
-/** A list has too many items, or an object too many fields. */
+/** Adds an error for a list with too many items, or an object with too many fields. */
 export function addTooMany(
   findings: Findings,
   place: Place,
@@ -98,7 +98,7 @@ export function addTooMany(
   findings.errors.push(tooManyField(fieldOf(place), actual, most));
 }
 
-/** A value is none of those that are allowed. */
+/** Adds an error for a value that is not in `enum`. */
 export function addUnsupported(
   findings: Findings,
   place: Place,
@@ -109,7 +109,7 @@ export function addUnsupported(
   findings.errors.push(unsupportedField(fieldOf(place), value, texts));
 }
 
-/** A fault that Kubernetes reports without a field. */
+/** Adds an error that Kubernetes reports without a field. */
 export function addWithoutField(findings: Findings, prefix: string, text: string): void {
   findings.errors.push(invalidField(prefix === '' ? '<nil>' : prefix, '', text));
 }

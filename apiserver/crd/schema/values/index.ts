@@ -1,4 +1,4 @@
-/** Values of custom resources by their schema. */
+/** Pruning, defaulting and validation of custom resources by their schema. */
 export {
   conform,
   pruned,

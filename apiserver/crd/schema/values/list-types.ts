@@ -32,14 +32,14 @@ export function duplicateItems(
   });
 }
 
-/** Finds the old list's item that stands for the same thing; only lists of type map tell. */
+/** Returns a lookup of an item's old counterpart. Only lists of type map can correlate items. */
 export function oldItemsOf(
   schema: StructuralSchema,
   old: Json | undefined,
 ): (item: Json) => Json | undefined {
   if (schema['x-kubernetes-list-type'] !== 'map' || !isJsonArray(old)) return () => undefined;
   const identityOf = (item: Json): string => canonicalJson(keysOf(schema, item));
-  // Of several that are the same the first one counts.
+  // Of several items with the same key, the first wins.
   const items = new Map(old.toReversed().map((item) => [identityOf(item), item]));
   return (item) => items.get(identityOf(item));
 }
@@ -78,7 +78,7 @@ function repeated(values: readonly Json[], at: string): readonly FieldError[] {
   });
 }
 
-/** The fields that tell an item from others; those it has. */
+/** The key fields that an item has. */
 function keysOf(schema: StructuralSchema, item: Json): JsonObject {
   if (!isJsonObject(item)) return {};
   const keys = schema['x-kubernetes-list-map-keys'] ?? [];

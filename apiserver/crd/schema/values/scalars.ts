@@ -1,4 +1,6 @@
-/** Checks of texts and numbers, and of the type of any value. k8s: kube-openapi/pkg/validation. */
+/**
+ * Checks of strings and numbers, and of the type of any value. k8s: kube-openapi/pkg/validation.
+ */
 import { isJsonArray } from '../../../machinery/json';
 import { JsonNumber, type Json } from '../../../machinery/object';
 import { compilePattern, StepsExceeded, type CompiledPattern } from '../../../machinery/re2';
@@ -14,13 +16,13 @@ import {
 } from './faults';
 import { formatOf } from '../../../machinery/text-formats';
 
-/** What a value is, in the words of OpenAPI and with the format Go's type has. */
+/** A value's OpenAPI type, and the format of its Go type. */
 interface Kind {
   readonly type: string;
   readonly format: string;
 }
 
-/** Whether the value is of the schema's type; the fault is added. */
+/** Adds an error if the value is not of the schema's type. */
 export function checkType(
   schema: StructuralSchema,
   value: Json,
@@ -51,7 +53,7 @@ export function checkType(
   } else findings.checks++;
 }
 
-/** Length, pattern, and then the format; the first of the three former is reported. */
+/** Checks the lengths and the pattern, reporting only the first failure, and then the format. */
 export function checkText(
   schema: StructuralSchema,
   text: string,
@@ -71,7 +73,7 @@ export function checkText(
   if (!isFormatted(text)) addTypeFault(findings, place, { wanted: format, found: text });
 }
 
-/** Compiled when it is first needed, for as long as its schema is. */
+/** Compiled on first use, and cached for the lifetime of the schema. */
 const patterns = new WeakMap<StructuralSchema, CompiledPattern>();
 
 function checkPattern(
@@ -95,7 +97,7 @@ function checkPattern(
   }
 }
 
-/** Range of the format, multiples and bounds. */
+/** Checks the format's range, `multipleOf` and the bounds. */
 export function checkNumber(
   schema: StructuralSchema,
   value: number | JsonNumber,
@@ -182,7 +184,7 @@ function isMultiple(value: number, factor: number): boolean {
   return Math.abs(quotient - Math.round(quotient)) <= 1e-9 * Math.max(1, Math.abs(quotient));
 }
 
-/** Characters as Unicode counts them. */
+/** The length in code points. */
 function lengthOf(text: string): number {
   let length = text.length;
   for (const pair of text.matchAll(/[\ud800-\udbff][\udc00-\udfff]/g)) length -= pair.length;

@@ -1,7 +1,7 @@
 /**
- * OpenAPI validation of a value by a structural schema, with the findings of Kubernetes (K89). An
- * update forgives what was wrong before (k8s: ratcheting): the faults of a value that did not
- * change do not count, so that a schema can become stricter without locking objects.
+ * OpenAPI validation of a value by a structural schema, with Kubernetes' errors (K89). Updates are
+ * ratcheted: errors in unchanged values are ignored, so that a schema can become stricter without
+ * making existing objects impossible to update.
  */
 import { appendErrors, type FieldError } from '../../../machinery/field-error';
 import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
@@ -25,20 +25,20 @@ import { oldItemsOf } from './list-types';
 import { checkNumber, checkText, checkType } from './scalars';
 import { isUnchanged } from './unchanged';
 
-/** What a value is validated with. */
+/** The old value, path prefix and pattern budget of a validation. */
 export interface ValidationOptions {
-  /** What it replaces; undefined if it is new. */
+  /** The value that it replaces; undefined if it is new. */
   readonly old?: Json | undefined;
-  /** Stands before the names of fields: the value is a part of an object. */
+  /** Precedes field names when the value is a part of an object. */
   readonly prefix?: string;
-  /** Pays for patterns; those of one value may cost {@link PATTERN_STEPS_MAX} if it is left out. */
+  /** The step budget for patterns; {@link PATTERN_STEPS_MAX} by default. */
   readonly spend?: SpendSteps;
 }
 
 /** Steps that the patterns of one write may take: 0.2 s, or three for each character of it. */
 export const PATTERN_STEPS_MAX = 10_000_000;
 
-/** What is wrong with a value; each fault once. */
+/** The errors of a value, without duplicates. */
 export function validateValue(
   schema: StructuralSchema,
   value: Json,
@@ -64,7 +64,7 @@ interface Change {
   readonly old: Json | undefined;
 }
 
-/** Forgives the faults of what did not change. */
+/** Ignores the errors of an unchanged value. */
 function validateChild(
   schema: StructuralSchema,
   change: Change,
@@ -162,15 +162,15 @@ function validateObject(
   }
 }
 
-/** Kind, apiVersion and metadata of an object are never forgiven: they are the same in any case. */
+/** An object's kind, apiVersion and metadata are never ratcheted. */
 function oldFieldOf(old: Json | undefined, field: string, { name }: Place): Json | undefined {
   if (!isJsonObject(old) || !Object.hasOwn(old, field)) return undefined;
   return name === 'kind' || name === 'apiVersion' || name === 'metadata' ? undefined : old[field];
 }
 
 /**
- * `anyOf`, `oneOf`, `allOf` and `not`; k8s reports these without a field. In them nothing is
- * forgiven: one alternative too many would be valid, and what `not` forbids would be found.
+ * `anyOf`, `oneOf`, `allOf` and `not`; k8s reports these without a field. Nothing in them is
+ * ratcheted: that could make a second alternative valid, or make the schema under `not` match.
  */
 function validateCombinations(
   schema: StructuralSchema,

@@ -18,7 +18,7 @@ function textsOf(errors: readonly FieldError[]): readonly string[] {
   return errors.map(({ field, message }) => `${field}: ${message}`);
 }
 
-t.test('fields that a schema does not know are dropped and told (K50, K89)', (t) => {
+t.test('unknown fields are dropped and reported (K50, K89)', (t) => {
   const open: StructuralSchema = {
     type: 'object',
     properties: { known: { type: 'object', properties: { a: text } } },
@@ -70,53 +70,46 @@ t.test('fields that a schema does not know are dropped and told (K50, K89)', (t)
   t.end();
 });
 
-t.test(
-  'defaults are filled in, also inside of defaults, and nulls that may not be are not (K89)',
-  (t) => {
-    const spec: StructuralSchema = {
-      type: 'object',
-      default: {},
-      properties: {
-        replicas: { type: 'integer', default: 1 },
-        mode: { type: 'string', nullable: true, default: 'fast' },
-        plain: text,
-        port: {
-          type: 'object',
-          default: { name: 'http' },
-          properties: { name: text, number: { type: 'integer', default: 80 } },
-        },
-        items: {
-          type: 'array',
-          items: { type: 'object', properties: { n: { type: 'integer', default: 7 } } },
-        },
+t.test('nested defaults are applied, and disallowed nulls are removed (K89)', (t) => {
+  const spec: StructuralSchema = {
+    type: 'object',
+    default: {},
+    properties: {
+      replicas: { type: 'integer', default: 1 },
+      mode: { type: 'string', nullable: true, default: 'fast' },
+      plain: text,
+      port: {
+        type: 'object',
+        default: { name: 'http' },
+        properties: { name: text, number: { type: 'integer', default: 80 } },
       },
-    };
-    const port = { name: 'http', number: 80 };
-    const cases: readonly (readonly [string, JsonObject, JsonObject])[] = [
-      ['nothing given', {}, { spec: { replicas: 1, mode: 'fast', port } }],
-      [
-        'null where it may be',
-        { spec: { mode: null } },
-        { spec: { mode: null, replicas: 1, port } },
-      ],
-      [
-        'null where it may not be',
-        { spec: { replicas: null, plain: null } },
-        { spec: { replicas: 1, mode: 'fast', port } },
-      ],
-      [
-        'in items',
-        { spec: { replicas: 2, mode: 'slow', port, items: [{}, { n: 1 }] } },
-        { spec: { replicas: 2, mode: 'slow', port, items: [{ n: 7 }, { n: 1 }] } },
-      ],
-    ];
-    for (const [name, given, wanted] of cases)
-      t.same(conform(withSpec(spec), given).object, wanted, name);
-    const complete = { spec: { replicas: 1, mode: 'fast', port } };
-    t.equal(conform(withSpec(spec), complete).object, complete, 'a complete object is not copied');
-    t.end();
-  },
-);
+      items: {
+        type: 'array',
+        items: { type: 'object', properties: { n: { type: 'integer', default: 7 } } },
+      },
+    },
+  };
+  const port = { name: 'http', number: 80 };
+  const cases: readonly (readonly [string, JsonObject, JsonObject])[] = [
+    ['nothing given', {}, { spec: { replicas: 1, mode: 'fast', port } }],
+    ['null where it may be', { spec: { mode: null } }, { spec: { mode: null, replicas: 1, port } }],
+    [
+      'null where it may not be',
+      { spec: { replicas: null, plain: null } },
+      { spec: { replicas: 1, mode: 'fast', port } },
+    ],
+    [
+      'in items',
+      { spec: { replicas: 2, mode: 'slow', port, items: [{}, { n: 1 }] } },
+      { spec: { replicas: 2, mode: 'slow', port, items: [{ n: 7 }, { n: 1 }] } },
+    ],
+  ];
+  for (const [name, given, wanted] of cases)
+    t.same(conform(withSpec(spec), given).object, wanted, name);
+  const complete = { spec: { replicas: 1, mode: 'fast', port } };
+  t.equal(conform(withSpec(spec), complete).object, complete, 'a complete object is not copied');
+  t.end();
+});
 
 t.test('metadata of embedded resources is read by the rules of metadata', (t) => {
   const schema = withSpec({
@@ -143,7 +136,7 @@ t.test('metadata of embedded resources is read by the rules of metadata', (t) =>
   t.end();
 });
 
-/** `spec` by its schema, and what is said of it. */
+/** Schemas and values of `spec`, and their expected errors. */
 const validations: readonly (readonly [StructuralSchema, Json, ...string[]])[] = [
   [
     { type: 'object', properties: { n: { type: 'integer', minimum: 1 } } },
@@ -259,7 +252,7 @@ const validations: readonly (readonly [StructuralSchema, Json, ...string[]])[] =
   ],
 ];
 
-t.test('faults are told as OpenAPI validation prints them (K89)', (t) => {
+t.test('errors have the messages of OpenAPI validation (K89)', (t) => {
   for (const [schema, spec, ...wanted] of validations) {
     const errors = validateValue(withSpec(schema), { spec });
     t.same(textsOf(errors), wanted, JSON.stringify([schema, spec]));
@@ -273,7 +266,7 @@ t.test('a type mismatch has a reason of its own', (t) => {
   t.end();
 });
 
-t.test('what was wrong before does not block an update', (t) => {
+t.test('existing errors in unchanged values do not block an update', (t) => {
   const schema = withSpec({
     type: 'object',
     properties: {
@@ -306,7 +299,7 @@ t.test('what was wrong before does not block an update', (t) => {
     ['spec.map[0].v'],
     'items by their key',
   );
-  // Where each item is looked for among all others, this takes a minute.
+  // A quadratic search for each item would take a minute.
   const long = Array.from({ length: 50_000 }, (_, i) => ({ k: String(i), v: 'xx' }));
   t.same(errors({ map: long }, { map: long.toReversed() }), [], 'also in a long list');
   t.end();
@@ -333,7 +326,7 @@ t.test('sets and maps have no item twice', (t) => {
   t.end();
 });
 
-/** Texts that are of a format, and some that are not. */
+/** For each format, a valid and an invalid string. */
 const formats: Readonly<Record<string, readonly [string, string]>> = {
   bsonobjectid: ['507f1f77bcf86cd799439011', '507f1f77'],
   byte: ['YWJj YQ==', 'YWJ !'],
@@ -360,7 +353,7 @@ const formats: Readonly<Record<string, readonly [string, string]>> = {
   uuid4: ['123e4567-e89b-42d3-a456-426614174000', '123e4567-e89b-12d3-a456-426614174000'],
 };
 
-t.test('formats of texts', (t) => {
+t.test('string formats', (t) => {
   for (const [name, [good, bad]] of Object.entries(formats)) {
     const isFormatted = formatOf(name);
     for (const each of good.split(' ')) t.equal(isFormatted?.(each), true, `${name}: ${each}`);
@@ -371,14 +364,14 @@ t.test('formats of texts', (t) => {
   t.end();
 });
 
-t.test('an expression that takes others for ever takes no time', (t) => {
+t.test('a pattern that makes backtracking engines hang is matched quickly', (t) => {
   const schema = withSpec({ type: 'string', pattern: '^(a+)+$' });
   const { errors } = { errors: validateValue(schema, { spec: `${'a'.repeat(50_000)}!` }) };
   t.equal(errors.length, 1);
   t.end();
 });
 
-t.test('a text that a pattern needs minutes for is refused, whatever the schema wants', (t) => {
+t.test('a string that would take minutes to match is always rejected', (t) => {
   const pattern = '(a|b)*a(a|b){200}c';
   const hash = (i: number): number => Math.imul(i ^ (i >>> 15), 0x85ebca6b) >>> 13;
   const spec = Array.from({ length: 100_000 }, (_, i) => 'ab'[hash(i) & 1]).join('');
@@ -390,7 +383,7 @@ t.test('a text that a pattern needs minutes for is refused, whatever the schema 
   t.end();
 });
 
-t.test('names that JavaScript knows are names like any other', (t) => {
+t.test("names of JavaScript's built-in properties are ordinary field names", (t) => {
   const parsed = parseJsonText('{"spec":{"__proto__":{"a":1},"constructor":"x"}}');
   const object = parsed.kind === 'parsed' ? (parsed.value as JsonObject) : {};
   const schema = withSpec({ type: 'object', properties: { a: text } });
