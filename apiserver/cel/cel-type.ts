@@ -3,32 +3,32 @@
  * `list<A>.indexOf(A): int`, where one capital letter stands for any type.
  */
 
-/** A type. */
+/** A CEL type, with the fields and size limit that its schema declares. */
 export interface Type {
   /** `int`, `list`, `object`, `dyn` for anything, or the letter of a parameter. */
   readonly name: string;
-  /** Of lists and optionals the item's type, of maps those of key and value. */
+  /** The item type of a list or optional, or the key and value types of a map. */
   readonly of: readonly Type[];
   /** The full name of an object type. Objects with different ones do not fit each other. */
   readonly id?: string;
   /** The types of an object's fields. */
   readonly fields?: ReadonlyMap<string, Type>;
-  /** The most characters, items or entries that a schema allows; it says nothing of other types. */
+  /** The maximum number of characters, items or entries in the schema; unused for other types. */
   readonly most?: number;
 }
 
-/** A type by its name. */
+/** Builds a type from its name and type parameters. */
 export function typeNamed(name: string, ...of: readonly Type[]): Type {
   return { name, of };
 }
 
-/** Anything. */
+/** The dynamic type, which fits any value. */
 export const dyn = typeNamed('dyn');
 
 /** The type of a part with an error. It fits everything, so that one mistake is reported once. */
 export const errorType = typeNamed('!error!');
 
-/** An object type. */
+/** Builds an object type from its full name and its fields. */
 export function objectType(id: string, fields: Iterable<readonly [string, Type]>): Type {
   return { name: 'object', of: [], id, fields: new Map(fields) };
 }
@@ -40,9 +40,9 @@ export function isSameType(a: Type, b: Type): boolean {
   return a.of.every((each, i) => isSameType(each, b.of[i] ?? dyn));
 }
 
-/** What a function takes and gives. */
+/** A function's name, parameter types and result type. */
 export interface Signature {
-  /** With a leading dot if it is a method; its object is the first parameter then. */
+  /** Has a leading dot for a method, whose receiver is then the first parameter. */
   readonly name: string;
   readonly parameters: readonly Type[];
   readonly result: Type;
@@ -68,7 +68,7 @@ function parseType(text: string): Type {
   return typeNamed(name, ...splitTypes(of).map(parseType));
 }
 
-/** Cuts at commas that are not inside of a type. */
+/** Splits at commas that are outside angle brackets. */
 function splitTypes(text: string): readonly string[] {
   return text === '' ? [] : text.split(/, (?![^<]*>)/);
 }

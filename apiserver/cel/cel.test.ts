@@ -136,7 +136,7 @@ t.test('the function libraries of Kubernetes', (t) => {
     "{'a': 1, 'a': 2} == {'a': 2} && {'a': 1, 'a': 2}.size() == 1",
     "!optional.ofNonZeroValue('').hasValue() && [optional.of(1), optional.none()].unwrapOpt() == [1]",
     'self.?n.orValue(1 / 0) == 5 && [1, 2].first().value() == 1 && ![].last().hasValue()',
-    // Times in a zone.
+    // Timestamps in a time zone.
     "timestamp('2026-07-01T00:30:00Z').getHours('America/New_York') == 20 && timestamp('2026-07-01T00:30:00Z').getDate('-08:00') == 30",
     "timestamp('2026-02-01T00:00:00.25Z').getMilliseconds() == 250 && timestamp('2026-02-01T00:00:00Z').getDayOfYear() == 31",
   ];
@@ -144,7 +144,7 @@ t.test('the function libraries of Kubernetes', (t) => {
   t.end();
 });
 
-t.test('what cannot be is refused before it runs, with its place', (t) => {
+t.test('an invalid expression is rejected at compile time, with its position', (t) => {
   const cases: readonly [string, string][] = [
     ['self.x == 1', "undefined field 'x'"],
     ['other', "undeclared reference to 'other' (in container '')"],
@@ -182,7 +182,7 @@ function escape(text: string): string {
   return text.replace(/[()+]/g, '\\$&');
 }
 
-t.test('what fails with a value says why', (t) => {
+t.test('an evaluation error gives its reason', (t) => {
   const cases: readonly [string, string][] = [
     ["self.absent == 'x'", 'no such key: absent'],
     ["self.absent == 'x' || 1 / (self.n - 5) == 0", 'no such key: absent'],
@@ -210,7 +210,7 @@ function nested(body: string): string {
   return `cel.bind(x, [dyn(1)], cel.bind(y, [dyn(1)], ${doubled}${body}${')'.repeat(122)}`;
 }
 
-t.test('nothing runs for longer than its budget, whatever it asks for', (t) => {
+t.test('no expression runs longer than its budget allows', (t) => {
   const range = `[${Array.from({ length: 300 }, (_, i) => i).join(', ')}]`;
   const grown = 'cel.bind(x, x + x, '.repeat(60);
   const [many, long] = ['lists.range(4000)', `'${'a'.repeat(12_000)}'`];
@@ -224,7 +224,7 @@ t.test('nothing runs for longer than its budget, whatever it asks for', (t) => {
       nested,
     ),
     'lists.range(9999999999).size() > 0',
-    // A little for each item, if what an item gives is long.
+    // Few steps for each item, but each yields a long value.
     `'%s'.format([${many}.map(x, ${long})]) == ''`,
     `${many}.map(x, ${long}).join('') == ''`,
     `${many}.all(x, ${long} == ${long})`,
@@ -236,7 +236,7 @@ t.test('nothing runs for longer than its budget, whatever it asks for', (t) => {
   t.end();
 });
 
-t.test('what costs little takes little time', (t) => {
+t.test('an expression with a low cost runs quickly', (t) => {
   const long = 'a&'.repeat(300_000);
   const expressions = [
     'cel.bind(l, lists.range(60000), l.all(x, l.exists(y, true)))',

@@ -14,7 +14,7 @@ import {
 
 /** What a schema says about a list. */
 export interface ListSchema extends SchemaView {
-  /** In a set or a map the order means nothing. */
+  /** In a set or a map list, order is not significant. */
   readonly listType: 'atomic' | 'set' | 'map';
   /** The fields that identify the items of a map. */
   readonly keyFields: readonly string[];
@@ -50,8 +50,8 @@ export function itemKey({ listType, keyFields }: ListSchema, item: CelValue): un
 }
 
 /**
- * One list after the other. To a set or map only what is new is added, and an item of the second
- * takes the place of the one with its key.
+ * Concatenates two lists. In a set or map list only new items are appended, and an item of the
+ * second replaces the one with the same key.
  */
 export function joinLists(first: CelList, second: CelList): CelList {
   const schema = listSchemas.get(first);
@@ -64,7 +64,7 @@ export function joinLists(first: CelList, second: CelList): CelList {
   return withSchema(joined, { ...schema, plain: () => [...joined] });
 }
 
-/** An entry of a map. */
+/** A map entry, with its key as a CEL value. */
 export type CelEntry = readonly [key: CelValue, value: CelValue];
 
 /** Builds a map. As in Go, `1` and `1u` are two keys, though either finds the other. */
@@ -99,7 +99,7 @@ export function mapOf(entries: Iterable<CelEntry>): CelMap {
   return builder.build();
 }
 
-/** The integer that a number of any type is exactly. */
+/** The integer that a number of any type equals exactly; undefined if there is none. */
 export function integerOf(value: CelValue): bigint | undefined {
   if (typeof value === 'number') return Number.isInteger(value) ? BigInt(value) : undefined;
   if (isKind(value, 'uint')) return value.value;

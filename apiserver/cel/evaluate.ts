@@ -1,4 +1,4 @@
-/** Runs compiled expressions within a budget, so that none holds up the server. */
+/** Runs compiled expressions within a budget, so that none blocks the server. */
 import type { CompiledExpression } from './compile';
 import { Meter } from './program/meter';
 import type { Scope } from './program/step';

@@ -1,6 +1,6 @@
 /**
- * The functions and operators that expressions have in Kubernetes, each by its signature: checks
- * go by it before anything runs, and calls choose by it among functions of one name.
+ * The functions and operators of CEL in Kubernetes, by signature. The type checker uses the
+ * signatures, and calls use them to choose among the overloads of a name.
  */
 import { addressFunctions } from './library/addresses';
 import { authorizerFunctions } from './library/authorizer';
@@ -19,7 +19,7 @@ import { parseSignature, type Signature } from './cel-type';
 import type { Node } from './syntax';
 import type { Library } from './values';
 
-/** One form of a function. */
+/** One overload of a function, with its implementation. */
 export interface Overload extends Signature {
   /** Undefined for a special form, whose operands are not simply evaluated and passed. */
   readonly run: Library[string] | undefined;
@@ -80,7 +80,7 @@ export function allOverloads(name: string): readonly Overload[] {
   return [...declaredOverloads(name), ...declaredOverloads(other), ...(undeclared.get(name) ?? [])];
 }
 
-/** A call of a function: its name and what it is given; a method's object comes first. */
+/** A function call's name and arguments; a method's receiver comes first. */
 export interface Call {
   readonly name: string;
   readonly args: readonly Node[];
@@ -91,7 +91,7 @@ export function callOf(node: Node): Call | undefined {
   if (node.op === 'call') return { name: node.args[0], args: node.args[1] };
   if (node.op !== 'rcall') return undefined;
   const [name, receiver, args] = node.args;
-  // `ip.isCanonical(x)` is one name, but `ip.startsWith(x)` is a method of what is called so.
+  // `ip.isCanonical(x)` is one name, but `ip.startsWith(x)` is a method of a variable `ip`.
   const whole = receiver.op === 'id' ? `${receiver.args}.${name}` : '';
   return declared.has(whole)
     ? { name: whole, args }

@@ -1,4 +1,4 @@
-/** The Common Expression Language as Kubernetes has it, as pure functions (floor 1). */
+/** The Common Expression Language as Kubernetes configures it, as pure functions (layer 1). */
 export { admissionScope, variableType, type AdmissionEnvironment } from './admission-scope';
 export { dyn, fullTypeText, objectType, typeNamed, typeText, type Type } from './cel-type';
 export type { TypeScope } from './checker/inference';

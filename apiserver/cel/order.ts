@@ -1,4 +1,4 @@
-/** Which of two values comes first. */
+/** The ordering of CEL values. */
 import { isKind, kindOf, type CelValue } from './values';
 
 const ORDERED: ReadonlySet<string> = new Set([

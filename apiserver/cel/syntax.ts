@@ -67,7 +67,7 @@ export const RESERVED_WORDS: ReadonlySet<string> = new Set([
   'while',
 ]);
 
-/** What is wrong with an expression, and where. */
+/** An error in an expression, with its position. */
 export class ExpressionError extends Error {
   override readonly name = 'ExpressionError';
   /** Index into the expression's text. */
@@ -205,7 +205,7 @@ function namesOf(nodes: readonly Node[]): readonly string[] {
   });
 }
 
-/** Whether an expression asks for a name; one that a macro gives counts too. */
+/** Whether an expression refers to a name, even if a macro binds it. */
 export function mentions(part: unknown, name: string): boolean {
   if (Array.isArray(part)) return part.some((each) => mentions(each, name));
   if (!isNode(part)) return false;

@@ -1,6 +1,6 @@
-/** Values of CEL, most as JavaScript has them: integers are bigints, doubles are numbers. */
+/** CEL values, mostly as JavaScript values: integers are bigints, doubles are numbers. */
 
-/** Any value. */
+/** The run-time value of an expression. */
 export type CelValue =
   | null
   | boolean
@@ -30,7 +30,7 @@ export interface Unsigned {
   readonly value: bigint;
 }
 
-/** A list. */
+/** A list. A schema may be attached with `withSchema`. */
 export type CelList = readonly CelValue[];
 
 /** A map, or an object of a schema. */
@@ -64,7 +64,7 @@ export interface Instant {
   readonly offsetMinutes: number;
 }
 
-/** A length of time. */
+/** A duration, in nanoseconds. */
 export interface Duration {
   readonly kind: 'duration';
   readonly nanos: bigint;
@@ -82,7 +82,7 @@ export interface QuantityValue {
   readonly isComputed: boolean;
 }
 
-/** What was read from a text that has one form; two are equal if that text is. */
+/** A value parsed from a string. Two are equal if their canonical strings are. */
 interface Parsed<Kind extends string> {
   readonly kind: Kind;
   readonly text: string;
@@ -115,7 +115,7 @@ export interface SemanticVersion extends Parsed<'semver'> {
   readonly prerelease: readonly string[];
 }
 
-/** A format that texts can have, by its name. */
+/** A named string format. */
 export type TextFormat = Parsed<'format'>;
 
 /** What `type(x)` gives. */
@@ -162,7 +162,7 @@ export interface Optional {
 /** The missing value. */
 export const none: Optional = { kind: 'optional', value: undefined };
 
-/** Why an expression has no value. */
+/** The run-time error of an expression. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError';
 
@@ -180,7 +180,7 @@ export function noSuchOverload(): EvaluationError {
   return new EvaluationError('no such overload');
 }
 
-/** Counts the work that is done; throws when it is too much. */
+/** Counts work, and throws when the budget is exceeded. */
 export type Spend = (cost: number) => void;
 
 /** Whether a value is a list. */
@@ -226,7 +226,7 @@ export function isMap(value: CelValue): value is CelMap {
   return kindOf(value) === 'map';
 }
 
-/** cel-go: going through a text costs a tenth of its length. */
+/** cel-go: scanning a string costs a tenth of its length. */
 export function textCost(value: CelValue): number {
   return typeof value === 'string' || value instanceof Uint8Array ? value.length / 10 : 0;
 }
@@ -234,7 +234,7 @@ export function textCost(value: CelValue): number {
 /** A function that its signature protects from arguments of other types. */
 export type Implementation = (...args: never[]) => CelValue;
 
-/** A function that counts its steps, since they are more than the length of what it is given. */
+/** A function that counts its own work, which may exceed the size of its arguments. */
 export interface Metered {
   readonly metered: (spend: Spend) => Implementation;
 }

@@ -1,4 +1,4 @@
-/** What kube-apiserver makes of expressions at the edges of the language, and what they cost. */
+/** kube-apiserver's results and costs for expressions at the edges of the language. */
 import t from 'tap';
 import {
   admissionScope,
@@ -74,7 +74,7 @@ for (const [name, expressions] of Object.entries(TRUE)) {
   });
 }
 
-t.test('what compiles and then fails', (t) => {
+t.test('expressions that compile but fail at run time', (t) => {
   const cases = [
     ['0u - 1u', 'unsigned integer overflow'],
     ['uint(-1 * 1)', 'unsigned integer overflow'],
@@ -103,7 +103,7 @@ t.test('what compiles and then fails', (t) => {
   t.end();
 });
 
-t.test('what does not compile', (t) => {
+t.test('expressions that do not compile', (t) => {
   const cases = [
     ["[object.metadata.name, '1']", "expected type 'dyn' but found 'string'"],
     ["{'a': object.a, 'b': 'x'}", "expected type 'dyn' but found 'string'"],

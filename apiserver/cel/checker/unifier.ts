@@ -22,7 +22,7 @@ export function isDynamic({ name }: Type): boolean {
   return name === dyn.name || name === errorType.name;
 }
 
-/** Of two types that fit each other, the one that says less. */
+/** The less specific of two compatible types. */
 export function moreGeneral(a: Type, b: Type): Type {
   return saysNoMore(a, b) ? a : b;
 }

@@ -1,6 +1,6 @@
 /**
- * What functions cost for values of some size (k8s: apiserver/pkg/cel/library/cost.go, and cel-go's
- * own). One that is not in the table costs 1.
+ * The estimated costs of functions by argument size (k8s: apiserver/pkg/cel/library/cost.go, and
+ * cel-go's own). A function that is not in the table costs 1.
  */
 import type { Type } from '../cel-type';
 import { declaredSize, itemPlace, literalNumber, sizeOf, type Part } from './part';
@@ -16,9 +16,9 @@ import {
   type Size,
 } from './size';
 
-/** cel-go: what it takes to make a list. */
+/** cel-go: the cost of creating a list. */
 export const LIST_COST = 10;
-/** cel-go: what it takes to make a map. */
+/** cel-go: the cost of creating a map. */
 export const MAP_COST = 30;
 
 /** What a call costs without its arguments, and how large its result is, if that is known. */
@@ -40,7 +40,7 @@ export function callCost(
 }
 
 interface Call {
-  /** What the function is called with; a method's object comes first. */
+  /** The first argument, or a method's receiver. */
   readonly first: Part;
   readonly second: Part;
   readonly third: Part | undefined;
@@ -52,7 +52,7 @@ type Cost = (call: Call) => CallCost;
 const isText = (type: Type | undefined): boolean =>
   type?.name === 'string' || type?.name === 'bytes';
 
-/** Goes through a text, or as often as `factor` says. */
+/** The cost of scanning a string, at `factor` per character. */
 function reading(factor = textFactor, hasSameSize = false): Cost {
   return ({ first }) => {
     const size = sizeOf(first);
@@ -88,7 +88,7 @@ const contained: Cost = ({ second, parameters: [, container] }) => ({
   cost: container?.name === 'map' ? 1 : sizeOf(second).max,
 });
 
-/** Runs a pattern over a text; a text without a character costs too. */
+/** The cost of matching a pattern; even an empty string costs something. */
 function matched(hasSize: boolean): Cost {
   return ({ first, second }) => {
     const { max } = sizeOf(first);
@@ -97,7 +97,7 @@ function matched(hasSize: boolean): Cost {
   };
 }
 
-/** Looks at each item of a list, or goes through a text. */
+/** The cost of visiting each item of a list, or of scanning a string. */
 const visited: Cost = ({ first }) => {
   const { max } = sizeOf(first);
   if (first.type.name !== 'list') return { cost: scan(max) };
@@ -121,7 +121,7 @@ const replaced: Cost = ({ first, second, third }) => {
   const old = sizeOf(second);
   const by = third === undefined ? unknownSize : sizeOf(third);
   const isLonger = by.max > old.min;
-  // Nothing stands between all characters.
+  // An empty string matches before each character and at the end.
   const count = old.min === 0 ? text.max + 1 : isLonger ? Math.ceil(text.max / old.min) : 0;
   const kept = old.min === 0 || !isLonger ? text.max : 0;
   const size = { min: 0, max: times(count, by.max) + kept };
@@ -135,7 +135,7 @@ const split: Cost = ({ first, third }) => {
   return { cost: scan(max, 2 * textFactor), size: { min: 0, max: most } };
 };
 
-/** Makes a list with this many steps for each item of the result. */
+/** The cost of building a list, at `factor` for each item of the result. */
 function listOf(size: Size, factor = 1): CallCost {
   return { cost: scan(size.max, factor) + 1 + LIST_COST, size };
 }
@@ -153,7 +153,7 @@ const addressed = (more: number): Cost => {
   });
 };
 
-/** Compares each with each. */
+/** The cost of comparing every pair of items from two lists. */
 function crossed(factor: number): Cost {
   return ({ first, second }) => ({
     cost: 1 + times(factor, times(sizeOf(first).max, sizeOf(second).max)),
@@ -226,7 +226,7 @@ const costs: Readonly<Record<string, Cost>> = {
   cidr: parsed,
   isCIDR: parsed,
   '.containsIP': addressed(0),
-  // The network is masked first, which goes through its address once more.
+  // The network is masked first, which scans its address once more.
   '.containsCIDR': addressed(scan(16) + 1),
   quantity: parsed,
   isQuantity: parsed,

@@ -1,7 +1,7 @@
 /**
- * What an expression costs at most, told from its text and the bounds of a schema alone (cel-go:
- * checker/cost.go). Kubernetes refuses rules by this number, so it is the same here, also where
- * cel-go goes wrong: what is taken from a value that an expression made counts as large as `self`.
+ * Estimates an expression's maximum cost from its text and the bounds of a schema (cel-go:
+ * checker/cost.go). Kubernetes rejects rules by this number, so it must match even where cel-go is
+ * wrong: a member of a computed value counts as being as large as `self`.
  */
 import { dyn, typeNamed, type Type } from '../cel-type';
 import type { CheckedExpression } from '../checker/check';
@@ -99,7 +99,7 @@ class Estimator {
     return { node, type, cost, size: declaredSize(place) ?? typeSize(type), place };
   }
 
-  /** A part that the expression makes. */
+  /** A part whose value the expression computes. */
   #made(node: Node, cost: number, size?: Size): Part {
     const part = this.#placed(node, cost, undefined);
     return size === undefined ? part : { ...part, size };
@@ -143,7 +143,7 @@ class Estimator {
     if (macro !== undefined) return this.#macro(node, macro, variables);
     const { name, args } = callOf(node) ?? { name: '', args: [] };
     const [field] = args;
-    // Whether a field is there costs nothing but the way to it.
+    // A presence test costs only the evaluation of its operand.
     if (name === 'has' && field?.op === '.') {
       return this.#made(node, this.part(field.args[0], variables).cost);
     }
@@ -153,7 +153,7 @@ class Estimator {
     return { ...this.#made(node, value.cost + 1, value.size), itemSize: value.itemSize };
   }
 
-  /** A call costs what the dearest function does that the types allow. */
+  /** A call costs as much as the most expensive overload that the types allow. */
   #call(node: Node, name: string, parts: readonly Part[]): Part {
     const types = parts.map(({ type }) => type);
     const isEquality = name === '_==_' || name === '_!=_';
@@ -183,7 +183,7 @@ class Estimator {
         const cost = LIST_COST + range.cost + result.cost;
         return { ...this.#made(node, cost, result.size), itemSize: result.itemSize };
       }
-      // An optional is made twice: to ask whether it has a value, and for that value.
+      // The optional is evaluated twice: to test for a value, and to get it.
       case 'optMap':
         return this.#made(node, LIST_COST + 3 + 2 * range.cost + result.cost);
       case 'optFlatMap':
@@ -235,7 +235,7 @@ function total(parts: readonly Part[]): number {
   return parts.reduce((sum, { cost }) => sum + cost, 0);
 }
 
-/** The size of the items of one or the other; known only if both are. */
+/** The item size of either part; known only if it is known for both. */
 function eitherItem(a: Part, b: Part): Size | undefined {
   return a.itemSize === undefined || b.itemSize === undefined
     ? undefined

@@ -1,2 +1,2 @@
-/** What expressions cost at most, before they run. */
+/** Static estimation of the maximum cost of expressions. */
 export { estimateCost } from './estimate';

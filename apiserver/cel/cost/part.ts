@@ -1,19 +1,19 @@
-/** What is known of a part of an expression before it runs: its cost, and how large it gets. */
+/** What is known about a subexpression before it runs: its cost, and the size of its value. */
 import type { Type } from '../cel-type';
 import type { Node } from '../syntax';
 import { single, unknownSize, type Size } from './size';
 
-/** A part of an expression. */
+/** A subexpression with its type, estimated cost and size. */
 export interface Part {
   readonly node: Node;
   readonly type: Type;
-  /** What it costs at most, with all that is in it. */
+  /** Its maximum cost, including its operands. */
   readonly cost: number;
   /** Undefined if nothing is known. */
   readonly size: Size | undefined;
-  /** The size of each item, if an expression made the list or map. */
+  /** The size of each item, if the expression computed the list or map. */
   readonly itemSize?: Size | undefined;
-  /** What a schema says of it; undefined for what an expression made. */
+  /** Its type in the schema; undefined for a computed value. */
   readonly place?: Type | undefined;
 }
 
@@ -36,7 +36,7 @@ export function keyPlace({ name, of: [key] }: Type): Type {
   return name === 'map' && key !== undefined ? key : nowhere;
 }
 
-/** The size, which can be any if it is not known. */
+/** The size of a part, unbounded if it is not known. */
 export function sizeOf({ size }: Part): Size {
   return size ?? unknownSize;
 }
@@ -51,7 +51,7 @@ export function typeSize({ name, of: [item] }: Type): Size | undefined {
   return scalars.has(name) ? single : undefined;
 }
 
-/** The number that a part is, if it is written there. */
+/** The value of an integer literal; undefined for any other part. */
 export function literalNumber({ node }: Part): number | undefined {
   return node.op === 'value' && typeof node.args === 'bigint' ? Number(node.args) : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Addresses and networks (k8s: apiserver/pkg/cel/library/{ip,cidr}.go). An address has one text:
- * IPv4 in an IPv6 address, zones and leading zeros are refused.
+ * Addresses and networks (k8s: apiserver/pkg/cel/library/{ip,cidr}.go). Ambiguous forms are
+ * rejected: IPv4-mapped IPv6 addresses, zones and leading zeros.
  */
 import { isIpv6 } from '../../machinery/addresses';
 import { EvaluationError, type Address, type Library, type Network } from '../values';
@@ -32,7 +32,7 @@ function parseIpv6(text: string): bigint | undefined {
   return groups.reduce((bits, group) => (bits << 16n) | BigInt(`0x${group}`), 0n);
 }
 
-/** The address; or why there is none. */
+/** Returns the address, or an error message. */
 function parseAddress(text: string): Address | string {
   const family = text.includes(':') ? 6 : 4;
   const bits = family === 4 ? parseIpv4(text) : parseIpv6(text);
@@ -123,7 +123,7 @@ function isLinkLocalMulticast({ family, bits }: Address): boolean {
 
 const notGlobal = [isUnspecified, isLoopback, isLinkLocalUnicast, isMulticast, isBroadcast];
 
-/** The functions. */
+/** `ip`, `cidr` and their related functions and methods. */
 export const addressFunctions: Library = {
   'ip(string): ip': addressFrom,
   'isIP(string): bool': (text: string) => typeof parseAddress(text) !== 'string',

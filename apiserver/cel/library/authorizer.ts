@@ -35,7 +35,7 @@ function serviceAccount({ decide }: AccessCheck, namespace: string, name: string
 
 const check = ({ query, decide }: AccessCheck, verb: string): AccessDecision => decide(query, verb);
 
-/** The functions. */
+/** The methods that build an authorization check and read its decision. */
 export const authorizerFunctions: Library = {
   'Authorizer.serviceAccount(string, string): Authorizer': serviceAccount,
   'Authorizer.path(string): PathCheck': setting('path', 'PathCheck'),
@@ -44,7 +44,7 @@ export const authorizerFunctions: Library = {
   'ResourceCheck.subresource(string): ResourceCheck': setting('subresource'),
   'ResourceCheck.namespace(string): ResourceCheck': setting('namespace'),
   'ResourceCheck.name(string): ResourceCheck': setting('name'),
-  // RBAC does not look at selectors.
+  // RBAC ignores selectors.
   'ResourceCheck.fieldSelector(string): ResourceCheck': (same: AccessCheck) => same,
   'ResourceCheck.labelSelector(string): ResourceCheck': (same: AccessCheck) => same,
   'PathCheck.check(string): Decision': check,

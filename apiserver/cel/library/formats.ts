@@ -1,4 +1,4 @@
-/** Formats that a text can have, by name (k8s: apiserver/pkg/cel/library/format.go). */
+/** Named string formats (k8s: apiserver/pkg/cel/library/format.go). */
 import {
   dns1035LabelProblems,
   dnsLabelProblems,
@@ -11,10 +11,10 @@ import { formatOf } from '../../machinery/text-formats';
 import { none, type CelValue, type Implementation, type Library, type TextFormat } from '../values';
 import { parseUrl } from './url-syntax';
 
-/** What is wrong with a text; nothing if it has the format. */
+/** The error messages for a string; empty if it has the format. */
 type Problems = (text: string) => readonly string[];
 
-/** The beginning of a name may end with a dash. */
+/** A name prefix may end with a dash. */
 function prefix(problems: Problems): Problems {
   return (text) => problems(maskTrailingDash(text, true));
 }
@@ -56,7 +56,7 @@ const constants = Object.keys(formats).map((name): [string, Implementation] => [
   () => named(name),
 ]);
 
-/** The functions. */
+/** `format.named`, a function for each format, and the method `validate`. */
 export const formatFunctions: Library = {
   ...Object.fromEntries(constants),
   'format::named(string): optional<format>': (name: string) =>

@@ -76,7 +76,7 @@ function slice(list: CelList, start: bigint, end: bigint): CelList {
 
 function flatten(list: CelList, depth: bigint, spend: Spend): CelList {
   if (depth < 0n) throw new EvaluationError('level must be non-negative');
-  // Each list in it becomes another one first.
+  // Each nested list is copied first.
   spend(5 * list.length);
   return list.flatMap((each) =>
     isList(each) && depth > 0n ? flatten(each, depth - 1n, spend) : [each],
@@ -127,7 +127,7 @@ function orderedLists(): Library {
   return Object.assign({}, ...functions) as Library;
 }
 
-/** The functions. */
+/** The list and set functions of Kubernetes and cel-go. */
 export const listFunctions: Library = {
   ...orderedLists(),
   'list<int>.sum(): int': sum<bigint>(0n, (a, b) => int64(a + b)),

@@ -20,7 +20,7 @@ function present({ value }: Optional): CelValue {
   return value;
 }
 
-/** Whether a value is what its type begins with: nothing, zero, or empty. */
+/** Whether a value is the zero value of its type. */
 function isZero(value: CelValue): boolean {
   // k8s: the lists and maps of a custom resource do not say whether they are empty.
   if (schemaOf(value) !== undefined) return false;
@@ -41,7 +41,7 @@ function withValue(optionals: CelList): CelList {
   });
 }
 
-/** The functions. */
+/** The constructors and methods of optionals. */
 export const optionalFunctions: Library = {
   'optional::of(A): optional<A>': optionalOf,
   'optional::ofNonZeroValue(A): optional<A>': (value: CelValue) =>

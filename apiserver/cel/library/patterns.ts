@@ -1,4 +1,4 @@
-/** Patterns, which are RE2's (k8s: apiserver/pkg/cel/library/regex.go). */
+/** Regular expressions, in RE2's syntax (k8s: apiserver/pkg/cel/library/regex.go). */
 import type { SpendSteps } from '../../machinery/pattern-program';
 import { compilePattern, type CompiledPattern } from '../../machinery/re2';
 import { EvaluationError, type Library, type Spend } from '../values';
@@ -11,13 +11,13 @@ function patternOf(text: string, spend: SpendSteps, prefix = ''): Compiled {
   throw new EvaluationError(prefix + compiled.message);
 }
 
-/** Why a text is not a pattern; undefined if it is one. */
+/** The error message for an invalid pattern; undefined if it is valid. */
 export function patternProblem(text: string): string | undefined {
   const compiled = compilePattern(text, () => undefined);
   return compiled.kind === 'compiled' ? undefined : compiled.message;
 }
 
-/** cel-go: going through a text costs a tenth of its length. */
+/** cel-go: scanning a string costs a tenth of its length. */
 function stepsOf(spend: Spend): SpendSteps {
   return (steps) => {
     spend(steps / 10);
@@ -41,7 +41,7 @@ function findAll(spend: Spend): (text: string, pattern: string, limit?: bigint) 
 
 type Texts = readonly string[];
 
-/** The functions. */
+/** The functions that match and search with a pattern. */
 export const patternFunctions: Library = {
   'matches(string, string): bool': { metered: matches },
   'string.matches(string): bool': { metered: matches },

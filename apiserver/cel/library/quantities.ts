@@ -70,7 +70,7 @@ function changed(sign: bigint): (a: QuantityValue, b: QuantityValue | bigint) =>
 
 const sign = ({ nanos }: QuantityValue): bigint => signOf(nanos);
 
-/** The functions. */
+/** The functions that parse, compare and convert quantities, and their arithmetic. */
 export const quantityFunctions: Library = {
   'quantity(string): quantity': quantityOf,
   'isQuantity(string): bool': (text: string) => parseQuantity(text) !== undefined,

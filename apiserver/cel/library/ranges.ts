@@ -15,13 +15,13 @@ export function isInt64(value: bigint): boolean {
   return value >= INT_MIN && value < INT_END;
 }
 
-/** An `int`. */
+/** Returns an `int`, or throws on overflow. */
 export function int64(value: bigint): bigint {
   if (!isInt64(value)) throw new EvaluationError('integer overflow');
   return value;
 }
 
-/** A `uint`. */
+/** Returns a `uint`, or throws on overflow. */
 export function uint64(value: bigint): Unsigned {
   if (value < 0n || value >= UINT_END) throw new EvaluationError('unsigned integer overflow');
   return { kind: 'uint', value };
@@ -32,7 +32,7 @@ export function durationOf(nanos: bigint): Duration {
   return { kind: 'duration', nanos: int64(nanos) };
 }
 
-/** A timestamp. */
+/** Returns a timestamp, or throws if it is outside the years 1 to 9999. */
 export function timestampAt(nanos: bigint, offsetMinutes = 0): Instant {
   if (nanos < TIMESTAMP_MIN || nanos >= TIMESTAMP_END) {
     throw new EvaluationError('timestamp overflow');

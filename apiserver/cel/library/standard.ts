@@ -68,7 +68,7 @@ function parseTimestamp(text: string): Instant | undefined {
   return instant && timestampAt(instant.nanos, instant.offsetMinutes);
 }
 
-/** The functions. */
+/** `size` and the type conversions. */
 export const standardFunctions: Library = {
   'size(bytes): int': size,
   'size(list<A>): int': size,

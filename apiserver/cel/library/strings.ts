@@ -1,4 +1,7 @@
-/** Texts; positions count characters, not UTF-16 units (cel-go: ext/strings.go, version 2). */
+/**
+ * String functions; positions count code points, not UTF-16 units (cel-go: ext/strings.go, version
+ * 2).
+ */
 import {
   characterCount,
   charactersOf,
@@ -26,7 +29,7 @@ function lastIndexOf(text: string, wanted: string, from?: bigint): bigint {
   return positionOf(text, text.lastIndexOf(wanted, offsetOf(text, from)));
 }
 
-/** The place in UTF-16 of the character at a position. */
+/** The UTF-16 offset of the character at a position. */
 function offsetOf(text: string, position: bigint): number {
   if (position === 0n || characterCount(text) === text.length) return Number(position);
   return charactersOf(text).slice(0, Number(position)).join('').length;
@@ -36,7 +39,7 @@ function checkStart(from: bigint): void {
   if (from < 0n) throw new EvaluationError(`index out of range: ${String(from)}`);
 }
 
-/** The character at a place of UTF-16. */
+/** The position of the character at a UTF-16 offset. */
 function positionOf(text: string, at: number): bigint {
   return at === -1 ? -1n : BigInt(characterCount(text.slice(0, at)));
 }
@@ -85,7 +88,7 @@ function limited(parts: readonly string[], separator: string, limit: bigint): re
   return [...parts.slice(0, count), parts.slice(count).join(separator)];
 }
 
-/** The same long text can be in a list many times. */
+/** Metered, because a list can hold the same long string many times. */
 function joined(list: CelList, separator: string, spend: Spend): string {
   const texts = list.map((item) => {
     if (typeof item !== 'string') {
@@ -117,7 +120,7 @@ function trim(text: string): string {
 const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());
 const upper = (text: string): string => text.replace(/[a-z]+/g, (part) => part.toUpperCase());
 
-/** The functions. */
+/** The string methods, and `jsonpatch.escapeKey`. */
 export const stringFunctions: Library = {
   'jsonpatch::escapeKey(string): string': (key: string) =>
     key.replaceAll('~', '~0').replaceAll('/', '~1'),

@@ -85,7 +85,7 @@ export function clauseError({ rule }: Clause, kind: string): EvaluationError {
   return new EvaluationError(`error during formatting: ${rule}, was given ${fullTypeName(kind)}`);
 }
 
-/** The text with its clauses replaced by the arguments; the length of what it becomes counts. */
+/** Replaces the clauses with the arguments. The length of the result counts as work. */
 export function formatText(text: string, args: CelList, spend: Spend): string {
   return replaceClauses(text, args, (clause, value) => {
     if (!clause.kinds.includes(kindOf(value))) throw clauseError(clause, kindOf(value));

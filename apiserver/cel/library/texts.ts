@@ -1,4 +1,4 @@
-/** Values as texts, as Go and cel-go write them. */
+/** Formats values as strings, as Go and cel-go do. */
 import { formatTime } from '../../machinery/time';
 import { EvaluationError, isKind, kindOf, type CelValue, type Instant } from '../values';
 
@@ -30,7 +30,7 @@ export function fixedText(value: number, precision: number): string {
 
 const second = 1_000_000_000n;
 
-/** `.5` of half a second; nothing of a whole one. */
+/** The fractional seconds: `.5` for half a second, empty for a whole one. */
 function fractionText(nanos: bigint): string {
   const digits = String(nanos).padStart(9, '0').replace(/0+$/, '');
   return digits === '' ? '' : `.${digits}`;
@@ -98,7 +98,7 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-/** A text as it would stand in an expression. */
+/** A string as a CEL literal. */
 export function quoted(text: string): string {
   return `"${text.replace(/[\x07\b\f\n\r\t\v\\"]/g, (each) => escapes[each] ?? each)}"`;
 }

@@ -1,4 +1,4 @@
-/** Points and lengths of time. */
+/** Timestamps and durations. */
 import { parseTime, parseTimestamp } from '../../machinery/time';
 import {
   EvaluationError,
@@ -22,7 +22,7 @@ const nanosOf: Readonly<Record<string, bigint>> = {
   h: 3_600_000_000_000n,
 };
 
-/** A duration as Go writes it: `1h30m`, `1.5s`; undefined if the text is none. */
+/** Parses a Go duration such as `1h30m` or `1.5s`; undefined if it is invalid. */
 export function parseDuration(text: string): Duration | undefined {
   if (/^[-+]?0$/.test(text)) return { kind: 'duration', nanos: 0n };
   const term = /0*(\d{0,19})(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/y;
@@ -41,7 +41,7 @@ export function parseDuration(text: string): Duration | undefined {
   return isInt64(nanos) ? { kind: 'duration', nanos } : undefined;
 }
 
-/** A point in time of RFC 3339, as Go reads it; undefined if the text is none. */
+/** Parses an RFC 3339 timestamp as Go does; undefined if it is invalid. */
 export function parseInstant(text: string): Instant | undefined {
   const [, date = '', hour = '', rest = '', fraction = '', zone = ''] =
     /^(.{11})(\d\d?)(:\d\d:\d\d)(?:[.,](\d+))?(Z|[-+]\d\d:\d\d)$/.exec(text) ?? [];
@@ -141,7 +141,7 @@ function whole(unit: string): (duration: Duration) => bigint {
   return ({ nanos }) => nanos / (nanosOf[unit] ?? 1n);
 }
 
-/** The functions. */
+/** The accessors of timestamps and durations, such as `getHours`. */
 export const timeFunctions: Library = {
   ...Object.fromEntries(
     Object.entries(parts).flatMap(([name, part]) => {

@@ -11,7 +11,7 @@ const ENCODED_PATH = /^[\w.~!$&'()*+,;=:@[\]%/-]*$/;
 class UrlError extends Error {}
 
 /**
- * Parses a URL, or says what is wrong with it. The target of a `request` is absolute and has no
+ * Parses a URL, or returns an error message. The target of a `request` is absolute and has no
  * fragment, so `#` is an ordinary character in it.
  */
 export function parseUrl(text: string, form: 'request' | 'reference'): Url | string {

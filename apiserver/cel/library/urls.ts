@@ -30,7 +30,7 @@ function queryOf({ query }: Url): CelMap {
   return mapOf([...values]);
 }
 
-/** The functions. */
+/** `url`, `isURL` and the accessors of a URL. */
 export const urlFunctions: Library = {
   'url(string): url': urlOf,
   'isURL(string): bool': isUrl,

@@ -1,7 +1,7 @@
 /** Semantic versions (k8s: apiserver/pkg/cel/library/semverlib.go; semver.org, 2.0.0). */
 import { EvaluationError, type Library, type SemanticVersion } from '../values';
 
-/** As many digits as 64 bits hold, also in a prerelease: exact numbers take their time. */
+/** Limited to the digits of 64 bits, also in a prerelease, because parsing a bigint is slow. */
 const number = '(0|[1-9]\\d{0,19})';
 /** A part of a prerelease is a number without leading zeros, or has a letter or a dash. */
 const part = '(?:0|[1-9]\\d{0,19}|\\d*[-a-zA-Z][-0-9a-zA-Z]*)';
@@ -15,7 +15,7 @@ function parseVersion(text: string, isNormalized = false): SemanticVersion | und
   const [, major = '', minor = '', patch = '', prerelease] = match;
   const parts = [major, minor, patch, ...(prerelease?.split('.') ?? [])];
   if (parts.some((each) => /^\d+$/.test(each) && BigInt(each) >= 2n ** 64n)) return undefined;
-  // What is built of a version makes no other one.
+  // Build metadata does not distinguish versions.
   const [shown = ''] = match[0].split('+');
   return {
     ...{ kind: 'semver', text: shown },
@@ -24,7 +24,7 @@ function parseVersion(text: string, isNormalized = false): SemanticVersion | und
   };
 }
 
-/** `v1.02` is `1.2.0`; a short version has nothing behind its numbers. */
+/** `v1.02` becomes `1.2.0`. A short version cannot have a prerelease or build suffix. */
 function normalized(text: string): string {
   const [major = '', minor = '0', ...patch] = text.replace(/^v/, '').split('.');
   const parts = [major, minor, patch.length === 0 ? '0' : patch.join('.')];
@@ -49,7 +49,7 @@ function compareVersions(a: SemanticVersion, b: SemanticVersion): bigint {
     if (each !== other) return each < other ? -1n : 1n;
   }
   if (a.prerelease.length === 0 || b.prerelease.length === 0) {
-    // The release comes after all that lead to it.
+    // A release sorts after its prereleases.
     return BigInt(Math.sign(b.prerelease.length - a.prerelease.length));
   }
   for (const [i, each] of a.prerelease.entries()) {
@@ -59,7 +59,7 @@ function compareVersions(a: SemanticVersion, b: SemanticVersion): bigint {
   return a.prerelease.length < b.prerelease.length ? -1n : 0n;
 }
 
-/** Numbers come first, in their order. */
+/** Numeric identifiers sort first, and numerically. */
 function compareParts(a: string, b: string | undefined): bigint {
   if (a === b) return 0n;
   if (b === undefined) return 1n;
@@ -69,7 +69,7 @@ function compareParts(a: string, b: string | undefined): bigint {
   return isLess ? -1n : 1n;
 }
 
-/** The functions. */
+/** `semver`, `isSemver` and the methods of a version. */
 export const versionFunctions: Library = {
   'semver(string): semver': versionOf,
   'semver(string, bool): semver': versionOf,

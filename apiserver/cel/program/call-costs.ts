@@ -14,7 +14,7 @@ import {
   type Spend,
 } from '../values';
 
-/** What it takes to create a list, a map and an object. */
+/** The cost of creating a list, a map and an object. */
 export const CREATION_COSTS = { list: 10, map: 30, struct: 40 } as const;
 
 /** The cost of a call with these arguments and this result. */
@@ -35,7 +35,7 @@ const unit: RunCost = () => 1;
 const read: RunCost = ([text]) => scan(sizeOf(text));
 const readTwice: RunCost = ([text]) => scan(2 * sizeOf(text));
 const compared: RunCost = ([a, b], _, spend) => {
-  // Counting characters goes through the longer text too.
+  // Counting characters scans the longer string too.
   const [left, right] = [sizeOf(a), sizeOf(b)];
   if (typeof a === 'string' || typeof b === 'string') spend((left + right) / 1000);
   return scan(Math.min(left, right));
@@ -110,7 +110,7 @@ const BY_NAME: ReadonlyMap<string, RunCost> = new Map([
 
 const listOf = (steps: number): number => Math.floor(steps) + 1 + CREATION_COSTS.list;
 
-/** k8s: sorting costs as if each item was compared with each. */
+/** k8s: sorting costs as if every pair of items were compared. */
 export function sortingCost(list: CelValue): number {
   const first = isList(list) ? list[0] : undefined;
   const isText = typeof first === 'string' || first instanceof Uint8Array;

@@ -48,7 +48,7 @@ function hasKind(value: CelValue, { name }: Type): boolean {
   return name.length === 1 || name === dyn.name || name === kindOf(value);
 }
 
-/** cel-go judges a list by its first item. */
+/** cel-go checks a list's type by its first item. */
 function hasType(value: CelValue, type: Type): boolean {
   if (!hasKind(value, type)) return false;
   const [itemType] = type.of;

@@ -92,7 +92,7 @@ function iterate(loop: Loop, range: CelValue, frame: Frame, visit: () => unknown
   }
 }
 
-/** An item that fails counts only if no other decides. */
+/** An item's error counts only if no other item decides the result. */
 function quantify(loop: Loop, decisive: boolean, frame: Frame): boolean {
   const { meter } = frame;
   let result = !decisive as boolean | EvaluationError;

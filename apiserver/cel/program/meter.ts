@@ -8,7 +8,7 @@ import type { Spend } from '../values';
 /** Leaves room for ordinary expressions, whose work stays near their cost. */
 const WORK_PER_COST = 4;
 
-/** An expression asked for more than it may. */
+/** An evaluation exceeded its budget. */
 export class CostExceeded extends Error {
   override readonly name = 'CostExceeded';
 }
