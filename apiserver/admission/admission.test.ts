@@ -49,7 +49,7 @@ function namespaces(
   };
 }
 
-t.test('K66: plugins change the object in order, then each may refuse the result', async (t) => {
+t.test('K66: plugins mutate the object in order, then each may reject the result', async (t) => {
   const order: string[] = [];
   const step = (name: string) => ({
     name,
@@ -74,7 +74,7 @@ t.test('K66: plugins change the object in order, then each may refuse the result
   t.same(order, ['a mutates', 'b mutates', 'a validates', 'b validates']);
 });
 
-t.test('K66: a plugin is asked about the resources that it names, and no others', async (t) => {
+t.test('K66: a plugin is called only for the resources that it names', async (t) => {
   const asked: string[] = [];
   const plugin = (name: string, resources?: readonly string[]): AdmissionPlugin => ({
     name,

@@ -1,6 +1,6 @@
 /**
- * The admission stage (K66): every plugin may change the object, in order; then every plugin may
- * refuse what came out. Reads never come here. The time of each is measured (K65).
+ * The admission stage (K66): every plugin may mutate the object, in order, and then every plugin
+ * may reject the result. Reads are not admitted. The duration of each step is measured (K65).
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
@@ -15,7 +15,7 @@ class StepTimer {
   readonly #clock: Clock;
   readonly #histogram: Histogram;
   readonly #labels: readonly string[];
-  /** By operation and outcome: a write passes many steps, and each would look for its series. */
+  /** Cached by operation and outcome, so that a write's many steps need no series lookups. */
   readonly #series = new Map<string, HistogramSeries>();
 
   constructor(clock: Clock, histogram: Histogram, labels: readonly string[]) {
@@ -48,7 +48,7 @@ class StepTimer {
   }
 }
 
-/** A plugin with the times of its steps. */
+/** A plugin with the timers of its steps. */
 interface TimedPlugin {
   readonly plugin: AdmissionPlugin;
   readonly admit: StepTimer;
@@ -58,7 +58,7 @@ interface TimedPlugin {
 /** The plugins of a server in Kubernetes' order (K74). */
 export class AdmissionChain {
   readonly #plugins: readonly TimedPlugin[];
-  /** Those that a resource is for: a write pays for no others. */
+  /** The plugins that apply to each resource, so that a write skips the others. */
   readonly #byResource = new Map<string, readonly TimedPlugin[]>();
   readonly #admit: StepTimer;
   readonly #validate: StepTimer;
@@ -85,7 +85,7 @@ export class AdmissionChain {
     }));
   }
 
-  /** The object to go on with; undefined for a deletion. Throws the `ApiError` of a refusal. */
+  /** Returns the mutated object, or undefined for a deletion. Throws a plugin's `ApiError`. */
   mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
     return this.#admit.time(attributes.operation, async () => {
       const reinvocation = new Reinvocation();
@@ -96,7 +96,7 @@ export class AdmissionChain {
     });
   }
 
-  /** Resolves if no plugin refuses. Throws the `ApiError` of the first refusal. */
+  /** Resolves if every plugin accepts the write, and otherwise throws the first `ApiError`. */
   validate(attributes: AdmissionAttributes): Promise<void> {
     const { operation } = attributes;
     return this.#validate.time(operation, async () => {

@@ -151,7 +151,7 @@ t.test('deleted storage objects stay while they are in use', async (t) => {
   const urls = { pvc: `${claims}/used`, pv: `${volumes}/used`, vac: `${classes}/used` };
   for (const url of Object.values(urls)) await send('DELETE', url);
 
-  // Once this later claim is gone, the controller has looked at the others too.
+  // Once this later claim is gone, the controller has processed the others too.
   await send('POST', claims, { metadata: { name: 'unused' }, spec });
   await send('POST', PODS, pod('unscheduled', { volumes: mount('unused') }));
   await send('DELETE', `${claims}/unused`);

@@ -1,4 +1,4 @@
-/** Admission: what may change or refuse a write between authorization and the store (K66, K74). */
+/** The interface of admission plugins, which mutate or reject a write before storage (K66, K74). */
 import type { MergeType } from '../apply';
 import type { UserInfo } from '../auth';
 import type {
@@ -59,18 +59,18 @@ export interface AdmissionAttributes {
   /** Aborts when the client disconnects or the request times out. */
   readonly signal?: AbortSignal;
   readonly versions?: AdmissionVersions;
-  /** Adds a `Warning` header to the answer. */
+  /** Adds a `Warning` header to the response. */
   warn(text: string): void;
   /** Adds an annotation to the audit event. */
   annotate(name: string, text: string): void;
 }
 
-/** One step of admission. Refuses by throwing an `ApiError`. */
+/** One step of admission. Rejects a write by throwing an `ApiError`. */
 export interface AdmissionPlugin {
   readonly name: string;
-  /** What it has a say in, as `pods` or `deployments.apps`; without it, everything. */
+  /** The resources that it applies to, as `pods` or `deployments.apps`; all by default. */
   readonly resources?: readonly string[];
-  /** Returns the object to go on with, changed or not. It may run twice for one write. */
+  /** Returns the object, changed or not. It may run twice for one write. */
   mutate?(
     attributes: AdmissionAttributes,
     reinvocation?: Reinvocation,

@@ -1,3 +1,3 @@
-/** What limits and quotas say of an object, as pure functions. */
+/** LimitRange checks and quota usage, as pure functions. */
 export { claimFaults, podFaults, withDefaults } from './limit-range';
 export { isInScope, unsaidAmounts, usageOf, usersOf } from './usage';

@@ -1,4 +1,4 @@
-/** What limit ranges make of pods and claims (K74). */
+/** How LimitRanges default and bound pods and claims (K74). */
 import t from 'tap';
 import { objectAt, objectsAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -13,7 +13,7 @@ const pod = (...containers: readonly JsonObject[]): KubernetesObject => ({
   spec: { containers: containers.map((resources, i) => ({ name: `c${String(i)}`, resources })) },
 });
 
-t.test('K74: what a container does not ask for comes from the defaults', (t) => {
+t.test('K74: requests and limits that a container omits are defaulted', (t) => {
   const limits = range({
     type: 'Container',
     default: { cpu: '1', memory: '1Gi' },
@@ -36,7 +36,7 @@ t.test('K74: what a container does not ask for comes from the defaults', (t) => 
   t.end();
 });
 
-t.test('K74: what is asked for lies within the bounds, or is refused in these words', (t) => {
+t.test('K74: amounts outside the bounds are rejected with the messages of Kubernetes', (t) => {
   const asking = (requests: JsonObject, limits: JsonObject = {}): JsonObject => ({
     requests,
     limits,
@@ -91,7 +91,7 @@ t.test('K74: what is asked for lies within the bounds, or is refused in these wo
   t.end();
 });
 
-t.test('K74: a claim asks for an amount of storage', (t) => {
+t.test("K74: a claim's storage request must be within the bounds", (t) => {
   const claim = (storage: string): KubernetesObject => ({
     metadata: {},
     spec: { resources: { requests: { storage } } },

@@ -1,7 +1,7 @@
 /**
- * What a LimitRange makes of pods and claims, as pure functions: containers that ask for nothing
- * get its defaults, and what is asked for must lie within its bounds. k8s: the LimitRanger plugin,
- * whose texts these are.
+ * Applies a LimitRange to pods and claims, as pure functions: omitted requests and limits get its
+ * defaults, and all amounts must be within its bounds. The messages are those of the k8s
+ * LimitRanger plugin.
  */
 import { amountsAt, amountsOfPod, NO_AMOUNTS, type Amounts } from '../../machinery/amounts';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
@@ -10,7 +10,7 @@ import { formatQuantity, type Quantity } from '../../machinery/quantity';
 
 const NOTE = 'kubernetes.io/limit-ranger';
 
-/** The pod with the defaults of a LimitRange, and a note of what was added. */
+/** The pod with the defaults of a LimitRange, and an annotation that lists what was added. */
 export function withDefaults(pod: KubernetesObject, range: KubernetesObject): KubernetesObject {
   const ofContainers = objectsAt(range, 'spec', 'limits').filter(isFor('Container'));
   const merged = (name: string): JsonObject =>
@@ -59,13 +59,13 @@ function completedContainer(
   return { ...container, resources };
 }
 
-/** What somebody asks for. */
+/** The requests and limits of a pod, container or claim. */
 interface Asked {
   readonly requests: Amounts;
   readonly limits: Amounts;
 }
 
-/** Why a pod does not fit; `old` is what it was before: what it had then it may keep. */
+/** A pod's violations of the bounds. An update may keep the amounts that `old` had. */
 export function podFaults(
   pod: KubernetesObject,
   range: KubernetesObject,
@@ -91,7 +91,7 @@ export function podFaults(
   });
 }
 
-/** Why a claim does not fit; its limits are nobody's business. */
+/** A claim's violations of the bounds. Only its requests are checked, not its limits. */
 export function claimFaults(
   claim: KubernetesObject,
   range: KubernetesObject,
@@ -150,7 +150,7 @@ function isSame(resource: string, asked: Asked, old: Asked): boolean {
   );
 }
 
-/** A bound, and what is asked for of the same resource. */
+/** A bound, with the request and limit for the same resource. */
 interface Question {
   readonly about: string;
   readonly bound: Quantity;

@@ -1,4 +1,4 @@
-/** What objects use of quotas (K74). */
+/** The quota usage of objects (K74). */
 import t from 'tap';
 import { amountsJson } from '../../machinery/amounts';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -15,7 +15,7 @@ const asking = (requests: JsonObject, limits: JsonObject = {}): JsonObject => ({
   resources: { requests, limits },
 });
 
-t.test('K74: each kind is counted by the names that quotas know', (t) => {
+t.test('K74: each kind is counted under its quota resource names', (t) => {
   const cases: readonly (readonly [string, KubernetesObject, JsonObject])[] = [
     ['configmaps', object({}), { 'count/configmaps': '1', configmaps: '1' }],
     ['deployments.apps', object({}), { 'count/deployments.apps': '1' }],
@@ -72,7 +72,7 @@ t.test('K74: each kind is counted by the names that quotas know', (t) => {
   t.end();
 });
 
-t.test('K74: a quota with scopes is about some pods alone', (t) => {
+t.test('K74: a quota with scopes covers only matching pods', (t) => {
   const quota = (spec: JsonObject): KubernetesObject => object({ hard: { pods: '1' }, ...spec });
   const scoped = (...scopes: readonly string[]): KubernetesObject => quota({ scopes });
   const classes = (operator: string, ...values: readonly string[]): KubernetesObject =>
@@ -101,7 +101,7 @@ t.test('K74: a quota with scopes is about some pods alone', (t) => {
   t.end();
 });
 
-t.test('K74: what a quota limits must be said by each container', (t) => {
+t.test('K74: each container must specify the resources that a quota limits', (t) => {
   const pod = object({ containers: [{ ...asking({ cpu: '1' }), name: 'a' }, { name: 'b' }] });
   t.equal(unsaidAmounts(['pods', 'requests.cpu'], pod), 'requests.cpu for: b');
   t.equal(unsaidAmounts(['limits.memory', 'cpu'], pod), 'cpu for: b; limits.memory for: a,b');

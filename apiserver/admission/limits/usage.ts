@@ -1,6 +1,6 @@
 /**
- * What an object uses up of a ResourceQuota, as pure functions. Admission charges it, a controller
- * counts it again. k8s: pkg/quota/v1/evaluator.
+ * An object's usage of a ResourceQuota, as pure functions. Admission charges it, and a controller
+ * recalculates it. k8s: pkg/quota/v1/evaluator.
  */
 import { amountsAt, amountsOfPod, pieces, type Amounts } from '../../machinery/amounts';
 import { numberAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../machinery/fields';
@@ -15,13 +15,13 @@ import { parseTime } from '../../machinery/time';
 
 const PIECE = pieces(1);
 const OF_CLASS = '.storageclass.storage.k8s.io/';
-/** What is counted by its own name as well as by `count/name`. */
+/** Resources that are counted under their own name as well as under `count/name`. */
 const NAMED: ReadonlySet<string> = new Set([
   ...['configmaps', 'persistentvolumeclaims', 'replicationcontrollers', 'resourcequotas'],
   ...['secrets', 'services'],
 ]);
 
-/** What one object uses, by the names that a quota may have; `nowMs` is since 1970. */
+/** One object's usage, by quota resource name. `nowMs` is Unix time. */
 export function usageOf(resource: GroupResource, object: KubernetesObject, nowMs: number): Amounts {
   const name = groupResourceName(resource);
   const counts: (readonly [string, Quantity])[] = [[`count/${name}`, PIECE]];
@@ -32,7 +32,7 @@ export function usageOf(resource: GroupResource, object: KubernetesObject, nowMs
   return new Map(counts);
 }
 
-/** The resource whose objects use up what has this name in a quota: `pods`, `widgets.x.io`. */
+/** The API resource whose objects consume a quota resource name: `pods`, `widgets.x.io`. */
 export function usersOf(name: string): string {
   if (name.startsWith('count/')) return name.slice('count/'.length);
   if (NAMED.has(name)) return name;
@@ -41,7 +41,7 @@ export function usersOf(name: string): string {
   return isStorage ? 'persistentvolumeclaims' : 'pods';
 }
 
-/** k8s: a pod whose time is over is nobody's fault who wants to start another. */
+/** k8s: a pod that has finished or outlived its deletion grace period must not block new pods. */
 function isOver({ metadata, ...pod }: KubernetesObject, nowMs: number): boolean {
   if (['Failed', 'Succeeded'].includes(textAt(pod['status'], 'phase'))) return true;
   const { deletionTimestamp, deletionGracePeriodSeconds } = metadata;
@@ -54,7 +54,7 @@ function usageOfPod({ spec }: KubernetesObject): readonly (readonly [string, Qua
   return [['pods', PIECE], ...computeUsage(asked)];
 }
 
-/** Requests go by two names, limits by one. */
+/** Requests are counted under two names, limits under one. */
 function computeUsage({
   requests,
   limits,
@@ -64,7 +64,7 @@ function computeUsage({
 }): readonly (readonly [string, Quantity])[] {
   return [
     ...[...requests].flatMap(([name, amount]): [string, Quantity][] => [
-      // Of what others define there is but one name.
+      // An extended resource is counted only under `requests.`.
       ...(name.includes('/') ? [] : [[name, amount] satisfies [string, Quantity]]),
       [`requests.${name}`, amount],
     ]),
@@ -97,7 +97,7 @@ function usageOfClaim(claim: KubernetesObject): readonly (readonly [string, Quan
   ];
 }
 
-/** Whether a quota is about an object at all: one with scopes is about some pods. */
+/** Whether a quota's scopes cover an object. A quota without scopes covers all. */
 export function isInScope(
   quota: KubernetesObject,
   resource: GroupResource,
@@ -163,8 +163,8 @@ function looksAcross(affinity: JsonObject): boolean {
 const DEMANDED = ['cpu', 'memory'].flatMap((name) => [name, `requests.${name}`, `limits.${name}`]);
 
 /**
- * What containers must say since the quota limits it: `cpu for: a,b; memory for: a`; empty if they
- * do. k8s: a mistake of old, and kept.
+ * The resources that the quota limits but containers omit, as `cpu for: a,b; memory for: a`; empty
+ * if there are none. k8s calls this requirement a historical mistake, but keeps it.
  */
 export function unsaidAmounts(limited: readonly string[], pod: KubernetesObject): string {
   if (Object.keys(objectAt(pod, 'spec', 'resources')).length > 0) return '';

@@ -1,7 +1,7 @@
 /**
- * Requests for certificates, and what is signed, must be what they say they are; and nobody asks
- * for the group that may do everything (K74). k8s: certificates/validation, and the plugin
- * CertificateSubjectRestriction.
+ * Checks that certificate requests and issued certificates are well-formed, and that no request for
+ * a client certificate names the group `system:masters` (K74). k8s: certificates/validation, and
+ * the plugin CertificateSubjectRestriction.
  */
 import { textAt } from '../../machinery/fields';
 import { invalidField } from '../../machinery/field-error';
@@ -10,9 +10,9 @@ import { invalid } from '../../machinery/status';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { refusal } from './refusal';
 
-/** Reads certificates; `base/node` does it. */
+/** Parses certificates and certificate requests; implemented in `base/node`. */
 export interface CertificateReader {
-  /** The organizations that a request (PEM) names; undefined if it is none. */
+  /** The organizations in the subject of a PEM request; undefined if it is malformed. */
   requestedOrganizations(pem: string): Promise<readonly string[] | undefined>;
   isCertificate(pem: string): boolean;
 }
@@ -39,7 +39,7 @@ export function certificateContent(reader: CertificateReader): AdmissionPlugin {
   };
 }
 
-/** The CertificateSubjectRestriction plugin. */
+/** Rejects a request for an API server client certificate in the group `system:masters`. */
 export function certificateSubjectRestriction(reader: CertificateReader): AdmissionPlugin {
   return {
     name: 'CertificateSubjectRestriction',

@@ -1,7 +1,7 @@
 /**
- * Who may approve or sign requests for certificates (K74): beside the right to write the
- * subresource, one for the signer itself, `example.com/name` or all of `example.com/*`.
- * k8s: CertificateApproval and CertificateSigning.
+ * Authorizes approving and signing certificate requests (K74). Besides the permission to write the
+ * subresource, the user needs one for the signer: `example.com/name` or `example.com/*`. k8s:
+ * CertificateApproval and CertificateSigning.
  */
 import type { Authorizer, UserInfo } from '../../auth';
 import { textAt, valueAt } from '../../machinery/fields';
@@ -12,7 +12,7 @@ import type { AdmissionPlugin } from '../plugin';
 
 const GROUP = 'certificates.k8s.io';
 
-/** The guards of `/approval` and `/status`. */
+/** The plugins that guard `/approval` and `/status`. */
 export function certificateSigners(
   authorizer: Authorizer,
 ): Record<'approval' | 'signing', AdmissionPlugin> {
@@ -23,7 +23,7 @@ export function certificateSigners(
       const isRequest = resource.resource === 'certificatesigningrequests';
       if (resource.group !== GROUP || !isRequest || written !== subresource) return;
       if (verb === 'sign' && !isSigned(object, oldObject)) return;
-      // Of the stored object: the new one is in the client's words.
+      // Taken from the stored object, because the client controls the new one.
       const signer = textAt(oldObject, 'spec', 'signerName');
       if (await may(authorizer, user, { verb, signer })) return;
       const which = `requests with signerName ${JSON.stringify(signer)}`;

@@ -1,4 +1,4 @@
-/** A claim grows only if its StorageClass says that volumes can (K74). */
+/** A claim can be expanded only if its StorageClass allows volume expansion (K74). */
 import { amountsAt } from '../../machinery/amounts';
 import { isTrueAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';

@@ -8,19 +8,19 @@ import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { findAll } from './lookup';
 
-/** What kind of class, and who names one. */
+/** Describes a kind of class, and the resource that refers to it. */
 export interface ClassUse {
   readonly name: string;
   readonly resource: string;
   /** The field of the object's spec. */
   readonly field: string;
-  /** The annotation that did the same before. */
+  /** The annotation that the field replaced. */
   readonly oldAnnotation: string;
   /** Any of these annotations marks the default class. */
   readonly defaultMarks: readonly string[];
 }
 
-/** Claims of storage. */
+/** The default StorageClass, for PersistentVolumeClaims. */
 export const DEFAULT_STORAGE_CLASS: ClassUse = {
   name: 'DefaultStorageClass',
   resource: 'persistentvolumeclaims',
@@ -32,7 +32,7 @@ export const DEFAULT_STORAGE_CLASS: ClassUse = {
   ],
 };
 
-/** Ingresses. */
+/** The default IngressClass, for Ingresses. */
 export const DEFAULT_INGRESS_CLASS: ClassUse = {
   name: 'DefaultIngressClass',
   resource: 'ingresses.networking.k8s.io',
@@ -63,7 +63,7 @@ export class DefaultClass implements AdmissionPlugin {
       subresource === '' &&
       operation === 'create';
     if (object === undefined || !isNew) return object;
-    // An empty name is a wish too: for no class.
+    // An empty name explicitly requests no class.
     const isNamed =
       valueAt(object, 'spec', field) !== undefined ||
       object.metadata.annotations?.[oldAnnotation] !== undefined;
@@ -72,7 +72,7 @@ export class DefaultClass implements AdmissionPlugin {
     return { ...object, spec: { ...objectAt(object, 'spec'), [field]: name } };
   }
 
-  /** Of several the newest, then the first by name. */
+  /** If several are marked as default, the newest wins, then the first by name. */
   async #default(): Promise<string | undefined> {
     const classes = await findAll(this.#classes);
     const defaults = classes

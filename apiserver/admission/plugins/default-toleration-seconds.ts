@@ -1,6 +1,6 @@
 /**
- * Pods stay for five minutes on a node that is not ready or not reachable, unless they say for how
- * long themselves (K74).
+ * Lets pods tolerate a not-ready or unreachable node for five minutes, unless they have their own
+ * toleration for that taint (K74).
  */
 import { objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -31,7 +31,7 @@ export const defaultTolerationSeconds: AdmissionPlugin = {
   },
 };
 
-/** Without a key or an effect a toleration is for all. */
+/** An empty key or effect matches every taint. */
 function tolerates(toleration: JsonObject, taint: string): boolean {
   const [key, effect] = [textAt(toleration, 'key'), textAt(toleration, 'effect')];
   return (key === '' || key === taint) && (effect === '' || effect === EFFECT);

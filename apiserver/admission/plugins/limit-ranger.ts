@@ -1,4 +1,4 @@
-/** New pods get the defaults of their namespace's LimitRanges; all are held to the bounds (K74). */
+/** Applies a namespace's LimitRanges: defaults for new pods, bounds for pods and claims (K74). */
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import type { Storage } from '../../storage';
 import { claimFaults, podFaults, withDefaults } from '../limits';

@@ -1,10 +1,10 @@
-/** How plugins look things up: in the watch cache, which costs next to nothing. */
+/** Lookups for plugins, served from the watch cache. */
 import type { KubernetesObject } from '../../machinery/object';
 import { everything, type Storage } from '../../storage';
 
 /**
- * The object at a path. The cache may be behind a creation that was just acknowledged, so an absent
- * one is looked up again as the store has it now.
+ * The object at a path. The cache may lag behind a create that was just acknowledged, so a miss is
+ * retried as a consistent read.
  */
 export async function find(
   storage: Pick<Storage, 'get'>,

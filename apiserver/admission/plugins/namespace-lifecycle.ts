@@ -1,6 +1,6 @@
 /**
- * Guards namespaces (K42, K74): nothing is created in one that is absent or being deleted, and the
- * three that everybody relies on are never deleted.
+ * Guards namespaces (K42, K74): rejects creates in one that is absent or being deleted, and the
+ * deletion of the three system namespaces that clients rely on.
  */
 import type { KubernetesObject } from '../../machinery/object';
 import { forbidden, forbiddenWithCauses, notFound } from '../../machinery/status';
@@ -11,7 +11,7 @@ import { displayName } from './refusal';
 
 const NAMESPACES = { group: '', resource: 'namespaces' };
 const IMMORTAL: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
-/** These ask about rights in a namespace and store nothing: they work in one that is absent. */
+/** These only query permissions and store nothing, so they work in an absent namespace. */
 const ACCESS_REVIEWS: ReadonlySet<string> = new Set(['localsubjectaccessreviews']);
 
 /** What the plugin reads: the namespaces' storage. */

@@ -1,6 +1,6 @@
 /**
- * Holds pods to the standard that their namespace's labels name (K74): a pod that does more is
- * refused; whoever writes a workload that would make such pods is warned. k8s: PodSecurity.
+ * Enforces the Pod Security Standard that a namespace's labels name (K74). A violating pod is
+ * rejected, and a workload that would create such pods gets a warning. k8s: PodSecurity.
  */
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
@@ -32,13 +32,13 @@ const TEMPLATES: ReadonlyMap<string, readonly string[]> = new Map([
   ['cronjobs.batch', ['spec', 'jobTemplate', 'spec', 'template']],
 ]);
 
-/** What may change of a pod that its namespace has a say in. */
+/** The pod subresources whose writes are checked; '' is the pod itself. */
 const POD_PARTS: ReadonlySet<string> = new Set(['', 'ephemeralcontainers', 'resize']);
 
-/** k8s: more pods are not looked at when a namespace gets a stricter standard. */
+/** k8s: at most this many pods are checked when a namespace gets a stricter standard. */
 const PODS_MAX = 3_000;
 
-/** What the plugin reads. */
+/** The storages that the plugin reads. */
 export interface PodSecurityParts {
   readonly namespaces: Pick<Storage, 'get'>;
   readonly pods: Pick<Storage, 'list'>;
@@ -85,7 +85,7 @@ export class PodSecurity implements AdmissionPlugin {
       attributes.annotate('pod-security.kubernetes.io/audit-violations', note);
   }
 
-  /** Labels must be right; pods that are there already stay, but their owner hears of them. */
+  /** Validates the labels. Existing pods that violate the new standard stay, but cause warnings. */
   async #checkNamespace(
     attributes: AdmissionAttributes,
     namespace: KubernetesObject,
@@ -124,7 +124,7 @@ function checkedPod(pod: JsonObject): CheckedPod {
   return { annotations, spec: objectAt(pod, 'spec') };
 }
 
-/** Whether a pod runs something else than before: another image, or one container more. */
+/** Whether an update changes a pod's images or its set of containers. */
 function isOther(pod: KubernetesObject, old: KubernetesObject): boolean {
   const images = (each: KubernetesObject): string =>
     ['initContainers', 'containers', 'ephemeralContainers']

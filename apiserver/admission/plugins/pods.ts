@@ -1,4 +1,4 @@
-/** What plugins that complete new pods have in common. */
+/** Helpers for plugins that mutate new pods. */
 import { objectAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { AdmissionAttributes } from '../plugin';

@@ -1,6 +1,6 @@
 /**
- * Pods get the number that their PriorityClass stands for (K74); without a class that of the
- * cluster's default class, or 0. There is at most one default.
+ * Sets a pod's priority from its PriorityClass (K74), or else from the cluster's default class, or
+ * to 0. Also enforces that there is at most one default.
  */
 import { isTrueAt, numberAt, textAt, valueAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
@@ -66,7 +66,7 @@ export class Priority implements AdmissionPlugin {
     throw refusal(attributes, text);
   }
 
-  /** Two that were made at the same time: the lower one counts. */
+  /** Concurrent creates can leave two defaults; the lower value wins. */
   async #default(): Promise<KubernetesObject | undefined> {
     const classes = await findAll(this.#classes);
     const defaults = classes.filter((each) => isTrueAt(each, 'globalDefault'));

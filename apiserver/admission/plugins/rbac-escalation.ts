@@ -1,8 +1,8 @@
 /**
- * Nobody grants what they do not have (K72): who writes a role must hold all its rules, or the verb
- * `escalate` on it; who writes a binding must hold what its role grants, or the verb `bind` on the
- * role. Not a plugin in Kubernetes, whose storage of these objects does it; here as there it sees
- * what mutating admission has made.
+ * Prevents privilege escalation (K72). To write a role, a user must hold all its rules, or the verb
+ * `escalate` on it. To write a binding, a user must hold what its role grants, or the verb `bind`
+ * on the role. Kubernetes checks this in the storage of these objects rather than in a plugin; in
+ * both, the check sees the result of mutating admission.
  */
 import {
   describeRules,
@@ -22,7 +22,7 @@ import { forbidden, notFound } from '../../machinery/status';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 
-/** What the plugin asks. */
+/** The authorizer and the storages that the plugin consults. */
 export interface RbacEscalationParts {
   readonly authorizer: Authorizer;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get'>;
@@ -31,7 +31,7 @@ export interface RbacEscalationParts {
 /** A write with its new object. */
 type Write = AdmissionAttributes & { readonly object: KubernetesObject };
 
-/** The guard of roles and bindings. */
+/** Rejects roles and bindings that would grant permissions their writer lacks. */
 export class RbacEscalation implements AdmissionPlugin {
   readonly name = 'RbacEscalation';
   readonly resources = ['roles', 'rolebindings', 'clusterroles', 'clusterrolebindings'].map(
@@ -54,7 +54,7 @@ export class RbacEscalation implements AdmissionPlugin {
 
   async #checkRole(write: Write): Promise<void> {
     const { resource, operation, object, oldObject } = write;
-    // A new role has no name yet as far as rights are concerned: its URL has none.
+    // A create is authorized without a name, because its URL has none.
     const name = operation === 'create' ? '' : write.name;
     if (await this.#may('escalate', write, { resource: resource.resource, name })) return;
     await this.#demand(write, rulesOf(object['rules']));
@@ -91,7 +91,7 @@ export class RbacEscalation implements AdmissionPlugin {
     return (await this.#parts.authorizer.authorize({ user, verb, target })).isAllowed;
   }
 
-  /** Refuses the write, in the words of Kubernetes, if its user lacks one of the rules. */
+  /** Rejects the write, with Kubernetes' message, if its user lacks one of the rules. */
   async #demand(write: Write, wanted: readonly PolicyRule[]): Promise<void> {
     const { rules, problems } = await this.#missing(write, wanted);
     if (rules.length === 0) return;
@@ -114,7 +114,7 @@ export class RbacEscalation implements AdmissionPlugin {
   }
 }
 
-/** Whether only that changes which lets a garbage collector delete the object, and who set it. */
+/** Whether an update changes only garbage collection fields and managedFields. */
 function isForCollector(object: KubernetesObject, old: KubernetesObject): boolean {
   return sameJson(withoutOwnership(object), withoutOwnership(old));
 }

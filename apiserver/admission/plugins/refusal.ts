@@ -1,8 +1,8 @@
-/** The 403 with which plugins refuse a write. */
+/** The 403 with which plugins reject a write. */
 import { forbidden, type ApiError } from '../../machinery/status';
 import type { AdmissionAttributes } from '../plugin';
 
-/** `pods "a" is forbidden: …` */
+/** A Forbidden error of the form `pods "a" is forbidden: …`. */
 export function refusal(attributes: AdmissionAttributes, why: string): ApiError {
   return forbidden(attributes.resource, displayName(attributes), why);
 }

@@ -1,8 +1,8 @@
 /**
- * Charges what a new object uses to the quotas of its namespace, or refuses it (K74). The charge is
- * a write of its own, so that several API servers never give away the same; what then is not stored
- * after all is found by the controller that counts again. As in Kubernetes, a quota holds from when
- * its usage was counted first.
+ * Charges a write's usage to the quotas of its namespace, or rejects it (K74). The charge is a
+ * separate conditional write, so that several API servers cannot together exceed a quota. If the
+ * object is then not stored, the quota controller's recalculation corrects the usage. As in
+ * Kubernetes, a quota applies once its usage has first been calculated.
  */
 import type { Clock } from '../../../base/ports/clock';
 import { amountsAt, amountsJson, differenceOf, sumOf, type Amounts } from '../../machinery/amounts';
@@ -15,7 +15,7 @@ import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { findAll } from './lookup';
 import { refusal } from './refusal';
 
-/** What the plugin is made of. */
+/** The quota storage and the clock that the plugin uses. */
 export interface ResourceQuotaParts {
   readonly quotas: Pick<Storage, 'list' | 'guaranteedUpdate'>;
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export interface ResourceQuotaParts {
 /** A write with its new object. */
 type Write = AdmissionAttributes & { readonly object: KubernetesObject };
 
-/** Thrown out of the store's loop: nothing is to be written. */
+/** Aborts the store's retry loop when there is nothing to write. */
 class NothingToCharge extends Error {}
 
 /** The ResourceQuota plugin. */
@@ -70,7 +70,7 @@ export class ResourceQuota implements AdmissionPlugin {
   }
 }
 
-/** What a write uses that was not used before. */
+/** The usage that a write adds. */
 function askedBy({ resource, object, oldObject }: Write, nowMs: number): Amounts {
   const usage = usageOf(resource, object, nowMs);
   if (oldObject === undefined) return usage;
@@ -78,7 +78,7 @@ function askedBy({ resource, object, oldObject }: Write, nowMs: number): Amounts
   return new Map([...more].filter(([, { nanos }]) => nanos > 0n));
 }
 
-/** The quota with the charge; undefined if it does not limit any of that. */
+/** The quota with the usage added; undefined if it limits none of those resources. */
 function chargedQuota(
   quota: KubernetesObject,
   asked: Amounts,

@@ -1,6 +1,4 @@
-/**
- * A pod that names a RuntimeClass costs what the class costs, and runs where the class can (K74).
- */
+/** Applies a RuntimeClass's overhead and scheduling constraints to the pods that name it (K74). */
 import { amountsAt, type Amounts } from '../../machinery/amounts';
 import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -50,7 +48,7 @@ export class RuntimeClass implements AdmissionPlugin {
   }
 }
 
-/** Nodes and taints of the class beside those of the pod. */
+/** Merges the class's node selector and tolerations with the pod's. */
 function placement(
   attributes: AdmissionAttributes,
   pod: KubernetesObject,

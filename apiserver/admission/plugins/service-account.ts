@@ -1,6 +1,6 @@
 /**
- * Each new pod runs as a service account that exists (K74): `default` if it names none. A new
- * namespace gets that account a moment after itself, so a pod that is faster waits for it.
+ * Requires each new pod's service account to exist (K74); it is `default` if the pod names none.
+ * That account is created shortly after its namespace, so a pod that arrives earlier waits for it.
  */
 import type { Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
@@ -14,7 +14,7 @@ import { isNewPod, withSpec } from './pods';
 import { refusal } from './refusal';
 import { withTokenVolume } from './token-volume';
 
-/** What the plugin is made of. */
+/** The account storage, clock and randomness that the plugin uses. */
 export interface ServiceAccountParts {
   readonly accounts: Pick<Storage, 'get' | 'watch'>;
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface ServiceAccountParts {
 }
 
 const DEFAULT_NAME = 'default';
-/** About as long as Kubernetes looks for it. */
+/** About as long as Kubernetes retries the lookup. */
 const DEFAULT_WAIT_MS = 1_500;
 
 /** The ServiceAccount plugin. */
@@ -38,7 +38,7 @@ export class ServiceAccount implements AdmissionPlugin {
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
     const { object: pod } = attributes;
     if (pod === undefined || !isNewPod(attributes)) return pod;
-    // A mirror pod shows what a kubelet runs by itself: it gets nothing from here.
+    // A mirror pod represents a kubelet's static pod, so it is not mutated.
     if (pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined) {
       rejectFor(attributes, mirrorPodProblem(pod));
       return pod;

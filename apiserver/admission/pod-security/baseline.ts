@@ -1,6 +1,6 @@
 /**
- * The checks of the standard `baseline`: nothing that is known to lead out of a container. k8s: Pod
- * Security Standards; the texts are what users of Kubernetes know.
+ * The checks of the standard `baseline`, which forbids known privilege escalations. k8s: Pod
+ * Security Standards, with the same messages.
  */
 import {
   isTrueAt,
@@ -55,7 +55,7 @@ const DEFAULT_CAPABILITIES = [
   ...['NET_BIND_SERVICE', 'SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT'],
 ];
 
-/** Which containers add capabilities that are not among the allowed ones, and which. */
+/** Describes the containers that add capabilities beyond `allowed`, and those capabilities. */
 export function addedCapabilities(pod: CheckedPod, allowed: readonly string[]): string {
   const added = (container: JsonObject): readonly string[] =>
     textsAt(container, 'securityContext', 'capabilities', 'add').filter(
@@ -136,7 +136,7 @@ const privileged: Judge = (pod) => {
   return { reason: 'privileged', detail };
 };
 
-/** The file system /proc is masked as usual. */
+/** Requires the default masking of /proc. */
 export const procMount: Judge = (pod) => {
   const mountOf = (each: JsonObject): string => textAt(each, 'securityContext', 'procMount');
   const isBad = (each: JsonObject): boolean => !['', 'Default'].includes(mountOf(each));
@@ -147,7 +147,7 @@ export const procMount: Judge = (pod) => {
   return { reason: 'procMount', detail };
 };
 
-/** The same check, but for pods whose users are not those of the node. */
+/** Skips a check for pods with their own user namespace (`hostUsers: false`). */
 export function unlessOwnUsers(judge: Judge): Judge {
   return (pod) => (valueAt(pod.spec, 'hostUsers') === false ? undefined : judge(pod));
 }
@@ -177,7 +177,7 @@ function seLinux(types: readonly string[]): Judge {
 
 const SECCOMP = 'seccomp.security.alpha.kubernetes.io/';
 
-/** Before there was a field for it. */
+/** Checks the annotations that preceded the `seccompProfile` field. */
 const seccompAnnotations: Judge = (pod) => {
   const names = containersOf(pod).map((each) => `container.${SECCOMP}${textAt(each, 'name')}`);
   const bad = sorted([`${SECCOMP}pod`, ...names])
@@ -189,7 +189,7 @@ const seccompAnnotations: Judge = (pod) => {
   return { reason: 'seccompProfile', detail };
 };
 
-/** Whoever sets a profile sets one that filters. */
+/** A seccomp profile, if set, must be RuntimeDefault or Localhost. */
 export const seccomp: Judge = (pod) => {
   const typeOf = (context: JsonObject): string => textAt(context, 'seccompProfile', 'type');
   const isBad = (context: JsonObject): boolean =>
@@ -238,7 +238,7 @@ const windowsHostProcess: Judge = (pod) => {
   return { reason: 'hostProcess', detail };
 };
 
-/** In the order in which violations are told. */
+/** In the order in which violations are reported. */
 export const BASELINE: readonly Check[] = [
   { id: 'appArmorProfile', since: [[0, appArmor]] },
   { id: 'capabilities', since: [[0, capabilities]] },

@@ -10,7 +10,7 @@ const safe = {
   seccompProfile: { type: 'RuntimeDefault' },
 };
 
-/** What is said of a pod with these fields and two containers, the second of which is safe. */
+/** The violations of a pod with these fields and two containers, the second of which is safe. */
 function judge(
   standard: string,
   container: JsonObject,
@@ -31,7 +31,7 @@ const volumes = (...sources: readonly string[]): JsonObject => ({
   volumes: sources.map((source, i) => ({ name: `v${String(i)}`, [source]: {} })),
 });
 
-t.test("K74: each standard refuses what it is there to refuse, in Kubernetes' words", (t) => {
+t.test("K74: each standard rejects its violations with Kubernetes' messages", (t) => {
   const cases: readonly (readonly [string, JsonObject, JsonObject, string])[] = [
     ['privileged', context({ privileged: true }), { hostNetwork: true }, ''],
     ['baseline', {}, {}, ''],
@@ -141,38 +141,44 @@ t.test("K74: each standard refuses what it is there to refuse, in Kubernetes' wo
   t.end();
 });
 
-t.test('K74: labels choose a standard; a wrong one refuses most and warns of nothing', (t) => {
-  const label = 'pod-security.kubernetes.io';
-  const read = (labels: Record<string, string>): string => {
-    const { policy, errors } = policyOf(
-      Object.fromEntries(
-        Object.entries(labels).map(([name, value]) => [`${label}/${name}`, value]),
-      ),
+t.test(
+  'K74: labels choose a standard; an invalid one enforces the strictest and never warns',
+  (t) => {
+    const label = 'pod-security.kubernetes.io';
+    const read = (labels: Record<string, string>): string => {
+      const { policy, errors } = policyOf(
+        Object.fromEntries(
+          Object.entries(labels).map(([name, value]) => [`${label}/${name}`, value]),
+        ),
+      );
+      const names = [policy.enforce, policy.warn, policy.audit].map(standardName).join(' ');
+      return [names, ...errors.map(({ field, message }) => `${field}: ${message}`)].join('\n');
+    };
+    const none = 'privileged:latest';
+    t.equal(read({}), `${none} ${none} ${none}`);
+    t.equal(read({ enforce: 'baseline' }), `baseline:latest baseline:latest ${none}`);
+    t.equal(
+      read({ enforce: 'baseline', 'enforce-version': 'v1.30', audit: 'restricted' }),
+      'baseline:v1.30 baseline:v1.30 restricted:latest',
     );
-    const names = [policy.enforce, policy.warn, policy.audit].map(standardName).join(' ');
-    return [names, ...errors.map(({ field, message }) => `${field}: ${message}`)].join('\n');
-  };
-  const none = 'privileged:latest';
-  t.equal(read({}), `${none} ${none} ${none}`);
-  t.equal(read({ enforce: 'baseline' }), `baseline:latest baseline:latest ${none}`);
-  t.equal(
-    read({ enforce: 'baseline', 'enforce-version': 'v1.30', audit: 'restricted' }),
-    'baseline:v1.30 baseline:v1.30 restricted:latest',
-  );
-  t.equal(
-    read({ enforce: 'baseline', 'enforce-version': 'v1.30', 'warn-version': 'v1.2' }),
-    `baseline:v1.30 baseline:v1.2 ${none}`,
-  );
-  t.equal(read({ enforce: 'restricted', warn: 'privileged' }), `restricted:latest ${none} ${none}`);
-  const levels = 'must be one of privileged, baseline, restricted';
-  t.equal(
-    read({ enforce: 'strict', 'warn-version': 'v1.030', warn: 'x' }),
-    [
+    t.equal(
+      read({ enforce: 'baseline', 'enforce-version': 'v1.30', 'warn-version': 'v1.2' }),
+      `baseline:v1.30 baseline:v1.2 ${none}`,
+    );
+    t.equal(
+      read({ enforce: 'restricted', warn: 'privileged' }),
       `restricted:latest ${none} ${none}`,
-      `metadata.labels[${label}/enforce]: Invalid value: "strict": ${levels}`,
-      `metadata.labels[${label}/warn]: Invalid value: "x": ${levels}`,
-      `metadata.labels[${label}/warn-version]: Invalid value: "v1.030": must be "latest" or "v1.x"`,
-    ].join('\n'),
-  );
-  t.end();
-});
+    );
+    const levels = 'must be one of privileged, baseline, restricted';
+    t.equal(
+      read({ enforce: 'strict', 'warn-version': 'v1.030', warn: 'x' }),
+      [
+        `restricted:latest ${none} ${none}`,
+        `metadata.labels[${label}/enforce]: Invalid value: "strict": ${levels}`,
+        `metadata.labels[${label}/warn]: Invalid value: "x": ${levels}`,
+        `metadata.labels[${label}/warn-version]: Invalid value: "v1.030": must be "latest" or "v1.x"`,
+      ].join('\n'),
+    );
+    t.end();
+  },
+);

@@ -1,21 +1,21 @@
-/** A pod, or the template of one, as the checks of the standards look at it and speak of it. */
+/** Helpers for inspecting a pod or pod template, and for describing its violations. */
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 
-/** What is checked. */
+/** The parts of a pod or template that the checks read. */
 export interface CheckedPod {
   readonly annotations: Readonly<Record<string, string>>;
   readonly spec: JsonObject;
 }
 
-/** All containers, in the order in which refusals name them. */
+/** All containers, in the order in which messages name them. */
 export function containersOf({ spec }: CheckedPod): readonly JsonObject[] {
   return ['initContainers', 'containers', 'ephemeralContainers'].flatMap((kind) =>
     objectsAt(spec, kind),
   );
 }
 
-/** `containers "a", "b"` for those of which something is so; empty if there are none. */
+/** `containers "a", "b"` for those that satisfy `isSo`; empty if there are none. */
 export function containersThat(pod: CheckedPod, isSo: (container: JsonObject) => boolean): string {
   const names = containersOf(pod)
     .filter(isSo)
@@ -23,24 +23,24 @@ export function containersThat(pod: CheckedPod, isSo: (container: JsonObject) =>
   return names.length === 0 ? '' : `${plural('container', names.length)} ${quoted(names)}`;
 }
 
-/** `pod and containers "a", "b"`: whoever has a security context of which something is so. */
+/** `pod and containers "a", "b"` for those whose security context satisfies `isSo`. */
 export function settersOf(pod: CheckedPod, isSo: (context: JsonObject) => boolean): string {
   const context = (owner: JsonObject): JsonObject => objectAt(owner, 'securityContext');
   const containers = containersThat(pod, (container) => isSo(context(container)));
   return [isSo(context(pod.spec)) ? 'pod' : '', containers].filter(Boolean).join(' and ');
 }
 
-/** Values that were found, each once and in order. */
+/** The values, sorted and without duplicates. */
 export function sorted(values: readonly string[]): readonly string[] {
   return [...new Set(values)].sort();
 }
 
-/** `"a", "b"`. */
+/** Formats values as `"a", "b"`. */
 export function quoted(values: readonly string[]): string {
   return values.map((value) => `"${value}"`).join(', ');
 }
 
-/** The word for one or for many. */
+/** A noun in the singular or plural, to match `count`. */
 export function plural(word: string, count: number): string {
   return count === 1 ? word : `${word}s`;
 }

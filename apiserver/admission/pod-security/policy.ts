@@ -1,13 +1,13 @@
 /**
- * Which standard the pods of a namespace are held to, by its labels (k8s: Pod Security Admission):
- * `enforce` refuses, `warn` and `audit` tell. A label that cannot be read counts as the strictest
- * for what is refused, and as none for what is told.
+ * The standards that a namespace's labels set for its pods (k8s: Pod Security Admission). `enforce`
+ * rejects, while `warn` and `audit` only report. An invalid label counts as the strictest level for
+ * `enforce`, and as no restriction for the other two.
  */
 import { invalidField, type FieldError } from '../../machinery/field-error';
 
-/** How much a pod may do, from all to little. */
+/** The levels, from the most permissive to the strictest. */
 export const LEVELS = ['privileged', 'baseline', 'restricted'] as const;
-/** One of them. */
+/** The name of a Pod Security level. */
 export type Level = (typeof LEVELS)[number];
 
 /** A level as some version of Kubernetes defines it. */
@@ -17,7 +17,7 @@ export interface Standard {
   readonly version: string;
 }
 
-/** What holds in a namespace. */
+/** A namespace's standard for each mode. */
 export interface Policy {
   readonly enforce: Standard;
   readonly warn: Standard;
@@ -28,10 +28,10 @@ const PREFIX = 'pod-security.kubernetes.io/';
 const LATEST = 'latest';
 const NONE: Standard = { level: 'privileged', version: LATEST };
 
-/** Without labels pods may do everything. */
+/** Without labels, pods are unrestricted. */
 const OPEN: Policy = { enforce: NONE, warn: NONE, audit: NONE };
 
-/** The policy, and what is wrong with the labels. */
+/** The policy, and the errors in the labels. */
 export interface ReadPolicy {
   readonly policy: Policy;
   readonly errors: readonly FieldError[];
@@ -60,7 +60,7 @@ export function policyOf(labels: Readonly<Record<string, string>> = {}): ReadPol
   };
   const [enforce, audit, given] = [read('enforce'), read('audit'), read('warn')];
   const isEnforced = isKnown(labels[`${PREFIX}enforce`] ?? '') && enforce.level !== 'privileged';
-  // Who is refused pods is warned of workloads that make such pods.
+  // `warn` defaults to the enforced level, so workloads whose pods would be rejected get a warning.
   const warn =
     labels[`${PREFIX}warn`] === undefined && isEnforced
       ? { ...given, level: enforce.level, ...versionOf(labels, enforce) }

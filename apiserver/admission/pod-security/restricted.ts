@@ -1,6 +1,6 @@
 /**
- * What the standard `restricted` asks for beyond `baseline`: pods that say themselves how little
- * they need. k8s: Pod Security Standards.
+ * The checks that the standard `restricted` adds to `baseline`: pods must explicitly give up
+ * privileges. k8s: Pod Security Standards.
  */
 import { numberAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
@@ -8,7 +8,7 @@ import { addedCapabilities, procMount, seccomp, unlessOwnUsers } from './baselin
 import type { Check, Judge } from './check';
 import { containersThat, plural, quoted, settersOf, sorted } from './pod';
 
-/** The same check, but for pods that say they are for Windows, which has none of this. */
+/** Skips a check for pods that declare Windows as their OS, where these fields do not apply. */
 function unlessWindows(judge: Judge): Judge {
   return (pod) => (textAt(pod.spec, 'os', 'name') === 'windows' ? undefined : judge(pod));
 }
@@ -77,7 +77,7 @@ const runAsUser: Judge = (pod) => {
   return { reason: 'runAsUser=0', detail: `${setters} must not set runAsUser=0` };
 };
 
-/** Everybody has a profile, not only those who set one. */
+/** Unlike in the baseline, every container must have a profile, its own or the pod's. */
 const ownSeccomp: Judge = (pod) => {
   const violation = seccomp(pod);
   const isSet = (owner: JsonObject): boolean =>
@@ -90,7 +90,7 @@ const ownSeccomp: Judge = (pod) => {
   return { reason: 'seccompProfile', detail };
 };
 
-/** In the order in which violations are told, after those of the baseline. */
+/** In the order in which violations are reported, after those of the baseline. */
 export const RESTRICTED: readonly Check[] = [
   {
     id: 'allowPrivilegeEscalation',

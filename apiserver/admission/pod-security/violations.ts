@@ -1,4 +1,4 @@
-/** What a pod does that a standard does not allow. */
+/** Finds a pod's violations of a standard, and formats them. */
 import { BASELINE } from './baseline';
 import type { Check, Judge, Violation } from './check';
 import type { CheckedPod } from './pod';
