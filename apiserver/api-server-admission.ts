@@ -7,7 +7,7 @@ import type { ResourceTable } from './controllers';
 import type { Handler } from './http';
 import type { Loopback } from './loopback';
 import { groupResourceName } from './machinery/object';
-import { parameterReader } from './policy-parameters';
+import { parameterParts } from './policy-parameters';
 
 interface Server {
   readonly parts: ApiServerParts;
@@ -36,7 +36,7 @@ export function assembleAdmission(
     authorizer: control.observed(authorizer, 'admission'),
     configurations,
     webhooks: options.https && parts.webhooks,
-    readParameters: parameterReader(loopback, resources),
+    ...parameterParts(loopback, resources),
     resourceOfKind: (apiVersion, kind) => resources.ofKind(apiVersion, kind),
     // A webhook usually needs the API to start, so bootstrap and election cannot depend on it.
     isEssential: ({ user, resource, operation }) =>
@@ -49,7 +49,9 @@ export function assembleAdmission(
     enforcingConfigurations: (handler) => (context) => {
       const { info, request } = context;
       const isWrite = request.method !== 'GET' && 'group' in info && info.group === ADMISSION_GROUP;
-      return isWrite ? configurations.afterWrite(handler(context)) : handler(context);
+      // A policy's status has no effect on admission.
+      const changesSpec = isWrite && info.subresource !== 'status';
+      return changesSpec ? configurations.afterWrite(handler(context)) : handler(context);
     },
   };
 }

@@ -2,7 +2,7 @@
 export { AdmissionChain } from './chain';
 export { ADMISSION_GROUP, ConfigurationCache } from './dynamic/configurations';
 export { isInScope, usageOf, usersOf } from './limits';
-export type { AdmissionParts } from './parts';
+export type { AdmissionParts, ParameterQuery } from './parts';
 export type { AdmissionAttributes, AdmissionPlugin, AdmissionVersions } from './plugin';
 export { NamespaceLifecycle, type NamespaceReader } from './plugins/namespace-lifecycle';
 export { isNotReadyTaint } from './plugins/node-taint';

@@ -28,28 +28,60 @@ export interface ExpressionInputs {
   readonly namespaceObject?: JsonObject | undefined;
   /** A policy's `spec.variables`. */
   readonly variables?: readonly JsonObject[];
+  /** True by default. Without the authorizer, an expression that reaches it fails. */
+  readonly hasAuthorizer?: boolean;
+}
+
+/** The result of one expression in a list. */
+export interface Evaluation {
+  /** The validation, annotation or condition that has the expression. */
+  readonly source: JsonObject;
+  readonly value: CelValue | Error;
+  readonly seconds: number;
 }
 
 /** Expressions about one state of a write, which share variables and a budget. */
 export class Expressions {
-  readonly #scope = new Map<string, CelValue>();
+  readonly #request: AdmissionRequest;
+  readonly #view: RequestView;
+  readonly #inputs: ExpressionInputs;
+  #scope: Map<string, CelValue> | undefined;
   #budget: number;
 
   constructor(
     request: AdmissionRequest,
     view: RequestView,
-    { params, namespaceObject, variables = [] }: ExpressionInputs,
+    inputs: ExpressionInputs,
     budget = POLICY_BUDGET,
   ) {
+    this.#request = request;
+    this.#view = view;
+    this.#inputs = inputs;
     this.#budget = budget;
-    const { object, oldObject } = view;
-    const described = { uid: '', ...request.describe(view) };
-    const values = { object, oldObject, request: described, params, namespaceObject };
-    for (const [name, value] of Object.entries(values)) {
-      this.#scope.set(name, valueForRules(value ?? null, undefined));
+  }
+
+  get budgetLeft(): number {
+    return this.#budget;
+  }
+
+  /**
+   * Evaluates a field of each source, where an absent expression gives null. Running out of budget
+   * discards all results.
+   */
+  async evaluateAll(
+    sources: readonly JsonObject[],
+    field: string,
+  ): Promise<readonly Evaluation[] | CostExceeded> {
+    const { clock } = this.#request.parts;
+    const results: Evaluation[] = [];
+    for (const source of sources) {
+      const text = textAt(source, field);
+      const startMs = clock.monotonicMs();
+      const value = text === '' ? null : await this.evaluate(text);
+      if (value instanceof CostExceeded) return value;
+      results.push({ source, value, seconds: (clock.monotonicMs() - startMs) / 1000 });
     }
-    this.#scope.set('authorizer', authorizerFor(request));
-    this.#scope.set('variables', this.#lazyVariables(variables));
+    return results;
   }
 
   /** Returns the value, or an error whose message is for the client. */
@@ -66,13 +98,26 @@ export class Expressions {
     const evaluator = new Evaluator(EXPRESSION_COST_MAX);
     let result: CelValue | Error;
     try {
-      result = evaluator.evaluate(expression, this.#scope);
+      result = evaluator.evaluate(expression, (this.#scope ??= this.#createScope()));
     } catch (error) {
       if (!(error instanceof EvaluationError || error instanceof CostExceeded)) throw error;
       result = error;
     }
     this.#budget -= EXPRESSION_COST_MAX - evaluator.left;
     return result;
+  }
+
+  #createScope(): Map<string, CelValue> {
+    const { params, namespaceObject, variables = [], hasAuthorizer = true } = this.#inputs;
+    const { object, oldObject } = this.#view;
+    const request = { uid: '', ...this.#request.describe(this.#view) };
+    const values = { object, oldObject, request, params, namespaceObject };
+    const scope = new Map<string, CelValue>();
+    for (const [name, value] of Object.entries(values)) {
+      scope.set(name, valueForRules(value ?? null, undefined));
+    }
+    if (hasAuthorizer) scope.set('authorizer', authorizerFor(this.#request));
+    return scope.set('variables', this.#lazyVariables(variables));
   }
 
   /** A variable is evaluated when it is first used, and only then can it fail. */

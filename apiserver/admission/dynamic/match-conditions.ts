@@ -1,8 +1,8 @@
 /** The `matchConditions` of a webhook or policy. */
-import { objectsAt, textAt } from '../../machinery/fields';
+import { objectsAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 import { reasonsAsOne } from '../plugins/refusal';
-import { Expressions, type ExpressionInputs } from './expressions';
+import { Expressions, type Evaluation, type ExpressionInputs } from './expressions';
 import type { AdmissionRequest, RequestView } from './request';
 
 const BUDGET = 2_500_000;
@@ -16,7 +16,10 @@ export interface ConditionOwner {
   readonly spec: JsonObject;
 }
 
-/** Whether all conditions hold. An error counts only if none is false and it is not ignored. */
+/**
+ * Whether all conditions hold. An error counts only if it is not ignored, and if no condition is
+ * false or the budget has run out.
+ */
 export async function meetsConditions(
   { name, kind, type, spec }: ConditionOwner,
   request: AdmissionRequest,
@@ -28,20 +31,30 @@ export async function meetsConditions(
   const { metrics, parts } = request;
   const labels = [name, kind, type, request.operation];
   const startMs = parts.clock.monotonicMs();
-  const expressions = new Expressions(request, view, inputs, BUDGET);
-  const errors: string[] = [];
-  let isExcluded = false;
-  for (const condition of conditions) {
-    const value = await expressions.evaluate(textAt(condition, 'expression'));
-    if (value instanceof Error) errors.push(value.message);
-    isExcluded = value === false;
-    if (isExcluded) break;
-  }
+  // Conditions see no namespace, and the request's own resource even if the object is converted.
+  const results = await new Expressions(
+    request,
+    { ...view, resource: request.attributes.resource },
+    { ...inputs, namespaceObject: undefined },
+    BUDGET,
+  ).evaluateAll(conditions, 'expression');
   metrics.conditionDuration.observe(labels, (parts.clock.monotonicMs() - startMs) / 1000);
-  if (errors.length > 0) metrics.conditionErrors.increment(labels, errors.length);
-  if (isExcluded || (errors.length > 0 && spec['failurePolicy'] === 'Ignore')) {
-    metrics.conditionExclusions.increment(labels);
-    return false;
+  const outcome =
+    results instanceof Error
+      ? results
+      : outcomeOf(results, () => metrics.conditionErrors.increment(labels));
+  if (outcome === true || (outcome !== false && spec['failurePolicy'] !== 'Ignore')) return outcome;
+  metrics.conditionExclusions.increment(labels);
+  return false;
+}
+
+function outcomeOf(results: readonly Evaluation[], countError: () => void): boolean | Error {
+  const errors: string[] = [];
+  for (const { value } of results) {
+    if (value === false) return false;
+    if (!(value instanceof Error)) continue;
+    errors.push(value.message);
+    countError();
   }
   return errors.length === 0 || new Error(reasonsAsOne(errors));
 }

@@ -1,9 +1,10 @@
-/** The metrics of webhooks, match conditions and mutating policies, under Kubernetes' names. */
+/** The metrics of webhooks, match conditions and policies, under Kubernetes' names. */
 import type { Counter, Histogram, MetricsRegistry } from '../../../base/metrics';
 
 const WEBHOOK = ['name', 'type', 'operation'];
 const CONDITION = ['name', 'kind', 'type', 'operation'];
 const POLICY = ['policy', 'policy_binding', 'error_type'];
+const POLICY_BUCKETS = [0.0000005, 0.001, 0.01, 0.1, 1];
 
 /** The instruments of one server. */
 export class DynamicMetrics {
@@ -16,6 +17,8 @@ export class DynamicMetrics {
   readonly conditionExclusions: Counter;
   readonly mutationDuration: Histogram;
   readonly mutations: Counter;
+  readonly validationDuration: Histogram;
+  readonly validations: Counter;
 
   constructor(registry: MetricsRegistry) {
     this.webhookDuration = registry.histogram({
@@ -59,12 +62,23 @@ export class DynamicMetrics {
       name: 'apiserver_mutating_admission_policy_check_duration_seconds',
       help: 'Duration of the mutations of policies.',
       labelNames: POLICY,
-      buckets: [0.0000005, 0.001, 0.01, 0.1, 1],
+      buckets: POLICY_BUCKETS,
     });
     this.mutations = registry.counter({
       name: 'apiserver_mutating_admission_policy_check_total',
       help: 'Mutations that policies evaluated.',
       labelNames: POLICY,
+    });
+    this.validationDuration = registry.histogram({
+      name: 'apiserver_validating_admission_policy_check_duration_seconds',
+      help: 'Duration of the validations of policies that were false or failed.',
+      labelNames: [...POLICY, 'enforcement_action'],
+      buckets: POLICY_BUCKETS,
+    });
+    this.validations = registry.counter({
+      name: 'apiserver_validating_admission_policy_check_total',
+      help: 'Validations of policies that were false or failed, by the action taken.',
+      labelNames: [...POLICY, 'enforcement_action'],
     });
   }
 }

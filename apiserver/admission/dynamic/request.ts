@@ -35,6 +35,7 @@ export class AdmissionRequest {
   /** By `apiVersion`. */
   readonly #objects = new Map<string, KubernetesObject>();
   readonly #oldObjects = new Map<string, KubernetesObject>();
+  readonly #marshalled = new WeakMap<KubernetesObject, JsonObject>();
   #namespaceObject: Promise<KubernetesObject | undefined> | undefined;
 
   constructor(attributes: AdmissionAttributes, parts: AdmissionParts, metrics: DynamicMetrics) {
@@ -121,7 +122,10 @@ export class AdmissionRequest {
   }
 
   #marshal(object: KubernetesObject, kind: GroupVersionKind): JsonObject {
-    return this.attributes.versions?.marshal(object, kind) ?? object;
+    const marshalled =
+      this.#marshalled.get(object) ?? this.attributes.versions?.marshal(object, kind) ?? object;
+    this.#marshalled.set(object, marshalled);
+    return marshalled;
   }
 
   async #convert(

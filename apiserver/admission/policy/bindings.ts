@@ -1,11 +1,12 @@
 /** Pairs the policies that match a write with their bindings and parameters. */
-import { objectAt, objectsAt, textAt } from '../../machinery/fields';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { objectAt, objectsAt, textAt, withoutFields } from '../../machinery/fields';
+import type { KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
 import type { ExpressionInputs } from '../dynamic/expressions';
-import { matchResources, selects } from '../dynamic/matching';
-import type { AdmissionRequest } from '../dynamic/request';
+import { matchResources } from '../dynamic/matching';
+import type { AdmissionRequest, RequestView } from '../dynamic/request';
 import type { EquivalentResource } from '../plugin';
+import { Parameters } from './parameters';
 
 /** One evaluation of a policy: for one binding and one parameter object. */
 export interface PolicyInvocation {
@@ -38,23 +39,24 @@ export async function bindPolicies(
 ): Promise<{ invocations: PolicyInvocation[]; failures: PolicyFailure[] }> {
   const invocations: PolicyInvocation[] = [];
   const failures: PolicyFailure[] = [];
+  const bindingsByPolicy = indexByPolicy(allBindings);
+  const parameters = new Parameters(request);
   for (const policy of policies) {
     const spec = objectAt(policy, 'spec');
-    const { name } = policy.metadata;
-    const bindings = allBindings.filter((each) => textAt(each, 'spec', 'policyName') === name);
-    if (bindings.length === 0) continue;
+    const bindings = bindingsByPolicy.get(policy.metadata.name ?? '');
+    if (bindings === undefined) continue;
     const match = await matchResources(objectAt(spec, 'matchConstraints'), request);
     if (match === undefined) continue;
-    const source = parameterSource(request, spec);
+    const source = parameters.sourceOf(policy);
     if (source instanceof Error) {
       failures.push({ policy, message: `failed to configure policy: ${source.message}` });
       continue;
     }
     const variables = objectsAt(spec, 'variables');
-    const namespaceObject = await request.namespaceObject();
+    const namespaceObject = visiblePart(await request.namespaceObject());
     for (const binding of bindings) {
       if (!(await matchResources(objectAt(binding, 'spec', 'matchResources'), request))) continue;
-      const found = await findParameters(request, source, objectAt(binding, 'spec', 'paramRef'));
+      const found = await parameters.of(binding, source);
       if (found instanceof Error) {
         failures.push({
           policy,
@@ -76,48 +78,41 @@ export async function bindPolicies(
   return { invocations, failures: failures.filter(({ policy }) => failsClosed(policy)) };
 }
 
-interface ParameterSource {
-  readonly paramKind: JsonObject;
-  readonly isNamespaced: boolean;
-}
-
-function parameterSource(
-  { parts }: AdmissionRequest,
-  spec: JsonObject,
-): ParameterSource | Error | undefined {
-  if (spec['paramKind'] === undefined) return undefined;
-  const paramKind = objectAt(spec, 'paramKind');
-  const apiVersion = textAt(paramKind, 'apiVersion');
-  const kind = textAt(paramKind, 'kind');
-  const resource = parts.resourceOfKind(apiVersion, kind);
-  if (resource !== undefined) return { paramKind, isNamespaced: resource.isNamespaced };
-  const shown = `${apiVersion.includes('/') ? '' : '/'}${apiVersion}, Kind=${kind}`;
-  return new Error(`failed to find resource referenced by paramKind: '${shown}'`);
-}
-
-async function findParameters(
+/** The write in a policy's version. The failure policy covers a conversion that fails. */
+export async function convertedView(
   request: AdmissionRequest,
-  source: ParameterSource | undefined,
-  reference: JsonObject,
-): Promise<readonly (KubernetesObject | undefined)[] | Error> {
-  if (source === undefined || Object.keys(reference).length === 0) return [undefined];
-  const namespace = textAt(reference, 'namespace') || request.namespace;
-  if (source.isNamespaced && namespace === '') {
-    return new Error(
-      'cannot use namespaced paramRef in policy binding that matches cluster-scoped resources',
-    );
-  }
-  let all: readonly KubernetesObject[];
+  match: EquivalentResource,
+): Promise<RequestView | Error> {
   try {
-    all = (await request.parts.readParameters(source.paramKind, namespace)) ?? [];
+    return await request.view(match);
   } catch (error) {
-    if (isApiError(error)) return error;
+    if (isApiError(error) && error.status.code === 500) return error;
     throw error;
   }
-  const name = textAt(reference, 'name');
-  const found = all.filter((each) =>
-    name === '' ? selects(reference['selector'], each) : each.metadata.name === name,
-  );
-  if (found.length > 0 || reference['parameterNotFoundAction'] === 'Allow') return found;
-  return new Error('no params found for policy binding with `Deny` parameterNotFoundAction');
+}
+
+/** What `namespaceObject` shows of a Namespace. */
+function visiblePart(namespace: KubernetesObject | undefined): KubernetesObject | undefined {
+  if (namespace === undefined) return undefined;
+  const metadata = withoutFields(namespace.metadata, 'managedFields', 'ownerReferences');
+  return { ...withoutFields(namespace, 'apiVersion', 'kind'), metadata };
+}
+
+type BindingIndex = ReadonlyMap<string, readonly KubernetesObject[]>;
+
+/** One index for each snapshot of the configurations. */
+const indexes = new WeakMap<readonly KubernetesObject[], BindingIndex>();
+
+function indexByPolicy(bindings: readonly KubernetesObject[]): BindingIndex {
+  const known = indexes.get(bindings);
+  if (known !== undefined) return known;
+  const index = new Map<string, KubernetesObject[]>();
+  for (const binding of bindings) {
+    const name = textAt(binding, 'spec', 'policyName');
+    const others = index.get(name) ?? [];
+    others.push(binding);
+    index.set(name, others);
+  }
+  indexes.set(bindings, index);
+  return index;
 }

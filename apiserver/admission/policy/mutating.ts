@@ -8,7 +8,13 @@ import { meetsConditions } from '../dynamic/match-conditions';
 import type { AdmissionRequest } from '../dynamic/request';
 import { refusal } from '../plugins/refusal';
 import type { Reinvocation } from '../reinvocation';
-import { bindPolicies, failsClosed, type PolicyFailure, type PolicyInvocation } from './bindings';
+import {
+  bindPolicies,
+  convertedView,
+  failsClosed,
+  type PolicyFailure,
+  type PolicyInvocation,
+} from './bindings';
 import { applyMutation } from './mutation';
 
 /** Returns the mutated object, or rejects with all errors that the failure policies keep. */
@@ -27,8 +33,12 @@ export async function applyMutatingPolicies(
   let hasRun = false;
   for (const invocation of invocations) {
     const { policy, binding, match, inputs } = invocation;
-    const key = [binding, inputs.params].map((each) => textAt(each, 'metadata', 'name')).join('/');
-    if (!log.shouldInvoke(key)) continue;
+    const view = await convertedView(request, match);
+    if (view instanceof Error) {
+      const message = `failed to configure policy: ${view.message}`;
+      if (failsClosed(policy)) failures.push({ policy, message });
+      continue;
+    }
     const spec = objectAt(policy, 'spec');
     const owner = {
       name: policy.metadata.name ?? '',
@@ -36,14 +46,18 @@ export async function applyMutatingPolicies(
       type: 'admit',
       spec,
     } as const;
-    const isMet = await meetsConditions(owner, request, await request.view(match), inputs);
-    if (isMet === false) continue;
-    const errors = isMet === true ? await applyMutations(request, invocation) : [isMet];
-    for (const { message } of failsClosed(policy) ? errors : []) {
-      failures.push({ policy, binding, message, reason: 'Invalid' });
-    }
+    const fail = ({ message }: Error): void => {
+      if (failsClosed(policy)) failures.push({ policy, binding, message, reason: 'Invalid' });
+    };
+    // The second round evaluates conditions again, even of a policy that it does not reinvoke.
+    const isMet = await meetsConditions(owner, request, view, inputs);
+    if (isMet instanceof Error) fail(isMet);
+    const key = [binding, inputs.params].map((each) => textAt(each, 'metadata', 'name')).join('/');
+    if (isMet !== true || !log.shouldInvoke(key)) continue;
+    const errors = await applyMutations(request, invocation);
+    errors.forEach(fail);
     log.invoked(key, textAt(spec, 'reinvocationPolicy'));
-    hasRun = true;
+    hasRun ||= errors.length < objectsAt(spec, 'mutations').length;
   }
   if (failures.length > 0) throw denial(request, failures);
   // Unlike a webhook, Kubernetes reinvokes a policy even after its own mutation.

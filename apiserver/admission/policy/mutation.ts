@@ -8,6 +8,7 @@ import { Expressions } from '../dynamic/expressions';
 import { patchObject } from '../dynamic/json-patch';
 import type { AdmissionRequest, RequestView } from '../dynamic/request';
 import type { PolicyInvocation } from './bindings';
+import { nullProblem } from './null-values';
 import { JsonConverter, MutationError } from './patch-values';
 
 /** Mutates the request's object. Returns the errors that the failure policy covers. */
@@ -67,7 +68,7 @@ function merged(
   const type = request.attributes.versions?.mergeType(kind);
   if (type === undefined) throw failure(`the schema of ${kind.kind} is unknown`);
   const configuration = new JsonConverter('ApplyConfiguration').convertMap(value);
-  const problem = configurationProblem(type, configuration);
+  const problem = configurationProblem(type, configuration) ?? nullProblem(type, value);
   if (problem !== undefined)
     throw failure(`failed to convert patch object to typed object: ${problem}`);
   const atomics = atomicPaths(type, configuration, '').join(', ');

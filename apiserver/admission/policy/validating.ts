@@ -1,14 +1,19 @@
 /** Evaluates ValidatingAdmissionPolicies, and denies, warns or audits as bindings say (K74). */
-import { objectAt, objectsAt, textAt, textsAt } from '../../machinery/fields';
-import type { JsonObject } from '../../machinery/object';
+import { textsAt } from '../../machinery/fields';
 import { ApiError } from '../../machinery/status';
 import type { Configurations } from '../dynamic/configurations';
-import { Expressions } from '../dynamic/expressions';
-import { meetsConditions } from '../dynamic/match-conditions';
 import type { AdmissionRequest } from '../dynamic/request';
 import type { AdmissionAttributes } from '../plugin';
 import { refusal } from '../plugins/refusal';
-import { bindPolicies, failsClosed, type PolicyFailure, type PolicyInvocation } from './bindings';
+import { AuditAnnotations } from './audit-annotations';
+import {
+  bindPolicies,
+  convertedView,
+  failsClosed,
+  type PolicyFailure,
+  type PolicyInvocation,
+} from './bindings';
+import { decide, type Decisions, type Violation } from './decisions';
 
 const CODES: Readonly<Record<string, number>> = {
   Unauthorized: 401,
@@ -21,86 +26,61 @@ export async function checkValidatingPolicies(
   request: AdmissionRequest,
   configurations: Configurations,
 ): Promise<void> {
-  const { attributes } = request;
-  const { invocations, failures: denials } = await bindPolicies(
+  const { invocations, failures } = await bindPolicies(
     request,
     configurations.validatingadmissionpolicies,
     configurations.validatingadmissionpolicybindings,
   );
+  const audit = new AuditAnnotations();
+  let [first] = failures;
   for (const invocation of invocations) {
-    const actions = textsAt(invocation.binding, 'spec', 'validationActions');
-    for (const failure of await evaluate(request, invocation)) {
-      if (actions.includes('Deny')) denials.push(failure);
-      if (actions.includes('Audit')) audit(attributes, failure, actions);
-      if (actions.includes('Warn')) {
-        attributes.warn(`Validation failed for ${subjectOf(failure)}: ${failure.message}`);
-      }
+    const { policy, binding, match } = invocation;
+    const view = await convertedView(request, match);
+    if (view instanceof Error) {
+      const message = `failed to configure binding: failed to convert object version: ${view.message}`;
+      if (failsClosed(policy)) first ??= { policy, binding, message };
+      continue;
     }
+    const denied = enforce(request, invocation, await decide(request, view, invocation), audit);
+    if (denied !== undefined) first ??= { ...denied, policy, binding };
   }
-  if (denials[0] !== undefined) throw denial(attributes, denials[0]);
+  audit.publish(request.attributes);
+  if (first !== undefined) throw denial(request.attributes, first);
 }
 
-async function evaluate(
-  request: AdmissionRequest,
-  { policy, binding, match, inputs }: PolicyInvocation,
-): Promise<readonly PolicyFailure[]> {
-  const spec = objectAt(policy, 'spec');
-  const { name = '' } = policy.metadata;
-  const failures: PolicyFailure[] = [];
-  const addError = ({ message }: Error): void => {
-    if (failsClosed(policy)) failures.push({ policy, binding, message });
+/** Warns, audits and counts. Returns the first violation that denies the write. */
+function enforce(
+  { attributes, metrics }: AdmissionRequest,
+  invocation: PolicyInvocation,
+  { violations, annotationErrors, annotations }: Decisions,
+  audit: AuditAnnotations,
+): Violation | undefined {
+  const { policy, binding } = invocation;
+  const actions = textsAt(binding, 'spec', 'validationActions');
+  let denied: Violation | undefined;
+  const take = (action: string, violation: Violation): void => {
+    if (action === 'Deny') denied ??= violation;
+    if (action === 'Audit') audit.addViolation(binding, violation);
+    if (action === 'Warn') {
+      attributes.warn(`Validation failed for ${subjectOf(invocation)}: ${violation.message}`);
+    }
+    const names = [policy, binding].map(({ metadata }) => metadata.name ?? '');
+    const errorType = violation.isOutOfBudget ? 'out_of_budget' : 'invalid_error';
+    const labels = [...names, errorType, action.toLowerCase()];
+    metrics.validations.increment(labels);
+    metrics.validationDuration.observe(labels, violation.seconds);
   };
-  const view = await request.view(match);
-  const owner = { name, kind: 'policy', type: 'validate', spec } as const;
-  const isMet = await meetsConditions(owner, request, view, inputs);
-  if (isMet instanceof Error) addError(isMet);
-  if (isMet !== true) return failures;
-  const expressions = new Expressions(request, view, inputs);
-  for (const validation of objectsAt(spec, 'validations')) {
-    const value = await expressions.evaluate(textAt(validation, 'expression'));
-    if (value instanceof Error) addError(value);
-    else if (value !== true) {
-      const reason = textAt(validation, 'reason') || 'Invalid';
-      failures.push({ policy, binding, message: await messageOf(validation, expressions), reason });
-    }
+  for (const violation of violations) {
+    for (const action of violation.isIgnored ? ['Allow'] : actions) take(action, violation);
   }
-  for (const annotation of objectsAt(spec, 'auditAnnotations')) {
-    const value = await expressions.evaluate(textAt(annotation, 'valueExpression'));
-    if (value instanceof Error) addError(value);
-    else if (typeof value === 'string' && value.trim() !== '') {
-      request.attributes.annotate(`${name}/${textAt(annotation, 'key')}`, value.trim());
-    }
-  }
-  return failures;
+  for (const violation of annotationErrors) take('Deny', violation);
+  for (const [key, value] of annotations) audit.add(`${policy.metadata.name ?? ''}/${key}`, value);
+  return denied;
 }
 
-async function messageOf(validation: JsonObject, expressions: Expressions): Promise<string> {
-  const messageExpression = textAt(validation, 'messageExpression');
-  const value = messageExpression === '' ? '' : await expressions.evaluate(messageExpression);
-  const text = typeof value === 'string' ? value.trim() : '';
-  if (text !== '' && !text.includes('\n')) return text;
-  const expression = textAt(validation, 'expression').trim();
-  return textAt(validation, 'message').trim() || `failed expression: ${expression}`;
-}
-
-function subjectOf({ policy, binding }: PolicyFailure): string {
+function subjectOf({ policy, binding }: Pick<PolicyFailure, 'binding' | 'policy'>): string {
   const subject = `ValidatingAdmissionPolicy '${policy.metadata.name ?? ''}'`;
   return binding ? `${subject} with binding '${binding.metadata.name ?? ''}'` : subject;
-}
-
-function audit(
-  attributes: AdmissionAttributes,
-  { message, policy, binding }: PolicyFailure,
-  validationActions: readonly string[],
-): void {
-  const record = {
-    message,
-    policy: policy.metadata.name,
-    binding: binding?.metadata.name,
-    validationActions,
-  };
-  const key = 'validation.policy.admission.k8s.io/validation_failure';
-  attributes.annotate(key, JSON.stringify([record]));
 }
 
 function denial(attributes: AdmissionAttributes, failure: PolicyFailure): ApiError {

@@ -2,9 +2,11 @@
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import { ADMISSION_API, ruleFor } from '../../../apiserver/testing/admission-webhooks';
 import type { Step, Suite } from '../cases/case';
+import { EXPENSIVE, repeated } from './policy-limits';
 import {
   CONFIG_MAPS,
   labelled,
+  NAMESPACE,
   only,
   OWN_NAMESPACE,
   POD_SPEC,
@@ -47,8 +49,23 @@ const sidecar = (fields: string): string =>
 const APPEND = "Object{data: {'log': object.?data.log.orValue('') + 'x'}}";
 const BROKEN = 'Object{data: object.absent}';
 const PARAMS = { paramKind: { apiVersion: 'v1', kind: 'ConfigMap' } };
+/** kube-apiserver 1.34 misses new ConfigMaps after the mutating suite has used that kind. */
+const SECRET_PARAMS = { paramKind: { apiVersion: 'v1', kind: 'Secret' } };
 const NO_KIND = { paramKind: { apiVersion: 'absent.example.com/v1', kind: 'Absent' } };
 const CHECK = "authorizer.group('apps').resource('deployments').check('delete').allowed()";
+const IGNORE = { failurePolicy: 'Ignore' };
+const AUDIT = { validationActions: ['Audit'] };
+const IN_NAMESPACE = condition("namespaceObject.metadata.name == '$NS'");
+const annotation = (valueExpression: string): JsonObject => ({
+  auditAnnotations: [{ key: 'k', valueExpression }],
+});
+const message = (messageExpression: string): JsonObject => ({
+  validations: [{ expression: 'false', message: 'static', messageExpression }],
+});
+const textOfLength = (length: number): string =>
+  `'${'x'.repeat(length % 64)}' + '${'a'.repeat(64)}'.replace('a', '${'x'.repeat(length >> 6)}')`;
+const expensive = (count: number): JsonObject[] =>
+  repeated(count, () => ({ expression: EXPENSIVE }));
 
 /** The object is a ConfigMap, unless the case's name starts with `pod` or `thing`. */
 const MUTATING: Rows = {
@@ -79,6 +96,17 @@ const MUTATING: Rows = {
   'patch-type': [mutations(`[${add('/data', '1')}]`), /^500.*cannot unmarshal number/],
   'patch-unknown': [mutations(`[${add('/surplus', '1')}]`), /^500.*unknown field "surplus"/],
   'apply-unknown': [mutations('Object{surplus: 1}'), /^403.*field not declared in schema/],
+  'null-value': [mutations("Object{data: {'a': null}}"), /^403.*\.data\.a: expected string/],
+  'null-map': [mutations('Object{data: null}'), /^403.*\.data: expected map/],
+  'null-boolean': [mutations('Object{immutable: null}'), /^403.*expected boolean/],
+  'null-number': [
+    mutations('Object{metadata: Object.metadata{generation: null}}'),
+    /^403.*expected numeric/,
+  ],
+  'null-list': [
+    mutations('Object{metadata: Object.metadata{finalizers: null}}'),
+    /^403.*expected list/,
+  ],
   'type-name': [mutations('Object{metadata: Object.spec{}}'), /^403.*unexpected type name/],
   error: [mutations(BROKEN), /^403.*no such key: absent","reason":"Invalid"/],
   ignored: [{ ...mutations(BROKEN, APPEND), failurePolicy: 'Ignore' }, /"log":"x"/],
@@ -92,6 +120,16 @@ const MUTATING: Rows = {
   ],
   'no-params': [{ ...mutations(APPEND), ...PARAMS }, /^403.*no params found/, paramRef('absent')],
   'no-kind': [{ ...mutations(APPEND), ...NO_KIND }, /^403.*failed to configure policy/],
+  'namespace-condition': [{ ...mutations(APPEND), ...IN_NAMESPACE, ...IGNORE }, /^201(?!.*"log")/],
+  'params-type': [
+    { ...mutations("Object{data: {'log': string(has(params.kind))}}"), ...PARAMS },
+    /"log":"false"/,
+    paramRef('settings'),
+  ],
+  'second-condition': [
+    { ...mutations(APPEND), ...condition('!has(object.data) || object.absent == 1') },
+    /^403.*no such key: absent/,
+  ],
   'pod-merge': [mutations(sidecar("image: 'side'")), /"main:1".*"side".*kube-api-access.*"Always"/],
   'pod-atomic': [mutations(sidecar("args: ['a']")), /^403.*structs: .spec.containers\[0\].args/],
   'pod-patch': [
@@ -123,6 +161,88 @@ const VALIDATING: Rows = {
     { ...paramRef('absent'), validationActions: ['Warn'] },
   ],
   'no-kind': [{ ...validation('true'), ...NO_KIND }, /^422.*failed to configure policy/],
+  'no-version': [
+    { ...validation('true'), paramKind: { apiVersion: 'apps/v9', kind: 'Deployment' } },
+    /^422.*failed to find resource referenced by paramKind/,
+  ],
+  'params-type': [
+    { ...validation("params.kind + params.apiVersion == 'Secretv1'"), ...SECRET_PARAMS },
+    /^201/,
+    paramRef('settings'),
+  ],
+  'params-managers': [
+    { ...validation('!has(params.metadata.managedFields)'), ...SECRET_PARAMS },
+    /^201/,
+    paramRef('settings'),
+  ],
+  'params-selector': [
+    { ...message('string(params.metadata.name)'), ...SECRET_PARAMS },
+    /^422.*denied request: settings"/,
+    {
+      paramRef: {
+        selector: { matchLabels: { case: 'settings' } },
+        parameterNotFoundAction: 'Deny',
+      },
+    },
+  ],
+  'params-scope': [
+    { ...validation('true'), paramKind: { apiVersion: 'v1', kind: 'Namespace' } },
+    /^422.*paramRef.namespace must not be provided/,
+    { paramRef: { name: '$NS', namespace: '$NS', parameterNotFoundAction: 'Allow' } },
+  ],
+  'namespace-condition': [{ ...validation('true'), ...IN_NAMESPACE }, /^422/],
+  'namespace-ignored': [{ ...validation('false'), ...IN_NAMESPACE, ...IGNORE }, /^201/],
+  'namespace-fields': [
+    validation(
+      '!has(dyn(namespaceObject).kind) && !has(dyn(namespaceObject).metadata.managedFields)',
+    ),
+    /^201/,
+  ],
+  escaped: [validation("object.metadata.__namespace__ != ''"), /^422.*no such key/],
+  'annotation-error': [annotation('string(object.absent)'), /^422.*no such key/, AUDIT],
+  'annotation-ignored': [{ ...annotation('string(object.absent)'), ...IGNORE }, /^201/],
+  'annotation-type': [
+    { ...annotation("(['a'] + dyn([1]))[1]"), ...IGNORE },
+    /^422.*unsupported return type: int/,
+  ],
+  'annotation-authorizer': [annotation(`string(${CHECK})`), /^422.*no such attribute/],
+  'message-authorizer': [
+    { ...message('string(variables.v)'), ...variable(CHECK) },
+    /^422.*denied request: static/,
+  ],
+  'message-longest': [message(textOfLength(5120)), /denied request: x{5120}"/],
+  'message-too-long': [message(textOfLength(5121)), /denied request: static/],
+  'budget-validations': [
+    { validations: [{ expression: 'false' }, ...expensive(12)], ...IGNORE },
+    /^201/,
+  ],
+  'budget-messages': [
+    {
+      validations: repeated(6, () => ({
+        expression: EXPENSIVE,
+        messageExpression: `string(${EXPENSIVE})`,
+      })),
+    },
+    /^422.*failed messageExpression: validation failed due to running out/,
+  ],
+  'budget-annotations': [
+    { validations: expensive(11), ...annotation('string(variables.v)'), ...variable(EXPENSIVE) },
+    /^201/,
+  ],
+  'budget-conditions': [
+    {
+      ...validation('true'),
+      matchConditions: [
+        { name: 'unmet', expression: 'false' },
+        ...repeated(3, (name) => ({ name, expression: EXPENSIVE })),
+      ],
+    },
+    /^422.*running out of cost budget/,
+  ],
+  'thing-condition': [
+    { ...validation('false'), ...condition('request.resource == request.requestResource') },
+    /^422/,
+  ],
   'pod-empty-struct': [validation('has(object.spec.containers[0].resources)'), /^201/],
   thing: [
     validation("!object.apiVersion.endsWith('/v1') || request.requestKind.version != 'v2'"),
@@ -165,6 +285,7 @@ function suiteOf(type: PolicyType, rows: Rows, rejecting: JsonObject): Suite {
     setup: [
       ...THING_CRD,
       post(CONFIG_MAPS, labelled('settings', { data: { from: 'params' } })),
+      post(`${NAMESPACE}/secrets`, labelled('settings', { type: 'Opaque' })),
       ...entries.flatMap(([name, [spec, , binding]]) => bind(type, name, spec, binding)),
       ...bind(type, 'probe', rejecting),
       untilRejected('probe'),
