@@ -108,7 +108,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const background = new Background();
   const kept = keptObjectsOf(options, clusterIpRanges);
   const forControllers = { client: loopback, keptObjects: kept, resources };
-  const controllers = createControllers(options, forControllers);
+  const controllers = createControllers(options, { ...forControllers, types });
   return {
     handle,
     metrics,
@@ -162,7 +162,7 @@ function createParts(
 
 function createControllers(
   options: ApiServerOptions,
-  server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources'>,
+  server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
 ): Controllers {
   return new Controllers({
     ...server,

@@ -20,8 +20,10 @@ export interface LoopbackRequest {
   readonly method: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** JSON; of a PATCH, a merge patch. */
+  /** JSON; of a PATCH, a merge patch unless `isApply` is set. */
   readonly body?: Json;
+  /** Makes a PATCH a server-side apply. */
+  readonly isApply?: boolean;
   /**
    * Whether an APIService may send it to a backend. By default it is served locally, so that
    * controllers reach the objects of a CRD even if an APIService claims its group version.
@@ -109,7 +111,8 @@ export class Loopback implements Authenticator {
   async #answer(options: LoopbackRequest): Promise<ApiResponse> {
     const { method, path, query = {}, body, signal } = options;
     const bytes = body === undefined ? new Uint8Array() : encodeJson(body);
-    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const patchType = options.isApply === true ? 'apply-patch+yaml' : 'merge-patch+json';
+    const type = `application/${method === 'PATCH' ? patchType : 'json'}`;
     const request: ApiRequest = {
       method,
       path,

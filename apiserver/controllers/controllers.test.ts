@@ -27,16 +27,18 @@ function startControllers(
   return startTestApi(t, { controllers: CONTROLLER_NAMES, ...options });
 }
 
+function builtinTypes(): ReturnType<typeof loadBuiltinTypes> {
+  const read = (name: string): unknown => JSON.parse(readApiFile(name));
+  return loadBuiltinTypes({
+    resources: read('resources.json'),
+    schemas: () => read('schemas.json'),
+    messages: () => read('proto.json'),
+  });
+}
+
 /** The resources that every server has. */
 function builtins(): ReturnType<typeof builtinResources> {
-  const read = (name: string): unknown => JSON.parse(readApiFile(name));
-  return builtinResources(
-    loadBuiltinTypes({
-      resources: read('resources.json'),
-      schemas: () => read('schemas.json'),
-      messages: () => read('proto.json'),
-    }),
-  );
+  return builtinResources(builtinTypes());
 }
 
 /** An owner reference to a ConfigMap. */
@@ -218,6 +220,7 @@ t.test('resources that are added later are garbage collected too (K87)', async (
   client.connect(api.server.handle);
   const controllers = new Controllers({
     ...{ client, resources, clock: api.clock, logger: nullLogger, keptObjects: [] },
+    types: builtinTypes(),
     ...{ name: 'late', uid: '1', names: ['garbage-collection'] },
   });
   const running = controllers.run();

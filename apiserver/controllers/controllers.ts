@@ -6,6 +6,7 @@
 import { childSignal } from '../../base/async/child-signal';
 import { sameJson } from '../machinery/json';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
+import type { BuiltinTypes } from '../schema';
 import { ApiServices } from './api-services';
 import { ClusterRoleAggregation } from './cluster-role-aggregation';
 import type { Controller, ControllerContext } from './controller';
@@ -19,6 +20,7 @@ import { KeptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
 import { NodeTaints } from './node-taints';
 import { PodRemoval } from './pod-removal';
+import { PolicyStatus } from './policy-status/policy-status';
 import { QuotaUsage } from './quota-usage';
 import { StorageProtection } from './storage-protection';
 import { TokenSecrets } from './token-secrets';
@@ -27,6 +29,7 @@ import { TokenSecrets } from './token-secrets';
 interface ControllerParts extends ControllerContext {
   /** Objects that must be there, in one namespace or in each. */
   readonly keptObjects: readonly KeptObject[];
+  readonly types: BuiltinTypes;
 }
 
 /** All controllers, by the names under which they are switched. */
@@ -44,6 +47,7 @@ const CONTROLLERS = {
   'node-taints': (parts) => new NodeTaints(parts),
   'storage-protection': (parts) => new StorageProtection(parts),
   'disruption-budgets': (parts) => new DisruptionBudgets(parts),
+  'policy-status': (parts) => new PolicyStatus(parts),
 } as const satisfies Readonly<Record<string, (parts: ControllerParts) => Controller>>;
 
 /** Names a controller. */

@@ -2,5 +2,6 @@
 export { expressionErrors } from './definition-errors';
 export { normalizedPath } from './field-path';
 export { hasRules } from './has-rules';
+export { typeOfSchema } from './schema-types';
 export { valueForRules } from './schema-values';
 export { validateDefaultsByRules, validateRules } from './validate-rules';
