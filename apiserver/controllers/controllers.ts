@@ -1,7 +1,7 @@
 /**
- * The controllers of a bare control plane (K87): what clients expect to happen by itself, and what
- * would hang otherwise. They are ordinary clients of the API, hold nothing that is not in the
- * store, and run on one API server at a time; each term begins from what is there.
+ * The controllers of a bare control plane (K87): the behavior that clients expect, and without
+ * which operations would hang. They are ordinary API clients, keep no state that is not in the
+ * store, and run on one API server at a time. Each leadership term starts from the stored state.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { sameJson } from '../machinery/json';
@@ -25,14 +25,14 @@ import { QuotaUsage } from './quota-usage';
 import { StorageProtection } from './storage-protection';
 import { TokenSecrets } from './token-secrets';
 
-/** What all controllers are made of. */
+/** Dependencies shared by all controllers. */
 interface ControllerParts extends ControllerContext {
-  /** Objects that must be there, in one namespace or in each. */
+  /** Objects that must exist, in one namespace or in each. */
   readonly keptObjects: readonly KeptObject[];
   readonly types: BuiltinTypes;
 }
 
-/** All controllers, by the names under which they are switched. */
+/** All controllers, by the names that enable or disable them. */
 const CONTROLLERS = {
   'kept-objects': (parts) => new KeptObjects({ ...parts, objects: parts.keptObjects }),
   'namespace-deletion': (parts) => new NamespaceDeletion(parts),
@@ -53,7 +53,7 @@ const CONTROLLERS = {
 /** Names a controller. */
 export type ControllerName = keyof typeof CONTROLLERS;
 
-/** All of them: what runs unless something else is said. */
+/** The names of all controllers, which run by default. */
 export const CONTROLLER_NAMES = Object.keys(CONTROLLERS) as readonly ControllerName[];
 
 /** Decides when an API server runs the controllers. */
@@ -62,12 +62,12 @@ export interface Leadership {
   run(signal: AbortSignal, lead: (term: AbortSignal) => Promise<void>): Promise<void>;
 }
 
-/** What the controllers of an API server are made of. */
+/** The dependencies, identity and selection of an API server's controllers. */
 export interface ControllersOptions extends ControllerParts {
   /** Names this API server among all that share the store. */
   readonly name: string;
   readonly uid: string;
-  /** Those that run here. */
+  /** The controllers to run. */
   readonly names: readonly ControllerName[];
   /** An election through a Lease by default. */
   readonly leadership?: Leadership | undefined;
@@ -88,8 +88,8 @@ export class Controllers {
   }
 
   /**
-   * Runs them whenever this API server is elected for it, until `stop`. With an address, the
-   * service of the API leads here meanwhile.
+   * Runs the controllers whenever this API server is the leader, until `stop`. If an address is
+   * given, the `kubernetes` Service points to it during each term.
    */
   run(address?: { readonly host: string; readonly port: number }): Promise<void> {
     const options = this.#options;
@@ -116,7 +116,7 @@ export class Controllers {
     this.#restart?.();
   }
 
-  /** Ends them and lets another API server go on; requests must still be served. */
+  /** Stops the controllers and releases the leadership. The API must still be serving requests. */
   async stop(): Promise<void> {
     this.#end.abort();
     await this.#running;
