@@ -1,10 +1,10 @@
 /**
- * One API server, assembled from injected parts. There is no socket here: `handle` is the whole
- * API as a function, which `http/server` puts on a socket and which tests and controllers
- * call directly.
+ * One API server, assembled from injected parts. There is no socket here: `handle` is the whole API
+ * as a function, which `http/server` exposes on a socket and which tests and controllers call
+ * directly.
  *
- * Everything an API server keeps is rebuilt from the store (K25), so several run side by side and
- * any may die. `start` fills the caches and creates the bootstrap objects (K73).
+ * All of an API server's state is rebuilt from the store (K25), so several can run side by side and
+ * any may crash. `start` fills the caches and creates the bootstrap objects (K73).
  */
 import { MetricsRegistry } from '../base/metrics';
 import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-options';
@@ -53,16 +53,16 @@ export interface ApiServer {
   readonly metrics: MetricsRegistry;
   readonly limits: ApiServerLimits;
   /**
-   * Fills the caches, creates what must exist, starts the controllers; resolves when ready. The
-   * address is where clients reach this server, if they do: `default/kubernetes` leads there.
+   * Fills the caches, creates the bootstrap objects and starts the controllers; resolves when
+   * ready. The address, if given, becomes the endpoint of the `default/kubernetes` Service.
    */
   start(address?: ServerAddress): Promise<void>;
   isReady(): boolean;
   /** Publishes these CAs, and the front proxy's current one, in the cluster's ConfigMaps. */
   replaceAuthorities(authorities: NonNullable<ApiServerOptions['authorities']>): void;
-  /** Resolves after `close`; rejects if a part that must run always has failed: end the process. */
+  /** Resolves after `close`. Rejects if an essential loop fails; the process should then exit. */
   run(): Promise<void>;
-  /** Refuses new requests, ends watches, waits for requests in flight, stops the caches (K41). */
+  /** Rejects new requests, ends watches, waits for requests in flight, stops the caches (K41). */
   close(): Promise<void>;
 }
 
@@ -204,7 +204,7 @@ function openStorages(
     encryption: options.encryption,
     metrics: forStorage,
   });
-  // K65: the name before Kubernetes 1.34, which dashboards still ask for.
+  // The metric's name before Kubernetes 1.34, which dashboards still query (K65).
   facts.metrics
     .gauge({
       name: 'apiserver_storage_objects',

@@ -1,7 +1,7 @@
 /**
- * The API server as a client of itself: controllers and bootstrap go through `handle` like anybody
- * else, as a user that may do everything. A request is known by its identity as a JavaScript
- * object, so no header and no socket can claim it.
+ * The API server as a client of itself: controllers and bootstrap go through `handle` like any
+ * other client, as a user with all permissions. A request is recognized by its JavaScript object
+ * identity, so no header or socket can forge one.
  */
 import { childSignal } from '../base/async/child-signal';
 import {
@@ -20,7 +20,7 @@ export interface LoopbackRequest {
   readonly method: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** JSON; of a PATCH, a merge patch unless `isApply` is set. */
+  /** JSON; for a PATCH, a merge patch unless `isApply` is set. */
   readonly body?: Json;
   /** Makes a PATCH a server-side apply. */
   readonly isApply?: boolean;
@@ -33,7 +33,7 @@ export interface LoopbackRequest {
   readonly signal: AbortSignal;
 }
 
-/** What a watch tells. */
+/** A change reported by a watch. */
 export interface WatchEvent {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
   readonly object: KubernetesObject;
@@ -44,7 +44,7 @@ export class Loopback implements Authenticator {
   readonly #own = new WeakMap<ApiRequest, 'local' | 'mayProxy'>();
   #handle: ApiHandler | undefined;
 
-  /** Names the handler, which does not exist yet when its authenticators are made. */
+  /** Sets the handler, which does not exist yet when its authenticators are created. */
   connect(handle: ApiHandler): void {
     this.#handle = handle;
   }
@@ -59,7 +59,7 @@ export class Loopback implements Authenticator {
     return this.#own.get(request) === 'local';
   }
 
-  /** Whether a user is that of these requests. A client of the same name is not. */
+  /** Whether a user is the loopback user. A client with the same name is not. */
   isOwnUser(user: UserInfo): boolean {
     return user === API_SERVER_USER;
   }
@@ -70,7 +70,7 @@ export class Loopback implements Authenticator {
     );
   }
 
-  /** The parsed answer; a failure is thrown as the `ApiError` it is. */
+  /** Returns the parsed response, or throws its failure as an `ApiError`. */
   async send(options: LoopbackRequest): Promise<Json> {
     const { signal, end } = childSignal(options.signal);
     try {
@@ -84,8 +84,8 @@ export class Loopback implements Authenticator {
   }
 
   /**
-   * The events of a watch; the query says from where. It ends when the server ends it or the
-   * signal aborts, and fails as an `ApiError` if it cannot go on.
+   * Yields the events of a watch, from the position in the query. It ends when the server ends it
+   * or the signal aborts, and throws an `ApiError` if the watch fails.
    */
   async *watch(
     options: Pick<LoopbackRequest, 'path' | 'query' | 'mayProxy' | 'signal'>,
@@ -134,7 +134,7 @@ interface ErrorEvent {
   readonly object: Status;
 }
 
-/** Most failures are a Status; what is refused before it is looked at gets a line of text. */
+/** Most failures are a Status, but a request that is rejected early gets plain text. */
 function failureOf({ status: code, headers }: ApiResponse, body: Uint8Array): ApiError {
   const isStatus = String(headers['content-type']).startsWith('application/json');
   if (isStatus) return errorOf(parseTrustedJson(body) as unknown as Status);

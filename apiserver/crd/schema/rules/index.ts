@@ -1,4 +1,4 @@
-/** Rules in CEL of custom resources (`x-kubernetes-validations`). */
+/** The CEL rules of custom resources (`x-kubernetes-validations`). */
 export { expressionErrors } from './definition-errors';
 export { normalizedPath } from './field-path';
 export { hasRules } from './has-rules';
