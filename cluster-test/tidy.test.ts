@@ -1,6 +1,6 @@
 /**
- * The house rules that types and lint cannot see: layers, doors, cycles, sizes, documented
- * exports. A failure names the file, the line and what to do instead.
+ * The project rules that types and lint cannot check: layers, restricted imports, cycles, sizes and
+ * documented exports. A failure names the file, the line and what to do instead.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -40,7 +40,7 @@ t.test('no import goes up a layer or across top-level folders', (t) => {
   t.end();
 });
 
-t.test('a folder with an index is entered through it', (t) => {
+t.test('a folder with an index is imported through it', (t) => {
   const complaints: string[] = [];
   for (const file of product) {
     for (const { target, line } of file.imports) {
@@ -48,7 +48,7 @@ t.test('a folder with an index is entered through it', (t) => {
       const folder = dirname(target);
       const isInside = file.path.startsWith(`${folder}/`);
       if (isInside || OPEN_FOLDERS.includes(folder) || !byPath.has(`${folder}/index.ts`)) continue;
-      // The files of a top-level folder's root are its contract, open to its folders.
+      // The root files of a top-level folder are its contract, which its subfolders may import.
       if (!folder.includes('/') && file.path.startsWith(`${folder}/`)) continue;
       if (target !== `${folder}/index.ts`) {
         complaints.push(`${file.path}:${String(line)} enters ${target}: import ${folder}`);
@@ -59,7 +59,7 @@ t.test('a folder with an index is entered through it', (t) => {
   t.end();
 });
 
-t.test('each outside thing has one importer', (t) => {
+t.test('restricted modules are imported only by their designated files', (t) => {
   const complaints: string[] = [];
   for (const file of sources) {
     if (file.isTest || layerOf(file.path) === 9) continue;
@@ -76,7 +76,7 @@ t.test('each outside thing has one importer', (t) => {
   t.end();
 });
 
-t.test('there is no cycle of imports', (t) => {
+t.test('there are no import cycles', (t) => {
   none(t, fileCycles(sources), 'no cycles of files');
   none(t, folderCycles(sources), 'no cycles of top-level folders');
   t.end();
@@ -145,11 +145,11 @@ t.test('every export is documented, every file says what it is for', (t) => {
   t.end();
 });
 
-t.test('lines, names and left-overs', (t) => {
+t.test('no long lines, generic file names or leftovers', (t) => {
   const complaints: string[] = [];
   const namesForNothing = /(^|\/)(src|packages|lib|utils?|common|helpers?|types)(\/|\.ts$)/;
   for (const file of sources) {
-    // The one file that the field itself calls so: the nouns of Raft.
+    // The one exception: `types.ts` is the conventional name for Raft's core types.
     if (namesForNothing.test(file.path) && file.path !== 'raft/core/types.ts') {
       complaints.push(`${file.path} is a name for nothing`);
     }

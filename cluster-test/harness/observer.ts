@@ -1,11 +1,11 @@
-/** Looks at all replicas several times a second: who leads, in which term, how far each is. */
+/** Polls all replicas several times a second for their role, term and log position. */
 import type { MemberStatus } from '../../store';
 import type { KvClient } from '../../store/wire';
 import type { TestCluster } from './test-cluster';
 import type { MemberSighting, Sighting } from './time-line';
 
 const LOOK_EVERY_MS = 250;
-/** Who has not answered for so long is called unreachable. */
+/** A replica that has not responded for this long is reported as unreachable. */
 const SILENT_MS = 1_000;
 
 interface Eye {
@@ -14,7 +14,7 @@ interface Eye {
   heardMs: number;
 }
 
-/** Watches a cluster until it is closed. */
+/** Polls a cluster until it is closed, and keeps every sample. */
 export class Observer {
   readonly sightings: Sighting[] = [];
   readonly #cluster: TestCluster;
@@ -28,12 +28,12 @@ export class Observer {
     this.#look();
   }
 
-  /** The last look. */
+  /** The latest sample. */
   get now(): Sighting {
     return this.sightings.at(-1) ?? { atMs: performance.now(), members: [] };
   }
 
-  /** Who leads; of two that say so the one of the higher term. */
+  /** The leader; if two members claim to be, the one with the higher term. */
   get leader(): MemberSighting | undefined {
     return this.now.members
       .filter(({ role }) => role === 'leader')
@@ -43,14 +43,14 @@ export class Observer {
       );
   }
 
-  /** Whether all members answer and have applied the same. */
+  /** Whether there is a leader, and all members respond and have caught up. */
   get isWhole(): boolean {
     const { members } = this.now;
     const least = Math.min(...members.map(({ appliedIndex }) => appliedIndex));
     return (
       this.leader !== undefined &&
       members.every(({ role }) => role === 'leader' || role === 'follower') &&
-      // Under load some entries are always on their way.
+      // Under load some entries are always in flight.
       this.leader.commitIndex - least < 1_000
     );
   }
@@ -78,7 +78,7 @@ export class Observer {
         eye.status = await client.status();
         eye.heardMs = performance.now();
       } catch {
-        // It is dead, paused or cut off, which its silence says.
+        // It is dead, paused or partitioned, and will be reported as unreachable.
       }
       await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
     }

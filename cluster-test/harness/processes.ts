@@ -1,11 +1,11 @@
-/** Small parts for benchmarks that start servers. */
+/** Helpers for tests and benchmarks that start servers. */
 import { parseAddress, systemRandom } from '../../base/node';
 import { freeAddress } from '../../runtime/data-dir/data-directory';
 
-/** Each is given once by a process: who asked before may not listen yet. */
+/** Ports already handed out. None is reused, because its server may not be listening yet. */
 const given = new Set<string>();
 
-/** Ports of loopback that nobody uses now, nor gets by chance before a server takes them. */
+/** Free loopback ports that the OS will not assign by chance before a server binds them. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const { random } = systemRandom();
   const ports: number[] = [];
@@ -17,7 +17,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-/** Tries until it works; fails with the last error after `ms`. */
+/** Retries until it succeeds; fails with the last error after `ms`. */
 export async function waitFor(
   what: string,
   attempt: () => Promise<unknown>,

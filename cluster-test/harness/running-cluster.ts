@@ -1,10 +1,10 @@
 /**
- * The cluster under test as workloads see it: a store and API servers, and the way to each. Members
- * come and go, die and are cut off while a workload runs; all that stays is here.
+ * The cluster under test as workloads see it: a store, API servers, and how to connect to them.
+ * This interface stays valid while members join, leave, die or are partitioned.
  */
 import type { KvClient } from '../../store/wire';
 
-/** An API server. Its address stays the same when it is started again. */
+/** An API server. Its address is stable across restarts. */
 export interface ApiServerPlace {
   /** `apiserver-1`, … */
   readonly name: string;
@@ -12,24 +12,24 @@ export interface ApiServerPlace {
   readonly url: string;
 }
 
-/** What proves that a client of the API servers is the administrator; PEM. */
+/** The administrator's TLS credentials for the API servers, in PEM. */
 export interface AdminIdentity {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** A running cluster. */
+/** What a workload may use of a running cluster. */
 export interface RunningCluster {
-  /** What `--data-dir` of `keelson kv`, `status` and `member` takes. */
+  /** The `--data-dir` for `keelson kv`, `status` and `member`. */
   readonly dataDir: string;
   readonly kubeconfig: string;
-  /** All that belong to the cluster, also one that is dead just now. */
+  /** All API servers, including any that are currently down. */
   readonly apiServers: readonly ApiServerPlace[];
   readonly admin: AdminIdentity;
   /**
-   * A new client of the store, which goes to any replica and moves on when that one dies; with
-   * `replica`, to the one of that name alone. Whoever asks for it closes it.
+   * Creates a store client that connects to any replica and fails over, or only to `replica` if
+   * that is given. The caller must close it.
    */
   storeClient(options?: { readonly replica?: string }): KvClient;
   /** Names of the replicas that belong to the cluster now. */

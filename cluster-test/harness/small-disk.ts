@@ -1,6 +1,6 @@
 /**
- * A directory on a file system of its own that can be full: a tmpfs, which takes root and Linux.
- * The directory's contents move there and back, so whoever uses it is stopped meanwhile.
+ * Moves a directory onto its own small tmpfs, which can be filled. Needs Linux and root. The
+ * contents are copied there and back, so the process that uses them must be stopped meanwhile.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -17,11 +17,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Room that is left until it is filled. */
+/** Free space before the disk is filled. */
 const ROOM_BYTES = 64 * 1024 * 1024;
 const BALLAST = 'ballast';
 
-/** Why there can be none here; undefined if there can. */
+/** Why a tmpfs cannot be mounted here; undefined if it can. */
 export function smallDiskObstacle(): string | undefined {
   if (process.platform !== 'linux') return 'it needs Linux';
   if (process.getuid?.() !== 0) return 'it needs root';
@@ -47,7 +47,7 @@ export function moveToSmallDisk(directory: string): void {
   rmSync(aside, { recursive: true });
 }
 
-/** Puts it back. */
+/** Moves the directory back to the ordinary file system. */
 export function moveFromSmallDisk(directory: string): void {
   const aside = `${directory}.aside`;
   cpSync(directory, aside, { recursive: true });
@@ -56,7 +56,7 @@ export function moveFromSmallDisk(directory: string): void {
   renameSync(aside, directory);
 }
 
-/** Leaves no byte free. */
+/** Fills the disk with a ballast file, to the last byte. */
 export function fill(directory: string): void {
   const ballast = openSync(join(directory, BALLAST), 'w');
   const zeros = Buffer.alloc(1024 * 1024);
@@ -65,7 +65,7 @@ export function fill(directory: string): void {
       try {
         if (writeSync(ballast, zeros, 0, size) < size) size /= 2;
       } catch {
-        // No space for so much at once.
+        // No space for a write of this size.
         size /= 2;
       }
     }
@@ -74,7 +74,7 @@ export function fill(directory: string): void {
   }
 }
 
-/** Frees again what was filled. */
+/** Removes the ballast file. */
 export function empty(directory: string): void {
   rmSync(join(directory, BALLAST), { force: true });
 }

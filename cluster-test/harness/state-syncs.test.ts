@@ -1,4 +1,4 @@
-/** What the library in a replica does to syncs, on a process that is none. */
+/** Tests the preloaded sync library on a plain process instead of a replica. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ const skip = syncs.obstacle ?? false;
 const state = join(directory, 'state');
 mkdirSync(state);
 
-/** Writes a word to a file and syncs it, then one more; returns the error of the sync. */
+/** Writes and syncs a word, then writes more without syncing; returns the sync's error. */
 function write(path: string): string {
   const code = `const fs = require('node:fs');
     const fd = fs.openSync(process.argv[1], 'a');
@@ -24,7 +24,7 @@ function write(path: string): string {
   return spawnSync(process.execPath, ['-e', code, path], { env, encoding: 'utf8' }).stdout.trim();
 }
 
-t.test('what was written after the last sync is lost with the power', { skip }, (t) => {
+t.test('a power cut loses what was written after the last sync', { skip }, (t) => {
   const path = join(state, 'noted');
   t.equal(write(path), '');
   t.equal(readFileSync(path, 'utf8'), 'synced and not');
@@ -34,7 +34,7 @@ t.test('what was written after the last sync is lost with the power', { skip }, 
   t.end();
 });
 
-t.test('syncs fail while they are told to, in one directory alone', { skip }, (t) => {
+t.test('injected sync failures affect only one directory', { skip }, (t) => {
   syncs.trouble('replica-1', { delayMs: 0, isFailing: true });
   t.equal(write(join(state, 'broken')), 'EIO');
   t.equal(write(join(directory, 'elsewhere')), '');
@@ -45,7 +45,7 @@ t.test('syncs fail while they are told to, in one directory alone', { skip }, (t
   t.end();
 });
 
-t.test('syncs take longer while they are told to', { skip }, (t) => {
+t.test('an injected delay slows syncs down', { skip }, (t) => {
   syncs.trouble('replica-1', { delayMs: 300, isFailing: false });
   const startMs = performance.now();
   t.equal(write(join(state, 'slow')), '');

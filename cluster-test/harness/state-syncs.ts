@@ -1,9 +1,8 @@
 /**
- * What is done to syncs of LevelDB's files, which LevelDB makes itself: a small library in each
- * replica makes them slow or lets them fail while it is told to, and notes how much of each file is
- * synced. So there are power cuts for processes whose machine goes on: after a SIGKILL all that
- * came later is cut off, as if it had never left the page cache. (`member-hook.ts` does the same
- * for the log, without a compiler.)
+ * Intercepts LevelDB's own syncs. A small library, preloaded into each replica, delays or fails
+ * them on demand and records how much of each file is synced. That allows simulated power cuts:
+ * after a SIGKILL, each file is truncated to its synced length, as if the rest had never left the
+ * page cache. (`member-hook.ts` does the same for the log, without a compiler.)
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -22,9 +21,9 @@ import {
 import { join } from 'node:path';
 
 /**
- * Appends inode and length of each file that was synced, as two numbers of 64 bits, to one file;
- * two of 32 bits in another one say what is done to syncs below a directory: how many milliseconds
- * they take longer, and whether they fail.
+ * The library appends the inode and length of each synced file, as two 64-bit numbers, to a record
+ * file. A control file with two 32-bit numbers sets the faults for syncs under a directory: the
+ * delay in milliseconds, and whether they fail.
  */
 const SOURCE = `
 #define _GNU_SOURCE
@@ -82,28 +81,28 @@ int fdatasync(int fd) { return noted("fdatasync", fd); }
 `;
 const ENTRY_BYTES = 16;
 
-/** What syncs suffer. */
+/** The faults to inject into syncs. */
 export interface SyncTrouble {
-  /** How much longer each takes. */
+  /** Extra latency per sync. */
   readonly delayMs: number;
   readonly isFailing: boolean;
 }
 
-/** The syncs of all replicas of one cluster. */
+/** Controls the LevelDB syncs of all replicas of one cluster. */
 export class StateSyncs {
-  /** Why nothing can be done to them; undefined if it can. */
+  /** Why syncs cannot be intercepted here; undefined if they can. */
   readonly obstacle: string | undefined;
   readonly #directory: string;
   readonly #library: string;
 
-  /** Compiles the library into a directory, which also gets notes and orders. */
+  /** Compiles the library into `directory`, which also holds the record and control files. */
   constructor(directory: string) {
     this.#directory = directory;
     this.#library = join(directory, 'synced.so');
     this.obstacle = this.#compile();
   }
 
-  /** What the process of a replica needs in its environment. */
+  /** The environment variables that preload the library into a replica. */
   environment(replica: string, stateDirectory: string): Readonly<Record<string, string>> {
     if (this.obstacle !== undefined) return {};
     if (!existsSync(this.#orders(replica))) this.trouble(replica, { delayMs: 0, isFailing: false });
@@ -115,18 +114,18 @@ export class StateSyncs {
     };
   }
 
-  /** Changes what a replica's syncs suffer from now on, also those under way. */
+  /** Sets a replica's sync faults, including for syncs that are in progress. */
   trouble(replica: string, { delayMs, isFailing }: SyncTrouble): void {
     const orders = Buffer.alloc(8);
     orders.writeUInt32LE(delayMs);
     orders.writeUInt32LE(isFailing ? 1 : 0, 4);
-    // Not replaced: the process looks at the memory of this very file.
+    // Write in place, because the process has this file memory-mapped.
     const file = openSync(this.#orders(replica), constants.O_WRONLY | constants.O_CREAT, 0o600);
     writeSync(file, orders, 0, orders.length, 0);
     closeSync(file);
   }
 
-  /** Cuts off what a dead replica had not synced; returns how many bytes that were. */
+  /** Truncates a dead replica's files to their synced lengths; returns the bytes lost. */
   forgetUnsynced(replica: string, stateDirectory: string): number {
     const synced = readNotes(this.#notes(replica));
     let lost = 0;
@@ -139,7 +138,7 @@ export class StateSyncs {
     return lost;
   }
 
-  /** Takes all files of a replica for synced: somebody copied them. */
+  /** Marks all files of a replica as synced, after the harness has copied them. */
   trust(replica: string, stateDirectory: string): void {
     const entries = filesIn(stateDirectory).map(({ ino, size }) => {
       const entry = Buffer.alloc(ENTRY_BYTES);
@@ -178,7 +177,7 @@ interface FoundFile {
 }
 
 function filesIn(directory: string): readonly FoundFile[] {
-  // A member that has just been added may not have come to it yet.
+  // A member that was just added may not have created the directory yet.
   if (!existsSync(directory)) return [];
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   return names.flatMap((name) => {

@@ -1,7 +1,7 @@
 /**
- * A cluster of real processes on this machine that is there to be hurt: the same files,
- * certificates and members as `keelson up` makes, but each process has a hook inside and a way
- * through the harness to each other. All commands of keelson work on its directory.
+ * A local cluster of real processes for fault injection. It has the same files, certificates and
+ * members as `keelson up` creates, but each process has a preloaded hook and reaches the others
+ * through the harness's proxies. All keelson commands work on its directory.
  */
 import { join } from 'node:path';
 import { delay } from '../../base/ports/clock';
@@ -27,31 +27,31 @@ import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cl
 import { StateSyncs } from './state-syncs';
 import { ThreadedLinks } from './threaded-links';
 
-/** What a cluster is started with. */
+/** The size, location and settings of a test cluster. */
 export interface TestClusterOptions {
-  /** A directory that is empty or not there. */
+  /** Must be empty or missing. */
   readonly dataDir: string;
   readonly replicas: number;
   readonly apiServers: number;
-  /** Times of Raft. */
+  /** Raft's timing profile. */
   readonly profile: keyof typeof PROFILES;
-  /** Has a hand in the syncs of LevelDB's files, which takes a C compiler. */
+  /** Intercepts LevelDB's syncs, which needs a C compiler. */
   readonly hasStateSyncs?: boolean;
-  /** The directory goes with the cluster, however that ends. */
+  /** Removes the directory when the cluster ends, even after a crash. */
   readonly isTemporary?: boolean;
 }
 
 const LOOK_MS = 50;
-/** Ends before all are ready: one may be bad luck with a port, several are no luck. */
+/** Exits tolerated during startup: one may be a port collision, several mean a real failure. */
 const START_ENDS_MAX = 3;
 
-/** A running cluster, and all that can be done to it. */
+/** A running cluster, with the controls that faults use. */
 export class TestCluster implements RunningCluster {
   readonly links = new ThreadedLinks();
   /** Processes that ended without being asked to. */
   readonly ownEnds: OwnEnd[] = [];
   readonly admin: AdminIdentity;
-  /** The syncs of LevelDB's files, if that was asked for. */
+  /** Set if `hasStateSyncs` was given. */
   readonly stateSyncs: StateSyncs | undefined;
   readonly #options: TestClusterOptions;
   readonly #paths: DataPaths;
@@ -86,7 +86,7 @@ export class TestCluster implements RunningCluster {
     }
   }
 
-  /** Resolves when all processes are ready; rejects if they end instead. */
+  /** Resolves when all processes are ready; rejects if they keep exiting instead. */
   static async start(options: TestClusterOptions): Promise<TestCluster> {
     installNativeCrc32();
     const files = await makeClusterFiles(options, new RealClock(), systemRandom().random);
@@ -145,14 +145,14 @@ export class TestCluster implements RunningCluster {
     return join(this.directoryOf(replica), 'state');
   }
 
-  /** Changes what a process suffers from inside. */
+  /** Updates the faults that the hook injects inside a process. */
   afflict(name: string, change: Partial<Conditions>): void {
     const conditions = { ...SOUND, ...this.#conditions.get(name), ...change };
     this.#conditions.set(name, conditions);
     writeConditions(this.#conditionsFile(name), conditions);
   }
 
-  /** Finds a name and an address for a further replica, and makes the ways to and from it. */
+  /** Allocates a name and an address for a new replica, and opens the proxies to and from it. */
   async prepareReplica(): Promise<{ readonly name: string; readonly address: string }> {
     const { members } = this.#members.cluster;
     const name = `replica-${++this.#lastReplica}`;
@@ -163,17 +163,17 @@ export class TestCluster implements RunningCluster {
     return replica;
   }
 
-  /** Resolves when the process of a member that was removed has ended. */
+  /** Resolves when the process of a removed member has exited. */
   async left(replica: string): Promise<void> {
     while (this.#processes.has(replica)) await delay(this.#clock, LOOK_MS);
   }
 
-  /** Has a mount go with the cluster. */
+  /** Registers a mount, to be unmounted when the cluster ends. */
   noteMount(path: string): void {
     this.#guard.mounted(path);
   }
 
-  /** Ends all processes, however they are; the directory stays unless it is temporary. */
+  /** Kills all processes, in any state. The directory stays unless it is temporary. */
   async destroy(): Promise<void> {
     this.#members.stop();
     await Promise.all([...this.#processes.values()].map((each) => each.kill()));
@@ -200,7 +200,7 @@ export class TestCluster implements RunningCluster {
     this.#members.watch();
   }
 
-  /** Makes the ways from a process to replicas. */
+  /** Opens the proxies from a process to these replicas. */
   async #connect(
     name: string,
     replicas: readonly Pick<ClusterMember, 'name' | 'address'>[],

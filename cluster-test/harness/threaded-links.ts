@@ -1,7 +1,7 @@
 /**
- * The links of a cluster, on a thread of their own. What the members say to each other passes
- * through the harness, which also makes the load and judges it: on one thread with that, links
- * stood still for seconds on a busy machine, a fault that nobody had asked for.
+ * Runs a cluster's links on their own thread. All traffic between members passes through the
+ * harness, which also generates and checks the load. Sharing that thread would stall the links for
+ * seconds on a busy machine, an unintended fault.
  */
 import { Worker } from 'node:worker_threads';
 import { builtPath } from '../../base/node/package-info';
@@ -9,7 +9,7 @@ import type { LinkOrder, OpenedWay } from './link-thread';
 import type { Direction, Links } from '../../runtime/faults/links';
 import type { Flow } from '../../runtime/faults/relay';
 
-/** As `Links`; what is ordered here happens a moment later, in the same order. */
+/** Like `Links`, but calls take effect asynchronously, in order. */
 export class ThreadedLinks implements Pick<Links, keyof Links> {
   readonly #thread = new Worker(builtPath('cluster-test/harness/link-thread.ts'));
   readonly #opening = new Map<number, (port: number) => void>();

@@ -1,6 +1,6 @@
 /**
- * A history as a file: one record a line, as a JSON array without the names of its fields, some 150
- * bytes each. What was noted before the process died can be read: at most the last line is torn.
+ * The history file format: one record per line, as a JSON array without field names, about 150
+ * bytes each. If the process dies, the file stays readable; at most its last line is torn.
  */
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import type { History, HistoryRecord } from './record';
@@ -10,7 +10,7 @@ type Field<K extends Kind> = Exclude<keyof Extract<HistoryRecord, { kind: K }>, 
 
 const CALL = ['client', 'startMs', 'endMs', 'error'] as const;
 
-/** The fields of each kind in the order of a line. */
+/** The fields of each kind of record, in line order. */
 const FIELDS: { readonly [K in Kind]: readonly Field<K>[] } = {
   write: [...CALL, 'changes', 'outcome', 'revision'],
   read: [...CALL, 'range', 'label', 'freshness', 'revision', 'found'],
@@ -25,7 +25,7 @@ const FIELDS: { readonly [K in Kind]: readonly Field<K>[] } = {
 
 const READ_BYTES = 1 << 20;
 
-/** Writes records as they come: all of one turn of the event loop at once. */
+/** Appends records to a file, with one write per turn of the event loop. */
 export class HistoryWriter {
   readonly #file: number;
   #lines = '';
@@ -35,7 +35,7 @@ export class HistoryWriter {
     this.#file = openSync(path, 'w');
   }
 
-  /** What ends after the run was given up is not noted any more. */
+  /** Records that arrive after `close` are dropped. */
   add(record: HistoryRecord): void {
     if (!this.#isOpen) return;
     if (this.#lines === '') setImmediate(() => this.#flush());
@@ -54,7 +54,7 @@ export class HistoryWriter {
   }
 }
 
-/** The history in a file, which is read anew each time that it is gone through. */
+/** The history in a file. Each iteration reads the file again. */
 export function readHistory(path: string): History {
   return { [Symbol.iterator]: () => recordsOf(path) };
 }

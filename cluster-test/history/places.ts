@@ -1,10 +1,10 @@
-/** Where workloads keep what has a rule of its own, which the judge knows too. */
+/** Key prefixes with invariants of their own, shared by the workloads and the checker. */
 
-/** Accounts: each value begins with a balance; together they always have the same. */
+/** Accounts. Each value starts with a balance, and the total is constant. */
 export const BANK = '/load/bank/';
 
-/** Lists of words, which only grow, by one word at a time. */
+/** Append-only lists, which grow by one word at a time. */
 export const LISTS = '/load/lists/';
 
-/** Long values: the history has the first word of each, which the others only repeat. */
+/** Long values that repeat one word. The history records only that word. */
 export const LONG = '/load/long/';

@@ -1,27 +1,27 @@
 /**
- * What clients saw of a cluster: one record for each request and for each event of a watch, in the
- * order in which they ended. All values are written once, so a value names its write; all keys are
- * those of the store, also of what was written and read through API servers.
+ * The records of what clients observed: one per request and one per watch event, in order of
+ * completion. Each value is written only once, so it identifies its write. Keys are always store
+ * keys, even for requests through an API server.
  */
 
 /** A request. Times are those of `performance.now()` in the clients' process. */
 interface Call {
-  /** A client does one thing after the other. The name begins with its workload: `bank-2`. */
+  /** Each client is sequential. Its name starts with its workload: `bank-2`. */
   readonly client: string;
   readonly startMs: number;
-  /** When the answer came, or when the client waited no longer. */
+  /** When the response arrived, or the client gave up. */
   readonly endMs: number;
-  /** What went wrong, as the client was told: `STORE_TIMEOUT`, `504`; empty for nothing. */
+  /** The error that the client got, such as `STORE_TIMEOUT` or `504`; empty if none. */
   readonly error: string;
 }
 
 /**
- * The error of a request over HTTP that was given up: a server that runs answers or closes each one
- * within 8 s, and clients wait longer.
+ * The error of an HTTP request that timed out on the client. A running server responds or closes
+ * the connection within 8 s, and clients wait longer than that.
  */
 export const SILENCE = 'no answer in time';
 
-/** A condition that always holds, in place of a revision. */
+/** The expected revision of an unconditional change. */
 export const ANY = -1;
 
 /** What a write does to one key. */
@@ -33,20 +33,20 @@ export type Change = readonly [
   expected: number,
 ];
 
-/** A write; all its changes happen in one revision or none does. */
+/** A write, whose changes are applied atomically at one revision. */
 export interface WriteRecord extends Call {
   readonly kind: 'write';
   readonly changes: readonly Change[];
   /**
-   * `conflict`: a condition did not hold. `refused`: it did not happen and never will. `unknown`:
-   * it may have happened, or may still happen.
+   * `conflict`: a condition did not hold. `refused`: it was not applied and never will be.
+   * `unknown`: it may have been applied, or may still be.
    */
   readonly outcome: 'done' | 'conflict' | 'refused' | 'unknown';
-  /** At which it was done or its condition failed; 0 if the client was not told. */
+  /** The revision at which it was applied or its condition failed; 0 if not reported. */
   readonly revision: number;
 }
 
-/** A key and its state, 0 for each revision or count that the client was not told. */
+/** A key and its state. A revision or version that was not reported is 0. */
 export type Found = readonly [
   key: string,
   value: string,
@@ -55,39 +55,39 @@ export type Found = readonly [
   version: number,
 ];
 
-/** Which keys: one, or all below a path that ends with `/`, or all for the empty text. */
+/** A set of keys: one key, a prefix that ends with `/`, or all keys if `range` is empty. */
 export interface Selection {
   readonly range: string;
-  /** The first word of the values wanted, as a label selects objects; empty for all. */
+  /** Selects values by their first word, like a label selector; empty for all. */
   readonly label: string;
 }
 
-/** A read of one state; a list in pages is one read. */
+/** A read of one state. A paginated list counts as one read. */
 export interface ReadRecord extends Call, Selection {
   readonly kind: 'read';
   /**
-   * `linearizable`: all that was answered before its start. `session`: nothing older than what this
-   * client has seen. `past`: any state that was. `final`: all there is, after the last write; it
-   * has to succeed.
+   * `linearizable`: includes every write acknowledged before it started. `session`: no older than
+   * what this client has seen. `past`: any historical state. `final`: the state after the last
+   * write; it must succeed.
    */
   readonly freshness: 'linearizable' | 'session' | 'past' | 'final';
-  /** Of the state that was read; 0 if the client was not told. */
+  /** The revision that was read; 0 if not reported. */
   readonly revision: number;
   /** In any order; empty after an error. */
   readonly found: readonly Found[];
 }
 
-/** Whether a selection has the key. */
+/** Whether a selection's range includes the key. */
 export function coversKey({ range }: Selection, key: string): boolean {
   return range === '' || range === key || (range.endsWith('/') && key.startsWith(range));
 }
 
-/** Whether a selection has a value of a key that it covers. */
+/** Whether a value exists and matches the selection's label. */
 export function coversValue({ label }: Selection, value: string): boolean {
   return value !== '' && (label === '' || value.startsWith(`${label} `));
 }
 
-/** A watch begins, or begins again, and is to deliver all that follows the revision `after`. */
+/** A watch starts or resumes, and must deliver everything after the revision `after`. */
 export interface WatchRecord extends Selection {
   readonly kind: 'watch';
   readonly client: string;
@@ -95,7 +95,7 @@ export interface WatchRecord extends Selection {
   readonly after: number;
 }
 
-/** A watch delivers a change, or the passage of an object into or out of its selection. */
+/** A watch event: a change, or an object entering or leaving the selection. */
 export interface EventRecord {
   readonly kind: 'event';
   readonly client: string;
@@ -105,13 +105,13 @@ export interface EventRecord {
   readonly revision: number;
   /** Empty for `deleted`. */
   readonly value: string;
-  /** Counts writes since creation, from 1; 0 if this watch does not tell. */
+  /** Counts writes since creation, from 1; 0 if this watch does not report it. */
   readonly version: number;
-  /** The value before, empty for none; null if this watch does not tell. */
+  /** The previous value, empty for none; null if this watch does not report it. */
   readonly previous: string | null;
 }
 
-/** A watch says that it has delivered everything up to a revision. */
+/** A progress notification: the watch has delivered everything up to `revision`. */
 export interface ProgressRecord {
   readonly kind: 'progress';
   readonly client: string;
@@ -119,28 +119,28 @@ export interface ProgressRecord {
   readonly revision: number;
 }
 
-/** A watch has ended; what it did not deliver is owed by the next one. */
+/** The end of a watch. The client's next watch must deliver the remaining events. */
 export interface WatchEndRecord {
   readonly kind: 'watchEnd';
   readonly client: string;
   readonly atMs: number;
-  /** Empty if its client ended it. */
+  /** Empty if the client closed it. */
   readonly error: string;
 }
 
-/** A lease of the store was granted or renewed, or is given up, whether or not that succeeded. */
+/** A request to grant, renew or revoke a store lease, whether or not it succeeded. */
 export interface LeaseRecord extends Call {
   readonly kind: 'lease';
   readonly action: 'grant' | 'renew' | 'revoke';
-  /** Empty after a grant that was not answered. */
+  /** Empty if a grant got no response. */
   readonly leaseId: string;
-  /** How long it has from the start of the request on; 0 if it is over. */
+  /** The remaining TTL, counted from the start of the request; 0 if the lease has ended. */
   readonly ttlMs: number;
-  /** The key that goes with the lease. */
+  /** The key that is attached to the lease. */
   readonly key: string;
 }
 
-/** A client takes itself for the leader of an election from its start on, at most to its end. */
+/** A period in which a client may consider itself the leader of an election. */
 export interface LeadRecord {
   readonly kind: 'lead';
   readonly client: string;
@@ -149,18 +149,18 @@ export interface LeadRecord {
   readonly election: string;
 }
 
-/** A try at a lock that is an object's existence: no answer to it has a revision. */
+/** A request on a lock that is held while an object exists. The response has no revision. */
 export interface LockRecord extends Call {
   readonly kind: 'lock';
   readonly lock: string;
-  /** Who wants it, if it is free; who gives it up, whoever has it; who looks. */
+  /** `take` acquires it if it is free, `free` releases it for any holder, `look` reads it. */
   readonly action: 'take' | 'free' | 'look';
   readonly outcome: 'done' | 'conflict' | 'refused' | 'unknown';
-  /** Who has it, after a `look`; empty for nobody. */
+  /** The holder that a `look` found; empty if the lock was free. */
   readonly holder: string;
 }
 
-/** Any of them. */
+/** One line of a history. */
 export type HistoryRecord =
   | WriteRecord
   | ReadRecord
@@ -172,8 +172,8 @@ export type HistoryRecord =
   | LeadRecord
   | LockRecord;
 
-/** The client whose list of everything, and watch of everything after it, tell what is true. */
+/** The client of the reference watch, whose list and watch of all keys are the ground truth. */
 export const TIMELINE = 'timeline';
 
-/** Can be read more than once: an array, or a file. */
+/** A sequence of records that can be iterated more than once: an array, or a file. */
 export type History = Iterable<HistoryRecord>;

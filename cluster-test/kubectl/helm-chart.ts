@@ -1,4 +1,4 @@
-/** A small chart with a value and a kind of its own, as files in a folder. */
+/** A small Helm chart with one value and a CRD. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 

@@ -1,6 +1,6 @@
 /**
- * Every form of a kubectl command against one cluster: exit code, what it prints, and that it warns
- * of nothing unexpected. In `test:long` by all releases of kubectl, else by the newest.
+ * Runs every kubectl case against one cluster, checking its exit code, output and warnings.
+ * `test:long` uses every tested kubectl release; other runs use the newest.
  */
 import { join } from 'node:path';
 import t from 'tap';
@@ -12,10 +12,10 @@ import { compatibilityPage, kubectlGroups } from './page';
 import { runGroup } from './run-group';
 
 t.setTimeout(300_000);
-// What `kubectl edit` starts.
+// The editor that `kubectl edit` starts.
 process.env['KUBE_EDITOR'] = 'sed -i s/value/other/';
 
-t.test('clients get what they expect from a real cluster', async (t) => {
+t.test('kubectl and helm work against a real cluster', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
 

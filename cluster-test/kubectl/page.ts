@@ -1,6 +1,6 @@
 /**
- * The section of docs/compatibility.md about kubectl, made of the cases that its test runs. Run as
- * a script, this file puts it there (`npm run docs:kubectl`).
+ * Generates the kubectl section of docs/compatibility.md from the test cases. Run as a script, this
+ * file updates the page (`npm run docs:kubectl`).
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const end = '<!-- up to here -->\n';
 /** All commands that are tested. */
 export const kubectlGroups: readonly KubectlGroup[] = [...reading, ...writing];
 
-/** The page as it is, and as it should be. */
+/** The committed page, and the page as generated now. */
 export function compatibilityPage(): { readonly committed: string; readonly generated: string } {
   const committed = readFileSync(path, 'utf8');
   const [before = '', rest = ''] = committed.split(begin);

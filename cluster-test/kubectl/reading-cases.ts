@@ -1,4 +1,4 @@
-/** Commands that only read. */
+/** Test cases for kubectl's read-only commands. */
 import type { KubectlGroup } from './kubectl-case';
 
 const podTable = /^NAME +READY +STATUS +RESTARTS +AGE\np +0\/1 +Running +0 +\S+\n$/;
@@ -7,7 +7,7 @@ const noKubelet = (subresource: string): string =>
   `pods/${subresource} is not supported: keelson has no kubelet behind it`;
 const differs = 'no containers run';
 
-/** Groups that only read. */
+/** The groups of read-only commands. */
 export const reading: readonly KubectlGroup[] = [
   {
     name: 'get',
@@ -56,7 +56,7 @@ export const reading: readonly KubectlGroup[] = [
       {
         command: 'describe service s',
         prints: /^Selector: +app=web$/m,
-        // Old ones look there.
+        // Older kubectl releases read Endpoints.
         warns: /^(Warning: v1 Endpoints is deprecated .*\n)?$/,
       },
       { command: 'describe namespace NS', prints: /^Status: +Active$/m },

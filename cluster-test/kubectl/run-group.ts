@@ -3,10 +3,10 @@ import type { CommandResult, Kubectl } from '../process/kubectl';
 import { eventually } from '../process/process-cluster';
 import type { KubectlCase, KubectlGroup } from './kubectl-case';
 
-/** Stands for it in commands and inputs; encoded bytes may have these letters too. */
+/** The namespace placeholder. Matched as a whole word, since base64 data may contain "NS". */
 const NAMESPACE = /\bNS\b/g;
 
-/** What the commands find in their namespace, and a node of its name. */
+/** The objects that the commands use, and a Node named after the namespace. */
 function fixture(namespace: string): string {
   const labels = { app: 'web' };
   const containers = [{ name: 'nginx', image: 'nginx' }];
@@ -32,21 +32,21 @@ function fixture(namespace: string): string {
   });
 }
 
-/** How a command ended, and what is wrong with that. */
+/** A command's result, and how it differs from the expected one. */
 export interface CaseResult extends CommandResult {
   readonly command: string;
-  /** Empty if everything is as the case says. */
+  /** Empty if the case passed. */
   readonly complaints: readonly string[];
 }
 
-/** Makes the objects, then runs the group's commands in order. */
+/** Creates the objects, then runs the group's commands in order. */
 export async function runGroup(
   kubectl: Kubectl,
   group: KubectlGroup,
   { namespace, minor }: { readonly namespace: string; readonly minor: number },
 ): Promise<readonly CaseResult[]> {
   await kubectl.ok(['create', 'namespace', namespace]);
-  // A controller makes it, and pods are refused before.
+  // A controller creates the service account, and pods are rejected until then.
   const account = ['get', 'serviceaccount', 'default', '-n', namespace];
   await eventually('it has its account', async () => (await kubectl.run(account)).exitCode === 0);
   await kubectl.ok(['create', '-f', '-'], fixture(namespace));

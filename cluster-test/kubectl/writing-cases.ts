@@ -1,4 +1,4 @@
-/** Commands that write. */
+/** Test cases for kubectl commands that write. */
 import { pemRequest, STAFF_REQUEST } from '../../apiserver/testing/certificate-requests';
 import type { KubectlCase, KubectlGroup } from './kubectl-case';
 
@@ -24,7 +24,7 @@ const busyWith = (cpu: string): string =>
     spec: { containers: [{ name: 'c', image: 'i', resources: { requests: { cpu } } }] },
   });
 
-/** Each answers `<kind>/<name> created`. */
+/** Each prints `<kind>/<name> created`. */
 const generators: readonly string[] = [
   'configmap a --from-literal=k=v',
   'secret generic a --from-literal=user=admin',
@@ -52,7 +52,7 @@ const created = (generator: string): KubectlCase => ({
   prints: /^\S+\/\S+ created\n$/,
 });
 
-/** Groups that write. */
+/** The groups of commands that write. */
 export const writing: readonly KubectlGroup[] = [
   {
     name: 'create',

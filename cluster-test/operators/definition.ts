@@ -1,9 +1,9 @@
-/** The kinds of the operators: one form, each with a name of its own. */
+/** The operators' CRDs, which share one schema under different names. */
 
-/** The group of all of them. */
+/** The API group of the operators' CRDs. */
 export const GROUP = 'operators.example.com';
 
-/** An object as the operators look at it. */
+/** The fields of an object that the operators use. */
 export interface Reconciled {
   readonly metadata: {
     readonly name: string;

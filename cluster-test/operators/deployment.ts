@@ -1,7 +1,7 @@
-/** Runs an operator's program as a Deployment does: whenever it ends, it is started again. */
+/** Runs an operator as a Deployment would, restarting it whenever it exits. */
 import { spawn, type ChildProcess } from 'node:child_process';
 
-/** One operator. */
+/** A supervised operator process. */
 export class Deployment {
   readonly #program: string;
   readonly #env: NodeJS.ProcessEnv;
@@ -15,12 +15,12 @@ export class Deployment {
     this.#start();
   }
 
-  /** All that the operator has printed, whichever process it was. */
+  /** The operator's output, across restarts. */
   get output(): string {
     return this.#output;
   }
 
-  /** Ends the operator for good. */
+  /** Kills the operator without restarting it. */
   stop(): void {
     const running = this.#process;
     this.#process = undefined;

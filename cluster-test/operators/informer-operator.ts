@@ -1,4 +1,4 @@
-/** An operator on the informers of @kubernetes/client-node. */
+/** An operator built on the informers of @kubernetes/client-node. */
 import {
   ApiException,
   CustomObjectsApi,
@@ -15,7 +15,7 @@ const config = new KubeConfig();
 config.loadFromDefault();
 const api = config.makeApiClient(CustomObjectsApi);
 
-/** Brings one object a step on; the write names the state that was seen. */
+/** Does one reconcile step. The write is conditional on the observed resourceVersion. */
 async function reconcile(cache: Reconciled): Promise<void> {
   const { metadata, status } = cache;
   const { name, generation, deletionTimestamp, finalizers = [] } = metadata;
@@ -37,8 +37,8 @@ async function reconcile(cache: Reconciled): Promise<void> {
 }
 
 /**
- * A newer state makes an event of its own, so a lost race needs no second try. Any other fault ends
- * the program, whose next start sees all objects anew.
+ * A conflict needs no retry, because the newer state triggers its own event. Any other error ends
+ * the program, which lists all objects again on restart.
  */
 function onChange(cache: Reconciled): void {
   reconcile(cache).catch((error: unknown) => {

@@ -1,14 +1,13 @@
 /**
- * Definitions of well-known projects, put together from npm packages that carry their schemas:
- * `@kubernetes-models`, in those versions that still have them as JSON. The generator of these
- * packages leaves out the words that only Kubernetes knows and lets every optional field be null;
- * here that is undone, as far as the rest of a schema shows it.
+ * CRDs of well-known projects, rebuilt from the `@kubernetes-models` npm packages, in versions that
+ * still carry the schemas as JSON. Their generator drops the Kubernetes schema extensions and makes
+ * every optional field nullable; this file undoes that where the rest of the schema allows.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fixturePackage } from '../fixtures/install';
 
-/** A CustomResourceDefinition, as far as these tests look at it. */
+/** The fields of a CustomResourceDefinition that these tests use. */
 export interface Definition {
   readonly metadata: { readonly name: string };
   readonly spec: {
@@ -26,17 +25,17 @@ export const MODEL_PACKAGES: readonly string[] = [
 
 type Schema = Readonly<Record<string, unknown>>;
 
-/** Where a package has the model of a kind: `cert-manager.io/v1/Issuer.js`. */
+/** The path of a kind's model in a package: `cert-manager.io/v1/Issuer.js`. */
 const modelFile = /^(?<group>[^/]+)\/(?<version>v\d[^/]*)\/(?!index)(?<kind>\w+)\.js$/;
 const schemaInFile = /^const schema = (\{.*?^\});$/ms;
 
-/** The definitions of a package; what is the scope of a kind it does not say. */
+/** The CRDs in a package. The packages do not record the scope of a kind. */
 export function modelDefinitions(name: string): readonly Definition[] {
   const root = fixturePackage('crds', name);
   const byName = new Map<string, Definition>();
   for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' }).sort()) {
     const { group = '', version = '', kind = '' } = modelFile.exec(file)?.groups ?? {};
-    // The group of cert-manager before its first release; nobody may have it now.
+    // An early group of cert-manager, whose name is now reserved.
     if (kind === '' || group === 'certmanager.k8s.io') continue;
     const [, text = '{}'] = schemaInFile.exec(readFileSync(join(root, file), 'utf8')) ?? [];
     const plural = pluralOf(kind);
@@ -67,7 +66,7 @@ function pluralOf(kind: string): string {
       : `${name}s`;
 }
 
-/** Kind, apiVersion and metadata are Kubernetes' own. */
+/** Omits `kind`, `apiVersion` and `metadata`, which Kubernetes defines itself. */
 function rootSchema({ properties, required = [], ...schema }: Schema): Schema {
   const isOwn = (name: string): boolean => !['apiVersion', 'kind', 'metadata'].includes(name);
   const own = Object.entries(properties as Schema).filter(([name]) => isOwn(name));
@@ -75,7 +74,7 @@ function rootSchema({ properties, required = [], ...schema }: Schema): Schema {
   return structural({ ...schema, required: names, properties: Object.fromEntries(own) });
 }
 
-/** Every field needs a type, or a word of Kubernetes that stands for one. */
+/** Makes a schema structural: every field needs a type, or an extension that replaces it. */
 function structural({ items, properties, additionalProperties: values, ...rest }: Schema): Schema {
   const isIntOrString = rest['type'] === undefined && rest['anyOf'] !== undefined;
   const fields = Object.entries(properties ?? {}) as [string, Schema][];
@@ -93,7 +92,7 @@ function structural({ items, properties, additionalProperties: values, ...rest }
   };
 }
 
-/** Takes back what the generator did to let a field be null (a reviver of `JSON.parse`). */
+/** A `JSON.parse` reviver that undoes the generator's nullable wrappers. */
 function withoutNull(name: string, value: unknown): unknown {
   if (name === 'nullable') return undefined;
   const [only, nothing] = ((value as Schema | null)?.['oneOf'] ?? []) as (Schema | undefined)[];

@@ -1,7 +1,7 @@
 /**
- * Operators on three client libraries, each with a kind of its own, on one cluster: they bring their
- * objects to rest after create, update, lost races and a restart of the API server, and let go of
- * them through their finalizers.
+ * Operators built on three client libraries, each with its own CRD, run on one cluster. They must
+ * converge after creates, updates, write conflicts and an API server restart, and remove their
+ * finalizers on deletion.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -51,7 +51,7 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
 
   await t.test('create and update', () =>
     each(async ({ kind, file, name }) => {
-      // An operator may bring the same definition at this moment.
+      // An operator may be creating the same CRD at this moment.
       const apply = ['apply', '-f', file];
       await eventually('it is defined', async () => (await kubectl.run(apply)).exitCode === 0);
       const definition = `crd/${kind.toLowerCase()}s.${GROUP}`;
@@ -63,7 +63,7 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
     }),
   );
 
-  await t.test('lost races and taken fields', async () => {
+  await t.test('write conflicts, and fields taken by another manager', async () => {
     const settings = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } };
     const taken = JSON.stringify({ ...settings, data: { size: 'mine' } });
     await kubectl.ok(['apply', '--server-side', '--force-conflicts', '-f', '-'], taken);
@@ -71,7 +71,7 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
       const items = Array.from({ length: 20 }, (_, size) => object(kind, size));
       const rush = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
       await eventually(`${kind} gets a 409`, async () => {
-        // It may lose a race itself.
+        // This write may itself get a conflict.
         await kubectl.run(['replace', '-f', '-'], rush);
         return /\b409\b/.test(operator.output) || undefined;
       });
@@ -101,6 +101,6 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
       t.match(operator.output, 'cleaned up after a');
     }),
   );
-  // What the operator of queues made belongs to its queue.
+  // The queue operator's ConfigMap is owned by its Queue, so it is garbage collected.
   await kubectl.ok(['wait', 'cm/a', '--for=delete', '--timeout=60s']);
 });

@@ -1,6 +1,6 @@
 /**
- * Definitions as their projects publish them, and objects as their users write them: none may be
- * refused. `KEELSON_DEFINITIONS` names one more folder whose YAML files have both.
+ * Published CRDs and typical objects of them must all be accepted. `KEELSON_DEFINITIONS` names an
+ * extra folder of YAML files with both.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,13 +44,13 @@ function pathsOf(definitions: readonly Definition[]): ReadonlyMap<string, string
   );
 }
 
-/** The definition that objects at a path belong to. */
+/** The name of the CRD that serves a path. */
 function nameOf(path: string): string {
   const [, , group = ''] = path.split('/');
   return `${/(\w+)\?/.exec(path)?.[1] ?? ''}.${group}`;
 }
 
-t.test('published definitions are created, and their objects validate (K89, A8)', async (t) => {
+t.test('published CRDs are created, and their objects validate (K89, A8)', async (t) => {
   const types = fixturePackage('crds', '@kubev2v/types');
   const more = process.env['KEELSON_DEFINITIONS'];
   const documents = [
@@ -63,7 +63,7 @@ t.test('published definitions are created, and their objects validate (K89, A8)'
     ...MODEL_PACKAGES.flatMap(modelDefinitions),
     ...(documents.filter(isDefinition) as unknown as readonly Definition[]),
   ];
-  // What a project has published itself counts more than its model.
+  // A project's own published CRD takes precedence over the one rebuilt from its model.
   const definitions = [...new Map(all.map((each) => [each.metadata.name, each])).values()];
   t.ok(definitions.length >= 60, `${String(definitions.length)} definitions`);
 

@@ -1,7 +1,7 @@
 /**
- * `kubectl apply --server-side` against a running cluster, with the oldest and the newest kubectl
- * that are promised to work: create, no change, conflict, force, and the move from client-side
- * apply (K54, K55, T16).
+ * `kubectl apply --server-side` against a running cluster, with the oldest and the newest supported
+ * kubectl: create, no change, conflict, force, and migration from client-side apply (K54, K55,
+ * T16).
  */
 import t from 'tap';
 import { isLongRun } from '../../base/testing/run-size';
@@ -29,7 +29,7 @@ async function field(kubectl: Kubectl, name: string, path: string): Promise<stri
   return kubectl.ok(['get', 'deployment', name, ...shown]);
 }
 
-t.test('server-side apply works with kubectl of all ages', async (t) => {
+t.test('server-side apply works with old and new kubectl releases', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
   for (const release of isLongRun ? (['v27', 'v36'] as const) : (['v36'] as const)) {

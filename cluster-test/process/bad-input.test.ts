@@ -1,6 +1,6 @@
 /**
- * Bad input on a real cluster, over the store and over HTTP: each gets an answer that names the
- * thing and what to do, nothing hangs, and nothing is lost.
+ * Bad input to a real cluster, through the store and over HTTP. Each gets an error that says what
+ * is wrong and what to do; nothing hangs, and nothing is lost.
  */
 import {
   cpSync,
@@ -23,14 +23,14 @@ t.setTimeout(240_000);
 
 const noStackTrace = /\n\s+at .*\(?.*:\d+:\d+\)?/;
 
-/** What an HTTP client of the API gets. */
+/** An HTTP response with its parsed Status. */
 interface Answer {
   readonly code: number;
   readonly text: string;
   readonly status: { readonly kind?: string; readonly reason?: string; readonly message?: string };
 }
 
-/** Asks the API with the admin's certificate. */
+/** Sends an API request with the admin's certificate. */
 function ask(
   cluster: ProcessCluster,
   path: string,
@@ -66,14 +66,14 @@ function ask(
   });
 }
 
-t.test('bad requests get a Status that names the thing', async (t) => {
+t.test('bad requests get a Status that says what is wrong', async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1']);
   t.teardown(() => cluster.destroy());
   const post = (type: string, body: string): Promise<Answer> =>
     ask(cluster, '/api/v1/namespaces/default/configmaps', { method: 'POST', type, body });
   const json = (body: object): Promise<Answer> => post('application/json', JSON.stringify(body));
 
-  await t.test('bodies that are not what they should be', async (t) => {
+  await t.test('invalid request bodies', async (t) => {
     const big = 'x'.repeat(1_600_000);
     const rows: [string, Promise<Answer>, number, string, RegExp][] = [
       ['invalid JSON', post('application/json', '{"kind":'), 400, 'BadRequest', /json parse error/],
@@ -156,7 +156,7 @@ t.test('bad requests get a Status that names the thing', async (t) => {
     }
   });
 
-  await t.test('reads that cannot be', async (t) => {
+  await t.test('invalid reads', async (t) => {
     const pods = '/api/v1/namespaces/default/pods';
     const rows: [string, number, RegExp][] = [
       [`${pods}?resourceVersion=abc`, 400, /strconv\.ParseUint/],
@@ -177,7 +177,7 @@ t.test('bad requests get a Status that names the thing', async (t) => {
     }
   });
 
-  await t.test('the store refuses what is over its limits, and history that is gone', async (t) => {
+  await t.test('the store rejects requests over its limits, and compacted revisions', async (t) => {
     const access = openStoreAccess({ dataDir: cluster.dataDir });
     const kv = createKvClient({
       network: access.network,
@@ -208,7 +208,7 @@ t.test('bad requests get a Status that names the thing', async (t) => {
   });
 
   await t.test(
-    'keelson kv watch --revision N includes N, a watch of the API does not',
+    'keelson kv watch --revision N includes N, while an API watch does not',
     async (t) => {
       const put = JSON.parse((await cluster.kv('put', 'n', '1', '-o', 'json')).stdout) as {
         revision: number;
@@ -237,7 +237,7 @@ t.test('bad requests get a Status that names the thing', async (t) => {
   );
 });
 
-t.test('what several API servers acknowledge, each of them returns', async (t) => {
+t.test('a write acknowledged by one API server is returned by every other', async (t) => {
   const cluster = await ProcessCluster.start(['--apiservers', '2']);
   t.teardown(() => cluster.destroy());
   const k8s = await import('@kubernetes/client-node');
@@ -267,7 +267,7 @@ t.test('what several API servers acknowledge, each of them returns', async (t) =
   t.pass('50 writes were read through the other server at once');
 });
 
-t.test('directories that are not this cluster’s, and a damaged LevelDB, are named', async (t) => {
+t.test('foreign member directories and a damaged LevelDB are reported', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.destroy());
   await cluster
@@ -306,7 +306,7 @@ t.test('directories that are not this cluster’s, and a damaged LevelDB, are na
     }
   });
 
-  await t.test('a damaged LevelDB of one member is named, and replaced (S7)', async (t) => {
+  await t.test("one member's damaged LevelDB is reported and rebuilt (S7)", async (t) => {
     const home = join(cluster.dataDir, 'replica-2', 'state');
     const entries = readdirSync(home, { recursive: true, encoding: 'utf8' });
     const manifest = entries.find((path) => basename(path).startsWith('MANIFEST'))!;

@@ -1,6 +1,6 @@
 /**
- * A custom resource through a real kubectl: defined, waited for, described, used by its names and
- * columns, and removed with all its objects (A8, A9).
+ * A custom resource through a real kubectl: create the CRD, wait for it, describe it, use its names
+ * and columns, and delete it with all its objects (A8, A9).
  */
 import t from 'tap';
 import { ProcessCluster } from './process-cluster';

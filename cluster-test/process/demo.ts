@@ -1,9 +1,9 @@
-/** `keelson demo` without a terminal, as a test sees it. */
+/** Runs `keelson demo` without a terminal, for tests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { eventually } from './process-cluster';
 
-/** Runs the demo until it has lost its leader and found another; resolves with how it ended. */
+/** Runs the demo until a killed leader is replaced; resolves with its output and exit code. */
 export async function watchDemo(
   command: string,
 ): Promise<{ readonly shown: string; readonly exitCode: unknown }> {

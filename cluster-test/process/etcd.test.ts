@@ -1,6 +1,6 @@
 /**
- * A cluster moves from replicas of keelson to an etcd and back, with real processes: its objects
- * are all there each time, and no resourceVersion goes back.
+ * A cluster of real processes migrates from keelson's replicas to etcd and back. All objects
+ * survive each move, and no resourceVersion decreases.
  */
 import t from 'tap';
 import { whyUnusable } from '../etcd/etcd-oracle';
@@ -12,14 +12,14 @@ t.setTimeout(300_000);
 const configMap = (name: string): string =>
   `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata: {key: ${name}}`;
 
-/** The resourceVersions of these, which must be there. */
+/** The resourceVersions of these ConfigMaps, which must exist. */
 async function versions(cluster: ProcessCluster, ...names: readonly string[]): Promise<number[]> {
   const path = 'jsonpath={.metadata.resourceVersion}';
   const found = names.map((name) => cluster.kubectl().ok(['get', 'configmap', name, '-o', path]));
   return (await Promise.all(found)).map(Number);
 }
 
-t.test('there and back again', { skip: whyUnusable('etcd') ?? false }, async (t) => {
+t.test('a cluster migrates to etcd and back', { skip: whyUnusable('etcd') ?? false }, async (t) => {
   const etcd = await startEtcd('etcd');
   t.teardown(() => etcd.close());
   const inEtcd = ['--storage', 'etcd', '--etcd-servers', etcd.url];

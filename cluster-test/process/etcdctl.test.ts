@@ -1,6 +1,7 @@
 /**
- * Goal: what `up.json` says of etcd is all that a client of etcd needs, on every replica. Method:
- * the real etcdctl with these certificates, beside kubectl; a snapshot of its own is restored.
+ * Goal: the `etcd` section of `up.json` is all that an etcd client needs, for every replica.
+ * Method: the real etcdctl uses those certificates alongside kubectl, and a snapshot that it takes
+ * is restored.
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ t.test(
     const etcd = cluster.upFile().etcd!;
     const etcdctl = async (args: string, endpoints = etcd.endpoints): Promise<string> => {
       const files = ['--cacert', etcd.ca, '--cert', etcd.cert, '--key', etcd.key];
-      // Its own timeouts are two and five seconds.
+      // The default timeouts are two and five seconds.
       const patience = ['--dial-timeout=60s', '--command-timeout=60s'];
       const all = [...files, ...patience, '--endpoints', endpoints, ...args.split(' ')];
       const { stdout, stderr } = await run('etcdctl', all, { env: { ETCDCTL_API: '3' } });

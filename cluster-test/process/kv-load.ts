@@ -1,7 +1,7 @@
 /**
- * Clients that write, read and watch a running store through its own wire, and note all they see,
- * for `check/revision-order` to judge afterwards. Half of the writes are unconditional: nothing but
- * the store keeps those from being applied twice.
+ * Clients that write, read and watch a running store through its native protocol, and record a
+ * history for `check/revision-order`. Half of the writes are unconditional, so that only the
+ * store's deduplication keeps them from being applied twice.
  */
 import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -16,23 +16,23 @@ const KEYS = 20;
 const PREFIX = '/load/';
 const EVERYTHING: KeyRange = { start: new Uint8Array([0]), end: undefined };
 
-/** How many clients do what. */
+/** The cluster to load, and the numbers of clients. */
 export interface KvLoadOptions {
   readonly dataDir: string;
   readonly writers: number;
   readonly readers: number;
   /** Chooses keys and operations. */
   readonly random: Random;
-  /** Added to every value, so that it weighs something. */
+  /** Appended to every value to make it larger. */
   readonly padding?: string;
 }
 
-/** Load on a store, from the moment it is made until {@link KvLoad.stop}. */
+/** Load on a store, from construction until {@link KvLoad.stop}. */
 export class KvLoad {
   readonly writes: WriteCall[] = [];
   readonly reads: ReadCall[] = [];
   readonly events: WatchedEvent[] = [];
-  /** What no client should ever see. */
+  /** Errors that no client should ever get. */
   readonly problems: string[] = [];
   readonly #options: KvLoadOptions;
   readonly #clients: KvClient[] = [];
@@ -48,7 +48,7 @@ export class KvLoad {
     this.#watching = this.#watch(this.client());
   }
 
-  /** A further client of the store; closed with the load. */
+  /** Creates another store client, which is closed with the load. */
   client(): KvClient {
     const { network, endpoints } = openStoreAccess({ dataDir: this.#options.dataDir });
     const { random } = systemRandom();
@@ -58,12 +58,12 @@ export class KvLoad {
     return client;
   }
 
-  /** Writes that were acknowledged until now. */
+  /** The number of writes acknowledged so far. */
   get acknowledged(): number {
     return this.writes.filter(({ outcome }) => outcome.kind === 'done').length;
   }
 
-  /** Ends the load; when the watch has come to the end, resolves with all that was seen. */
+  /** Stops the load, waits for the watch to catch up, and resolves with the history. */
   async stop(): Promise<History> {
     this.#isRunning = false;
     await Promise.all(this.#lanes);
@@ -74,7 +74,7 @@ export class KvLoad {
     }
     this.#watchEnd.abort();
     await this.#watching;
-    // API servers go on writing, their leases for example: the history ends at one revision.
+    // API servers keep writing (their leases, for example), so cut the history at one revision.
     const events = this.events.filter(({ revision }) => revision <= last);
     const { writes, reads } = this;
     return { writes, reads, events, finalStates: [await this.#everything(last)] };

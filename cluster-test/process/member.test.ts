@@ -1,7 +1,7 @@
 /**
- * Goal: the procedure of docs/operations.md, by real processes under load: a member that is lost
- * for good is replaced, then the leader is removed, and clients notice nothing but waiting.
- * Method: clients write, read and watch all the time; what they saw is judged afterwards.
+ * Goal: the procedure in docs/operations.md works with real processes under load. A permanently
+ * lost member is replaced, then the leader is removed, and clients see only delays.
+ * Method: clients write, read and watch throughout, and their history is checked afterwards.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ t.test('a member is replaced, and the leader removed, under load (R54, R56, R66)
   const lost = cluster.replicas().find(({ name }) => name !== leader.name)!;
   process.kill(lost.pid, 'SIGKILL');
   rmSync(join(dataDir, lost.name), { recursive: true, force: true });
-  // A wiped directory under the old id is no member: it may have voted (R66).
+  // A wiped directory must not rejoin under its old id, since it may have voted (R66).
   await eventually('it is refused', () => cluster.output.includes('is missing') || undefined);
 
   const removed = await member('remove', lost.name);

@@ -1,6 +1,6 @@
 /**
- * A real cluster of real processes for tests: `keelson up` from the built package, in a temporary
- * directory, on free ports. Whatever happens to the test, its processes end and its files go.
+ * A cluster of real processes for tests: `keelson up` from the built package, in a temporary
+ * directory, on free ports. Its processes and files are cleaned up however the test ends.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl
 /** The built command; tests run what users run. */
 export const KEELSON = builtPath('bin/keelson.ts');
 
-/** One process as `up.json` names it. */
+/** A process as listed in `up.json`. */
 export interface UpProcess {
   readonly name: string;
   readonly role: 'replica' | 'apiserver';
@@ -21,7 +21,7 @@ export interface UpProcess {
   readonly metrics?: string;
 }
 
-/** What `up.json` holds. */
+/** The content of `up.json`. */
 export interface UpFile {
   readonly kubeconfig: string;
   readonly processes: readonly UpProcess[];
@@ -47,7 +47,7 @@ export interface StatusRow {
   readonly rebuilt: string | null;
 }
 
-/** Runs `keelson` with arguments to its end. */
+/** Runs a `keelson` command to completion. */
 export function keelson(args: readonly string[], ms = 60_000): Promise<CommandResult> {
   return run(process.execPath, [KEELSON, ...args], { ms });
 }
@@ -62,7 +62,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Waits until `condition` gives a value; asks often, and fails loudly at the deadline. */
+/** Polls until `condition` returns a value; throws at the deadline. */
 export async function eventually<T>(
   what: string,
   condition: () => T | undefined | Promise<T | undefined>,
@@ -91,7 +91,7 @@ export class ProcessCluster {
     this.#command = command;
   }
 
-  /** Starts `keelson up` and resolves when it says that it is ready. */
+  /** Starts `keelson up`, and resolves when it reports that it is ready. */
   static async start(
     args: readonly string[] = [],
     options: { readonly dataDir?: string; readonly command?: string } = {},
@@ -107,7 +107,7 @@ export class ProcessCluster {
   async up(args: readonly string[] = []): Promise<void> {
     const all = ['up', '--data-dir', this.dataDir, '--port', '0', ...args];
     const child = spawn(process.execPath, ['--enable-source-maps', this.#command, ...all], {
-      // By the channel it learns that this process is gone, however that ended.
+      // The IPC channel closes however this process ends, which stops the supervisor.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
     this.#supervisor = child;
@@ -124,7 +124,7 @@ export class ProcessCluster {
     });
   }
 
-  /** All that the supervisor printed since it started. */
+  /** The supervisor's output since it last started. */
   get output(): string {
     return this.#output;
   }
@@ -133,7 +133,7 @@ export class ProcessCluster {
     return this.#supervisor?.pid ?? -1;
   }
 
-  /** `up.json` as it is now. */
+  /** Reads the current `up.json`. */
   upFile(): UpFile {
     return JSON.parse(readFileSync(join(this.dataDir, 'up.json'), 'utf8')) as UpFile;
   }
@@ -156,7 +156,7 @@ export class ProcessCluster {
     return JSON.parse(result.stdout) as readonly StatusRow[];
   }
 
-  /** The same, once all members answer and one of them leads. */
+  /** The status, once all members respond and one of them is the leader. */
   async wholeStatus(): Promise<readonly StatusRow[]> {
     return eventually('all members answer, and one leads', async () => {
       const rows = await this.status();
@@ -166,7 +166,7 @@ export class ProcessCluster {
     });
   }
 
-  /** The process that leads now. */
+  /** The process of the current leader. */
   async leader(): Promise<UpProcess> {
     return eventually('there is a leader', async () => {
       const row = (await this.status()).find((status) => status.role === 'leader');
@@ -192,7 +192,9 @@ export class ProcessCluster {
     return exitCode;
   }
 
-  /** What the supervisor sees when this process ends, killed or not; resolves when it has ended. */
+  /**
+   * Closes the IPC channel, as the end of this process would; resolves on the supervisor's exit.
+   */
   async abandon(): Promise<void> {
     const child = this.#supervisor;
     if (child === undefined) return;
@@ -202,7 +204,7 @@ export class ProcessCluster {
     this.#supervisor = undefined;
   }
 
-  /** Ends everything and removes the directory if it was made here. */
+  /** Stops all processes, and removes the directory if this object created it. */
   async destroy(): Promise<void> {
     const pids = this.hasUpFile() ? this.upFile().processes.map((process) => process.pid) : [];
     await this.stop();

@@ -1,8 +1,8 @@
 /**
- * Goal: a member whose LevelDB rots while it is stopped is well again after a start, without an
- * operator (S7); a backup taken under load begins a new cluster.
- * Method: real processes and files; bytes are flipped in every file of LevelDB; afterwards
- * `keelson verify` reads all that every member has.
+ * Goal: a member whose LevelDB is corrupted while it is stopped recovers on restart, without an
+ * operator (S7), and a backup taken under load starts a new cluster.
+ * Method: real processes and files. Bytes are flipped in every LevelDB file, and afterwards
+ * `keelson verify` reads all data of every member.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ function damage(home: string): void {
   }
 }
 
-t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t) => {
+t.test('a backup under load, a corrupted member and a restored cluster (S7)', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.destroy());
   const { dataDir } = cluster;
@@ -47,7 +47,7 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
   );
   await load.stop();
 
-  await t.test('a rotten member takes a new state from the others', async (t) => {
+  await t.test('a corrupted member rebuilds its state from its peers', async (t) => {
     const leader = await cluster.leader();
     const { name } = cluster.replicas().find((each) => each.name !== leader.name)!;
     await cluster.stop();
@@ -70,7 +70,7 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
     t.same(others, [first, first], 'all have the same');
   });
 
-  await t.test('a restored cluster goes on at a higher revision (S7, T26)', async (t) => {
+  await t.test('a restored cluster continues at a higher revision (S7, T26)', async (t) => {
     const fresh = join(place, 'fresh');
     const restored = await keelson(['snapshot', 'restore', backup, '--data-dir', fresh]);
     t.equal(restored.exitCode, 0, restored.stderr);
@@ -83,7 +83,7 @@ t.test('a backup under load, a rotten member, a restored cluster (S7)', async (t
     for (const row of await second.wholeStatus()) {
       t.ok(row.revision >= revision + 1_000_000_000, `${row.name} is at ${row.revision}`);
     }
-    // A client of the old cluster is told to list anew.
+    // A client of the old cluster gets 410, and has to list again.
     const watch = `/api/v1/namespaces?watch=true&resourceVersion=${revision}`;
     t.match(await second.kubectl().ok(['get', '--raw', watch]), /"type":"ERROR".*"code":410/);
   });

@@ -1,6 +1,6 @@
 /**
- * An API server that is stopped under load, with an audit log and encryption at rest switched on as
- * users do it: through `keelson up`.
+ * Stops an API server under load, with the audit log and encryption at rest enabled through
+ * `keelson up`, as users enable them.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -14,7 +14,7 @@ t.setTimeout(240_000);
 
 const CM = '/api/v1/namespaces/default/configmaps';
 
-/** Opens a request with the admin's certificate; resolves with the answer's headers. */
+/** Sends a request with the admin's certificate; resolves when the response headers arrive. */
 function open(cluster: ProcessCluster, path: string, body?: object): Promise<IncomingMessage> {
   const pki = (name: string): Buffer => readFileSync(join(cluster.dataDir, 'pki', name));
   const tls = { ca: pki('api-ca.crt'), cert: pki('admin.crt'), key: pki('admin.key') };
@@ -36,7 +36,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text;
 }
 
-/** Undefined between the end of one and the start of the next. */
+/** The API server's process; undefined while it is being restarted. */
 function runningApiServer(cluster: ProcessCluster): UpProcess | undefined {
   return cluster.upFile().processes.find(({ role }) => role === 'apiserver');
 }
@@ -81,7 +81,7 @@ t.test('SIGTERM under load loses no acknowledged write (K41, T22)', async (t) =>
     }
   };
   const { pid } = apiServer(cluster);
-  // A writer whose connection is not accepted any more has seen the end as well.
+  // A writer whose connection is refused has also seen the shutdown.
   const writers = [0, 1, 2, 3].map((writer) => write(writer).catch(() => undefined));
   await eventually('there is load', () => (acknowledged.length > 50 ? true : undefined));
   process.kill(pid, 'SIGTERM');

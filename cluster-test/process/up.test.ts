@@ -1,6 +1,6 @@
 /**
- * `keelson up` as its users meet it: ready line, files, restart, clean stop, no orphans, and the
- * messages for bad input. Runs the built package.
+ * `keelson up` from a user's point of view: ready line, files, restart, clean stop, no orphans, and
+ * the messages for bad input. Runs the built package.
  */
 import {
   existsSync,
@@ -24,12 +24,12 @@ t.setTimeout(600_000);
 
 const noStackTrace = /\n\s+at .*\(?.*:\d+:\d+\)?/;
 
-t.test('one command gives a cluster that kubectl uses', async (t) => {
+t.test('one command starts a cluster that kubectl can use', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.destroy());
   const kubectl = cluster.kubectl();
 
-  await t.test('it says what runs where and how to use it', async (t) => {
+  await t.test('it prints the processes, their addresses and the kubeconfig', async (t) => {
     const { kubeconfig, processes } = cluster.upFile();
     t.match(cluster.output, `export KUBECONFIG=${kubeconfig}`);
     for (const { name, addresses } of processes) {
@@ -47,7 +47,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     t.match(await kubectl.ok(['version']), /Server Version: v1\.\d+/);
   });
 
-  await t.test('the README’s kubectl sample works as it stands', async (t) => {
+  await t.test('the README’s kubectl sample works as written', async (t) => {
     const readme = readFileSync(join(packageRoot(), 'README.md'), 'utf8');
     const sample = /```\n(kubectl[^`]*)```/.exec(readme)?.[1] ?? '';
     t.match(sample, 'kubectl create -f -');
@@ -73,7 +73,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     t.match(table.stdout.split('\n')[0], /name +role +term/i);
   });
 
-  await t.test('each replica tells its health and metrics', async (t) => {
+  await t.test('each replica serves its health and metrics', async (t) => {
     const texts = await Promise.all(
       cluster.replicas().map(async ({ metrics = '' }) => {
         await eventually('it is ready', async () => {
@@ -103,7 +103,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     }
   });
 
-  await t.test('the store is reached by keelson kv', async (t) => {
+  await t.test('keelson kv reaches the store', async (t) => {
     t.equal((await cluster.kv('put', 'greeting', 'hello')).exitCode, 0);
     t.equal((await cluster.kv('get', 'greeting')).stdout.trim(), 'hello');
     const first = JSON.parse((await cluster.kv('get', 'greeting', '-o', 'json')).stdout) as object;
@@ -125,7 +125,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     t.match(gone.stderr, /greeting/);
   });
 
-  await t.test('a process that dies is started again, in one line', async (t) => {
+  await t.test('a process that dies is restarted, with a one-line message', async (t) => {
     const [victim] = cluster.replicas();
     process.kill(victim!.pid, 'SIGKILL');
     const next = await eventually('it is back', () =>
@@ -137,8 +137,8 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     await cluster.wholeStatus();
   });
 
-  await t.test('it goes on when it cannot write down what runs, and does so later', async (t) => {
-    // Stands for a full disk: nothing can be written to the name that up.json is written by.
+  await t.test('it keeps running when it cannot write up.json, and writes it later', async (t) => {
+    // Simulates a full disk by blocking the temporary file through which up.json is written.
     const obstacle = join(cluster.dataDir, 'up.json.tmp');
     mkdirSync(obstacle);
     const pidOf = (): number =>
@@ -154,7 +154,7 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     await cluster.wholeStatus();
   });
 
-  await t.test('without a terminal, as behind nohup, it outlives the end of one', async (t) => {
+  await t.test('without a terminal, as under nohup, it survives SIGHUP', async (t) => {
     process.kill(cluster.supervisorPid, 'SIGHUP');
     const [victim] = cluster.replicas();
     process.kill(victim!.pid, 'SIGKILL');
@@ -165,15 +165,18 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     await cluster.wholeStatus();
   });
 
-  await t.test('a second supervisor on the same directory is refused by name', async (t) => {
-    const second = await keelson(['up', '--data-dir', cluster.dataDir, '--port', '0']);
-    t.not(second.exitCode, 0);
-    t.match(second.stderr, cluster.dataDir);
-    t.match(second.stderr, String(cluster.supervisorPid));
-    t.notMatch(second.stderr, noStackTrace);
-  });
+  await t.test(
+    'a second supervisor on the same directory fails with an error that names it',
+    async (t) => {
+      const second = await keelson(['up', '--data-dir', cluster.dataDir, '--port', '0']);
+      t.not(second.exitCode, 0);
+      t.match(second.stderr, cluster.dataDir);
+      t.match(second.stderr, String(cluster.supervisorPid));
+      t.notMatch(second.stderr, noStackTrace);
+    },
+  );
 
-  await t.test('SIGTERM stops everything cleanly, and the data is found again', async (t) => {
+  await t.test('SIGTERM stops everything cleanly, and the data survives a restart', async (t) => {
     await kubectl.ok(
       ['create', '-f', '-'],
       'apiVersion: v1\nkind: Namespace\nmetadata: {name: kept}',
@@ -187,30 +190,36 @@ t.test('one command gives a cluster that kubectl uses', async (t) => {
     t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
   });
 
-  await t.test('a supervisor killed with SIGKILL leaves no orphan, nor a port', async (t) => {
-    const pids = cluster.upFile().processes.map(({ pid }) => pid);
-    const view = ['config', 'view', '--minify', '-o', 'jsonpath={.clusters[0].cluster.server}'];
-    const { port } = new URL(await cluster.kubectl().ok(view));
-    await cluster.stop('SIGKILL');
-    // At once: what is left of the first one has to end before.
-    await cluster.up(['--port', port]);
-    await eventually('all of the first have ended', () => !pids.some(isAlive) || undefined);
-    t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
-  });
+  await t.test(
+    'a supervisor killed with SIGKILL leaves no orphan and frees its port',
+    async (t) => {
+      const pids = cluster.upFile().processes.map(({ pid }) => pid);
+      const view = ['config', 'view', '--minify', '-o', 'jsonpath={.clusters[0].cluster.server}'];
+      const { port } = new URL(await cluster.kubectl().ok(view));
+      await cluster.stop('SIGKILL');
+      // Restart at once: the first supervisor's remaining processes must exit first.
+      await cluster.up(['--port', port]);
+      await eventually('all of the first have ended', () => !pids.some(isAlive) || undefined);
+      t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
+    },
+  );
 
-  await t.test('a cluster ends with the program that started it with a channel', async (t) => {
-    const pids = cluster.upFile().processes.map(({ pid }) => pid);
-    await cluster.abandon();
-    t.strictSame(pids.filter(isAlive), []);
-  });
+  await t.test(
+    'a cluster exits with the program that started it with an IPC channel',
+    async (t) => {
+      const pids = cluster.upFile().processes.map(({ pid }) => pid);
+      await cluster.abandon();
+      t.strictSame(pids.filter(isAlive), []);
+    },
+  );
 });
 
-t.test('a damaged segment is refused by its member and named; the rest serves', async (t) => {
+t.test('a member rejects and names a damaged segment, while the others serve', async (t) => {
   const cluster = await ProcessCluster.start(['--no-restart']);
   t.teardown(() => cluster.destroy());
   const namespace = 'apiVersion: v1\nkind: Namespace\nmetadata: {name: kept}';
   await cluster.kubectl().ok(['create', '-f', '-'], namespace);
-  // Killed, so that it could not flush: a log below a flush is not needed, and not refused.
+  // Kill it so that it cannot flush: log below a flush is not needed, so it is not rejected.
   const [victim] = cluster.replicas();
   process.kill(victim!.pid, 'SIGKILL');
   await eventually('it is dead', () => (isAlive(victim!.pid) ? undefined : true));
@@ -227,7 +236,7 @@ t.test('a damaged segment is refused by its member and named; the rest serves', 
   t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
 });
 
-/** Flips a byte in the middle of what the newest segment holds; returns the file's name. */
+/** Flips a byte in the middle of the newest segment's content; returns the file's name. */
 function damageNewestSegment(walDirectory: string): string {
   const segment = readdirSync(walDirectory)
     .filter((name) => name.endsWith('.wal'))
@@ -237,7 +246,7 @@ function damageNewestSegment(walDirectory: string): string {
   const bytes = readFileSync(path);
   const end = bytes.findLastIndex((byte) => byte !== 0);
   const header = 4096;
-  // Somewhere inside of a record, with whole batches behind it.
+  // Inside a record that is followed by complete batches.
   let at = header + Math.floor((end - header) / 2);
   while (bytes[at] === 0) at -= 1;
   bytes[at]! ^= 0xff;
@@ -245,7 +254,7 @@ function damageNewestSegment(walDirectory: string): string {
   return segment;
 }
 
-t.test('several API servers: the front port hands connections to the living ones', async (t) => {
+t.test('with several API servers, the front port routes connections to live ones', async (t) => {
   const cluster = await ProcessCluster.start([
     '--apiservers',
     '2',
@@ -295,7 +304,7 @@ t.test('up --detach returns when ready, and down stops it', async (t) => {
   t.match(await keelson(['version']), { exitCode: 0, stdout: /^\d+\.\d+\.\d+/ });
 });
 
-t.test('bad input gets one sentence that names it', async (t) => {
+t.test('bad input gets a one-sentence error that names it', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-test-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const busy = createServer();

@@ -1,7 +1,7 @@
 /**
- * A broken promise, explained: what happened in words, a drawing of who did what when, the same as
- * a list, and what was done to the cluster shortly before. The drawing keeps the order of all
- * begins and ends but not the distances, which may be microseconds beside minutes.
+ * The report's explanation of a breach: a description, a diagram of the clients' requests, the same
+ * as a list, and the faults shortly before. The diagram preserves the order of all starts and ends
+ * but not their distances, which range from microseconds to minutes.
  */
 import { timeOf } from '../check/breaches';
 import type { Breach } from '../check/verdict';
@@ -14,15 +14,15 @@ import { shortWordsFor, wordsFor } from './record-words';
 /** A fault may show its effect some time after its end. */
 const BEFORE_MS = 10_000;
 
-/** What a section needs of the run. */
+/** The start time and faults of the run. */
 export interface BreachContext {
   readonly startMs: number;
   readonly faults: readonly FaultSpan[];
 }
 
 /**
- * All breaches, the first to be seen at the top: what comes later may be its consequence. Of each
- * promise one is shown, and the others when they are asked for.
+ * Renders all breaches, earliest first, since later ones may be consequences. One breach per rule
+ * is shown, and the others are collapsed.
  */
 export function breachSections(breaches: readonly Breach[], context: BreachContext): Html {
   const inTime = [...breaches].sort((a, b) => seenAt(a) - seenAt(b));
@@ -41,7 +41,7 @@ export function breachSections(breaches: readonly Breach[], context: BreachConte
   return html`${sections}`;
 }
 
-/** When a breach showed, in the history's time; what the harness itself has seen comes last. */
+/** When a breach appeared in the history. Those that the harness found itself sort last. */
 export function seenAt({ records }: Breach): number {
   return records.length === 0 ? Infinity : Math.max(...records.map(timeOf));
 }
@@ -51,7 +51,7 @@ function breachSection(breach: Breach, { startMs, faults }: BreachContext): Html
   const { rule, what, records } = breach;
   const title = html`<h3>Broken: ${rule}</h3>
     <p>${what}.</p>`;
-  // What the harness itself has seen is in no history.
+  // A breach that the harness found itself has no history records.
   if (records.length === 0) return html`<section class="breach">${title}</section>`;
   const seenMs = seenAt(breach);
   const inForce = faults.filter((fault) => {
@@ -83,7 +83,7 @@ export function clock(ms: number): string {
   return `${minutes}:${((ms - minutes * 60_000) / 1_000).toFixed(3).padStart(6, '0')}`;
 }
 
-/** One row for each client, one column between each two moments. */
+/** One row per client, and one column between each two consecutive times. */
 function drawing(records: readonly HistoryRecord[]): Html {
   const moments = [...new Set(records.flatMap((each) => [beginOf(each), timeOf(each)]))];
   moments.sort((a, b) => a - b);

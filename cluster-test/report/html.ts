@@ -1,13 +1,13 @@
-/** HTML as text: everything that comes from a run is escaped. */
+/** HTML templates that escape all data from a run. */
 
-/** Text that is HTML already. */
+/** Markup that must not be escaped again. */
 export interface Html {
   readonly html: string;
 }
 
 type Part = Html | string | number | readonly Html[];
 
-/** A template whose inserted texts are escaped and whose inserted HTML is not. */
+/** A template tag that escapes interpolated strings, but not interpolated `Html`. */
 export function html(texts: TemplateStringsArray, ...parts: readonly Part[]): Html {
   const inserted = parts.map((part) => {
     if (typeof part === 'string') return escapeText(part);
@@ -17,9 +17,9 @@ export function html(texts: TemplateStringsArray, ...parts: readonly Part[]): Ht
   return { html: texts.map((text, i) => text + (inserted[i] ?? '')).join('') };
 }
 
-/** A value for the page's script. */
+/** Serializes a value as JSON for a script element. */
 export function json(value: unknown): Html {
-  // Inside a script element only its end has to be kept from being seen.
+  // Escape `<`, so that the data cannot close the script element.
   return { html: JSON.stringify(value).replaceAll('<', '\\u003c') };
 }
 

@@ -1,3 +1,3 @@
-/** The report of a run as a page. */
+/** The HTML report of a run. */
 export type { FaultAvailability, ReportedRun } from './reported-run';
 export { writeReport } from './write-report';

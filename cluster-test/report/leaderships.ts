@@ -1,16 +1,16 @@
-/** Who led when, as the members said. */
+/** Derives the periods of leadership from the members' status samples. */
 import type { Sighting } from '../harness/time-line';
 
-/** A time with one leader, or with none. */
+/** A period with one leader, or with none. */
 export interface Leadership {
-  /** Empty: no member led that could be asked. */
+  /** Empty if no reachable member was the leader. */
   readonly name: string;
   readonly term: number;
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** Joins equal sightings that follow each other; an old leader may not know of the new one. */
+/** Merges consecutive samples with the same leader. A deposed leader may still claim the role. */
 export function leaderships(sightings: readonly Sighting[], endMs: number): readonly Leadership[] {
   const found: { -readonly [K in keyof Leadership]: Leadership[K] }[] = [];
   for (const { atMs, members } of sightings) {

@@ -1,6 +1,6 @@
 /**
- * The load of a run in figures, in one pass through its history: requests and latencies for each of
- * some hundred intervals, errors by kind, and each time in which no write succeeded.
+ * Computes a run's load statistics in one pass over its history: requests and latencies per
+ * interval, errors by kind, and the periods in which no write succeeded.
  */
 import type { History, HistoryRecord } from '../history/record';
 
@@ -8,18 +8,18 @@ import type { History, HistoryRecord } from '../history/record';
 export interface Interval {
   readonly answered: number;
   readonly failed: number;
-  /** Of what was answered; 0 if nothing was. */
+  /** Over the requests that got a response; 0 if none did. */
   readonly medianMs: number;
   readonly slowestMs: number;
 }
 
-/** A time without a successful write. */
+/** A period without a successful write. */
 export interface Gap {
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** All figures; times are those of the history. */
+/** The statistics of a run. Times are on the history's clock. */
 export interface LoadFigures {
   readonly startMs: number;
   readonly endMs: number;
@@ -28,13 +28,13 @@ export interface LoadFigures {
   readonly requests: number;
   /** Most frequent first. */
   readonly errors: readonly (readonly [error: string, count: number])[];
-  /** Those that somebody would notice, in order. */
+  /** Gaps longer than `NOTICED_MS`, in time order. */
   readonly gaps: readonly Gap[];
 }
 
 const INTERVALS = 240;
 const NOTICED_MS = 200;
-/** Latencies are counted in steps of a quarter of a doubling, from 0.1 ms to 22 s. */
+/** Latency histogram buckets: four per doubling, from 0.1 ms to 22 s. */
 const STEPS = 72;
 const SLOWEST = 0.99;
 
@@ -47,7 +47,7 @@ export function loadFigures(history: History, startMs: number, endMs: number): L
   const gaps: Gap[] = [];
   let requests = 0;
   let lastWriteMs = startMs;
-  // At the end of a run everybody reads only, which is no time without writes.
+  // Clients only read at the end of a run, which must not count as a gap.
   let lastTriedMs = startMs;
   const wrote = (atMs: number): void => {
     if (atMs - lastWriteMs > NOTICED_MS) gaps.push({ startMs: lastWriteMs, endMs: atMs });
@@ -78,7 +78,7 @@ export function loadFigures(history: History, startMs: number, endMs: number): L
   return { startMs, endMs, intervalMs, intervals, requests, errors: sorted, gaps };
 }
 
-/** The longest gap that a fault may be blamed for: from its begin to some seconds after its end. */
+/** The longest gap attributable to a fault: from its start until `RECOVERY_MS` after its end. */
 export function longestGapMs(
   gaps: readonly Gap[],
   fault: { readonly startMs: number; readonly endMs: number },
@@ -89,7 +89,7 @@ export function longestGapMs(
     .reduce((most, gap) => Math.max(most, gap.endMs - Math.max(gap.startMs, fault.startMs)), 0);
 }
 
-/** A process that is started again has its part in what follows for so long. */
+/** How long a restarted process may still affect availability. */
 const RECOVERY_MS = 3_000;
 
 type Request = Extract<HistoryRecord, { readonly kind: 'write' | 'read' | 'lease' | 'lock' }>;

@@ -1,4 +1,4 @@
-/** What each promise means to whoever uses the cluster. */
+/** What each guarantee means for users of the cluster. */
 import type { Invariant } from '../check/invariants';
 
 const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
@@ -39,5 +39,5 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
   'a healed majority responds': 'The cluster recovers by itself once its faults are healed.',
 };
 
-/** By rule; some rules say it all. */
+/** Explanations by rule. Self-explanatory rules have none. */
 export const MEANINGS: Readonly<Record<string, string | undefined>> = TEXTS;

@@ -1,4 +1,4 @@
-/** The page's script: a line through all strips where the pointer is, and what was true then. */
+/** The page's script: a cursor line across all strips, and the state at that time. */
 export const PAGE_SCRIPT = `
 const run = JSON.parse(document.getElementById('run').textContent);
 const readout = document.getElementById('readout');

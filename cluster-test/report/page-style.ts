@@ -1,4 +1,4 @@
-/** The page's style: light and dark as the reader has it, and readable on a telephone. */
+/** The page's style sheet, which follows the reader's colour scheme and fits a phone. */
 export const PAGE_STYLE = `
 :root {
   color-scheme: light dark;

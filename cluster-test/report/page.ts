@@ -1,4 +1,4 @@
-/** The page of a run: the verdict first, then what explains it, then the whole run over time. */
+/** The report page: the verdict first, then its explanation, then the whole run over time. */
 import type { FaultSpan } from '../harness/time-line';
 import { breachSections, clock } from './breach-section';
 import { html, json, type Html } from './html';
@@ -10,7 +10,7 @@ import { timeStrips, type TimedRun } from './time-strips';
 
 const GROUPS = ['processes', 'links', 'disks', 'clocks', 'members'] as const;
 
-/** The whole file. */
+/** Renders the complete HTML document. */
 export function reportPage(run: ReportedRun, timed: TimedRun): string {
   const { verdict, timeLine } = run;
   const { startMs } = timeLine;

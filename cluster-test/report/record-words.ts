@@ -1,7 +1,7 @@
 /** Records of a history as sentences, for readers who do not know its format. */
 import { ANY, TIMELINE, type Change, type Found, type HistoryRecord } from '../history/record';
 
-/** What a client did or was told. */
+/** Describes a client's request or event in a sentence. */
 export function wordsFor(record: HistoryRecord): string {
   switch (record.kind) {
     case 'write':
@@ -37,7 +37,7 @@ export function wordsFor(record: HistoryRecord): string {
   }
 }
 
-/** The same in two or three words, for a drawing. */
+/** Describes it in two or three words, for a diagram. */
 export function shortWordsFor(record: HistoryRecord): string {
   switch (record.kind) {
     case 'write':

@@ -1,4 +1,4 @@
-/** The report of a run: one file, right figures, and nothing of a run is taken for HTML. */
+/** The report of a run is one file with correct figures, and escapes all data from the run. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ function member(name: string, role: MemberSighting['role'], term: number): Membe
   return { name, role, term, commitIndex: 0, appliedIndex: 0, revision: 0 };
 }
 
-t.test('a report explains a run to somebody who was not there', (t) => {
+t.test('a report is a self-contained explanation of a run', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-report-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const path = join(directory, 'report.html');
@@ -53,7 +53,7 @@ t.test('a report explains a run to somebody who was not there', (t) => {
   t.end();
 });
 
-t.test('when nobody tries to write any more, nobody misses it', (t) => {
+t.test('a period without attempted writes is not a gap', (t) => {
   const sound = soundHistory(1_000, new SeededRandom('end'));
   const write = sound.find((record) => record.kind === 'write')!;
   t.same(loadFigures(sound, 0, 60_000).gaps, []);
@@ -62,7 +62,7 @@ t.test('when nobody tries to write any more, nobody misses it', (t) => {
   t.end();
 });
 
-t.test('an old leader that does not know of the new one does not lead', (t) => {
+t.test('a deposed leader that is unaware of its successor is not shown as leader', (t) => {
   const old = member('replica-1', 'leader', 2);
   const found = leaderships(
     [

@@ -1,16 +1,16 @@
-/** What a report is made from, and what it tells the terminal. */
+/** The input of a report, and the summary that it returns for the terminal. */
 import type { Verdict } from '../check/verdict';
 import type { TimeLine } from '../harness/time-line';
 import type { History } from '../history/record';
 
-/** All that is known of a run. */
+/** Everything recorded about a run. */
 export interface ReportedRun {
   readonly timeLine: TimeLine;
   readonly history: History;
   readonly verdict: Verdict;
 }
 
-/** How long no write succeeded while a fault was in force or was being recovered from. */
+/** The longest time without a successful write during a fault or the recovery from it. */
 export interface FaultAvailability {
   /** `FaultSpan.name` */
   readonly fault: string;

@@ -1,6 +1,6 @@
 /**
- * The run over time as strips below each other: faults, requests, latency, leaders, and times
- * without a successful write. Shapes are SVG stretched to the width of the page, texts are HTML.
+ * The run over time as stacked strips: faults, requests, latency, leaders, and periods without a
+ * successful write. Shapes are SVG stretched to the width of the page; labels are HTML.
  */
 import type { FaultSpan } from '../harness/time-line';
 import { clock } from './breach-section';
@@ -11,10 +11,10 @@ import type { Interval, LoadFigures } from './load-figures';
 /** What the strips show. */
 export interface TimedRun {
   readonly figures: LoadFigures;
-  /** In order; the number of a fault is its place here, from 1. */
+  /** In start order. Faults are numbered by their position here, from 1. */
   readonly faults: readonly FaultSpan[];
   readonly leaders: readonly Leadership[];
-  /** When a promise was seen to be broken. */
+  /** When each breach was observed. */
   readonly breaches: readonly { readonly atMs: number; readonly what: string }[];
 }
 
@@ -24,11 +24,11 @@ interface Span {
 }
 
 const HEIGHT = 100;
-/** Latencies are drawn on a scale of powers of ten, from 0.1 ms to 10 s. */
+/** Latencies are drawn on a logarithmic scale, from 0.1 ms to 10 s. */
 const DECADES = 5;
 const TICKS = 6;
 
-/** All strips. */
+/** Renders all strips on a common time axis. */
 export function timeStrips({ figures, faults, leaders, breaches }: TimedRun): Html {
   const { intervals, gaps } = figures;
   const place = placer(figures);
@@ -100,7 +100,7 @@ function leaderSpan(place: (span: Span) => string): (leader: Leadership) => Html
   };
 }
 
-/** Faults that overlap lie below each other. */
+/** Overlapping faults are drawn in separate rows. */
 function faultStrip(
   faults: readonly FaultSpan[],
   place: (span: Span) => string,

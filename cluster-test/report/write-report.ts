@@ -1,4 +1,4 @@
-/** Makes the report of a run: one HTML file without outside resources. */
+/** Writes the report of a run: one self-contained HTML file. */
 import { writeFileSync } from 'node:fs';
 import { timeOf } from '../check/breaches';
 import { seenAt } from './breach-section';
@@ -7,7 +7,7 @@ import { loadFigures, longestGapMs } from './load-figures';
 import { reportPage } from './page';
 import type { FaultAvailability, ReportedRun } from './reported-run';
 
-/** Writes the page; returns what a terminal should show, in the order of the faults. */
+/** Writes the page, and returns each fault's availability for the terminal, in fault order. */
 export function writeReport(path: string, run: ReportedRun): readonly FaultAvailability[] {
   const { timeLine, history } = run;
   let endMs = timeLine.startMs + 1;

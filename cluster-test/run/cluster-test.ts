@@ -1,6 +1,6 @@
 /**
- * One run of the cluster test: starts a cluster, lets clients work on it, hurts it as a seed says,
- * and judges what the clients saw.
+ * One run of the cluster test: starts a cluster and its workloads, injects the faults that a seed
+ * draws, and checks the clients' history.
  */
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,21 +22,21 @@ import { unexplainedEnds } from './own-ends';
 import { Progress } from './progress';
 import { describeVerdict } from './verdict-text';
 
-/** What to run. */
+/** The cluster, faults, load and duration of a run. */
 export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> {
   readonly seed: string;
   readonly minutes: number;
-  /** Of the clients, in percent of the usual. */
+  /** The client load, as a percentage of the default. */
   readonly load: number;
   readonly faults: readonly Fault[];
-  /** Gets a folder for this run: the report, and all else if a promise was broken. */
+  /** Parent of this run's folder, which keeps the report and, after a breach, all data. */
   readonly directory: string;
   readonly out: NodeJS.WriteStream;
-  /** Ends the run early, with what was recorded. */
+  /** Ends the run early. What was recorded is still checked. */
   readonly signal: AbortSignal;
 }
 
-/** Runs it; resolves with whether all promises were kept. */
+/** Runs the test; resolves with whether all guarantees held. */
 export async function runClusterTest(options: ClusterTestOptions): Promise<boolean> {
   const { seed, minutes, faults, out } = options;
   const place = makePlace(options.directory, seed);
@@ -61,7 +61,7 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
   return isKept;
 }
 
-/** A folder that was not there: what an earlier run of the seed has left stays as it is. */
+/** Creates a new folder, so that the results of an earlier run of the seed are kept. */
 function makePlace(directory: string, seed: string): string {
   mkdirSync(directory, { recursive: true });
   for (let number = 1; ; number++) {
@@ -72,7 +72,7 @@ function makePlace(directory: string, seed: string): string {
   }
 }
 
-/** What the harness itself saw. */
+/** What the harness observed, apart from the clients' history. */
 interface Seen {
   readonly timeLine: TimeLine;
   readonly breaches: readonly Breach[];

@@ -1,10 +1,10 @@
-/** After the load: all processes are stopped in order, and what the replicas stored is read. */
+/** After the load, stops all processes gracefully and verifies the replicas' stored data. */
 import type { Breach } from '../check/verdict';
 import { READING_TIMEOUT_MS, runKeelson } from '../harness/command';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
 
-/** A breach for each member whose data is not whole, though nobody let it rot. */
+/** Reports each member whose data is damaged although no fault corrupted it. */
 export async function checkDisks(
   cluster: TestCluster,
   faults: readonly FaultSpan[],
@@ -13,7 +13,7 @@ export async function checkDisks(
     Promise.all(names.map((name) => cluster.process(name).stop()));
   await stop(cluster.apiServers.map(({ name }) => name));
   await stop(cluster.replicas);
-  // The scrubber may not have come to a flipped bit yet.
+  // The scrubber may not have reached a flipped bit yet.
   const rotten = faults.flatMap(({ name, targets }) => (name === 'rot-state' ? targets : []));
   const sound = cluster.replicas.filter((name) => !rotten.includes(name));
   const checks = sound.map(async (name): Promise<readonly Breach[]> => {

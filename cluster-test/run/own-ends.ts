@@ -1,12 +1,12 @@
-/** Which processes ended by themselves, with nothing done to them that explains it. */
+/** Finds process exits that no injected fault explains. */
 import type { Breach } from '../check/verdict';
 import type { OwnEnd } from '../harness/cluster-process';
 import type { FaultSpan } from '../harness/time-line';
 
-/** A disk that was broken may be noticed so much later. */
+/** A process may exit this long after a disk fault has ended. */
 const AFTERMATH_MS = 30_000;
 
-/** A breach for each end without a reason: a disk may end a process, and so may its removal. */
+/** Reports each exit that neither a disk fault nor the member's removal explains. */
 export function unexplainedEnds(
   ends: readonly OwnEnd[],
   faults: readonly FaultSpan[],

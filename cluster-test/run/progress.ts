@@ -1,13 +1,13 @@
 /**
- * What a run tells while it lasts: a line for each fault, and what the clients get done. In a
- * terminal that is the last line, which changes; elsewhere it is a line every ten seconds.
+ * Progress output during a run: a line per fault, and the clients' throughput. On a terminal the
+ * throughput is a status line that is updated in place; otherwise it is printed every ten seconds.
  */
 import type { WriteStream } from 'node:tty';
 import type { Observer } from '../harness/observer';
 import type { FaultSpan } from '../harness/time-line';
 import type { RunningWorkloads } from '../workloads/running-workloads';
 
-/** What it looks at. */
+/** The output stream, and the sources of the figures. */
 export interface ProgressOptions {
   readonly out: Pick<WriteStream, 'isTTY' | 'columns' | 'write'>;
   readonly startMs: number;
@@ -19,7 +19,7 @@ const TERMINAL_MS = 500;
 const PLAIN_MS = 10_000;
 const CLEAR_LINE = '\r\u001b[K';
 
-/** Prints until it is closed. */
+/** Prints progress until it is closed. */
 export class Progress {
   readonly #options: ProgressOptions;
   readonly #timer: NodeJS.Timeout;
@@ -33,13 +33,13 @@ export class Progress {
     this.#timer = setInterval(() => this.#tell(), everyMs);
   }
 
-  /** What the run does now, when it plays no faults. */
+  /** Sets and prints the current phase, which is shown while no fault is active. */
   phase(phase: string): void {
     this.#phase = phase;
     this.say(phase);
   }
 
-  /** A fault began, or was healed. */
+  /** Reports that a fault was injected or healed. */
   fault({ name, what, endMs }: FaultSpan): void {
     const count = this.#inForce.get(name) ?? 0;
     if (endMs === Infinity) {
@@ -52,7 +52,7 @@ export class Progress {
     this.say(`${name} healed`);
   }
 
-  /** A line that stays. */
+  /** Prints a permanent, timestamped line. */
   say(text: string): void {
     const { out, startMs } = this.#options;
     const line = `${clockText(performance.now() - startMs)}  ${text}\n`;
@@ -93,7 +93,7 @@ export class Progress {
   }
 }
 
-/** `03:07` */
+/** Formats minutes and seconds, such as `03:07`. */
 function clockText(ms: number): string {
   const seconds = Math.floor(ms / 1_000);
   const two = (value: number): string => String(value).padStart(2, '0');

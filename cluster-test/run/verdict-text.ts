@@ -1,24 +1,24 @@
-/** The end of a run in a terminal. */
+/** Formats the result of a run for the terminal. */
 import type { Verdict } from '../check/verdict';
 import type { TimeLine } from '../harness/time-line';
 import type { FaultAvailability } from '../report';
 import { renderTable } from '../../base/table';
 
-/** What there is to tell. */
+/** The results of a run, and where they are stored. */
 export interface RunSummary {
   readonly verdict: Verdict;
   readonly availability: readonly FaultAvailability[];
   readonly timeLine: TimeLine;
   /** Path of the report. */
   readonly report: string;
-  /** Where all else is kept if a promise was broken. */
+  /** The folder that keeps the run's data after a breach. */
   readonly place: string;
 }
 
-/** More are in the report. */
+/** The report has the rest. */
 const BREACHES_SHOWN = 10;
 
-/** The verdict, what was seen, and where to read more. */
+/** Formats the verdict, the counts, and the paths to further details. */
 export function describeVerdict(summary: RunSummary): string {
   const { verdict, timeLine, report, place } = summary;
   const { breaches, counts } = verdict;
@@ -40,7 +40,7 @@ export function describeVerdict(summary: RunSummary): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** A line for each kind of fault: its worst case. */
+/** One line per kind of fault, with its longest gap. */
 function availabilityTable(availability: readonly FaultAvailability[]): string {
   const worst = new Map<string, { times: number; gapMs: number }>();
   for (const { fault, longestGapMs } of availability) {

@@ -5,7 +5,7 @@ const NAMESPACE = 'kube-system';
 const LABELS = { 'k8s-app': 'kube-dns' };
 const HASH = '7fcc6d65dc';
 
-/** The keys under which a real cluster's store holds them; those with `coredns` in them. */
+/** The keys of these objects in a real cluster's store, limited to those containing `coredns`. */
 export const COREDNS_KEYS: readonly string[] = [
   '/registry/clusterrolebindings/system:coredns',
   '/registry/clusterroles/system:coredns',
@@ -129,7 +129,7 @@ function access(): readonly object[] {
   ];
 }
 
-/** All of them, in an order in which they can be applied. */
+/** All the manifests, in an order in which they can be applied. */
 export function corednsManifests(): string {
   const template = { metadata: { labels: LABELS }, spec: podSpec() };
   const workload = { replicas: 3, selector: { matchLabels: LABELS }, template };

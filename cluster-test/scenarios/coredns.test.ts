@@ -1,6 +1,6 @@
 /**
- * Goal: what people do with a cluster's CoreDNS works with real clients, and lands under the keys
- * that a real cluster's store has (K76, K77).
+ * Goal: typical operations on a cluster's CoreDNS objects work with real clients, and use the same
+ * store keys as a real cluster (K76, K77).
  * Method: a built cluster of three replicas, driven by kubectl and by @kubernetes/client-node.
  */
 import { createInterface } from 'node:readline';
@@ -37,7 +37,7 @@ t.test('CoreDNS by kubectl and by client-node', async (t) => {
     t.match(printed, /deployment\.apps\/coredns unchanged/);
   });
 
-  await t.test('each is got by name', async (t) => {
+  await t.test('each object can be read by name', async (t) => {
     for (const name of [
       ...['serviceaccount/coredns', 'configmap/coredns', 'secret/coredns-token-hpqbt'],
       ...['service/kube-dns', 'deployment/coredns', 'replicaset/coredns-7fcc6d65dc'],
@@ -122,7 +122,7 @@ t.test('CoreDNS by kubectl and by client-node', async (t) => {
     await kubectl.ok(['delete', '-f', '-', '--ignore-not-found', '--force'], corednsManifests());
     const listed = await cluster.kv('list', '--prefix', '/registry', '--keys-only');
     const left = listed.stdout.split('\n').filter((key) => /coredns|kube-dns/.test(key));
-    // Kubernetes' default roles have one for the DNS server that came before.
+    // Kubernetes' default roles include one for kube-dns, CoreDNS's predecessor.
     t.strictSame(
       left.filter((key) => !/^\/registry\/clusterrole(binding)?s\/system:kube-dns$/.test(key)),
       [],

@@ -1,8 +1,8 @@
 /**
- * Goal: informers of @kubernetes/client-node end up with what is stored, whatever ends their watch:
- * the API server is killed, their revision is forgotten meanwhile (410), the leader changes (K85).
- * Method: one informer by label and one by field, beside many objects they do not select; after
- * each fault both must show a change made after it, and nothing that is not there.
+ * Goal: informers of @kubernetes/client-node converge to the stored state whatever ends their
+ * watch: a killed API server, compaction of their revision (410), or a leader change (K85).
+ * Method: one informer selects by label and one by field, among many other objects. After each
+ * fault both must show a later change, and no deleted object.
  */
 import t from 'tap';
 import { eventually, ProcessCluster } from '../process/process-cluster';
@@ -12,7 +12,7 @@ t.setTimeout(180_000);
 const PATH = '/api/v1/namespaces/default/configmaps';
 type Client = typeof import('@kubernetes/client-node');
 
-/** Starts an informer of ConfigMaps that comes back when its watch fails, as its users must. */
+/** Starts a ConfigMap informer that restarts when its watch fails, as its users must arrange. */
 async function startInformer(
   k8s: Client,
   kubeconfig: string,
@@ -84,7 +84,7 @@ t.test('informers recover from a dead server, 410 and a new leader (K85, T9)', a
     t.same(byField.shown(), [`a ${round}`]);
   };
 
-  await t.test('the API server is killed, and what the informers knew is forgotten', async (t) => {
+  await t.test("the API server is killed, and the informers' revision is compacted", async (t) => {
     for (let i = 0; i < 20; i++) await write('other', String(i));
     const server = cluster.upFile().processes.find(({ role }) => role === 'apiserver');
     process.kill(server?.pid ?? 0, 'SIGKILL');
@@ -94,17 +94,21 @@ t.test('informers recover from a dead server, 410 and a new leader (K85, T9)', a
     t.same(byLabel.shown(), ['a 1', 'b 0']);
   });
 
-  await t.test('what was deleted while a watch was down is gone', async (t) => {
-    const leader = await cluster.leader();
-    process.kill(leader.pid, 'SIGKILL');
-    await eventually('b is deleted', () =>
-      api.deleteNamespacedConfigMap({ name: 'b', namespace: 'default' }).then(
-        () => true,
-        (error: unknown) => (error instanceof k8s.ApiException && error.code === 404) || undefined,
-      ),
-    );
-    await showsRound('2');
-    await eventually('it is gone', () => byLabel.shown().length === 1 || undefined);
-    t.same(byLabel.shown(), ['a 2']);
-  });
+  await t.test(
+    'an object deleted while the watch was down disappears from the informers',
+    async (t) => {
+      const leader = await cluster.leader();
+      process.kill(leader.pid, 'SIGKILL');
+      await eventually('b is deleted', () =>
+        api.deleteNamespacedConfigMap({ name: 'b', namespace: 'default' }).then(
+          () => true,
+          (error: unknown) =>
+            (error instanceof k8s.ApiException && error.code === 404) || undefined,
+        ),
+      );
+      await showsRound('2');
+      await eventually('it is gone', () => byLabel.shown().length === 1 || undefined);
+      t.same(byLabel.shown(), ['a 2']);
+    },
+  );
 });

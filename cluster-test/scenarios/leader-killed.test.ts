@@ -1,8 +1,8 @@
 /**
- * Goal: no acknowledged write is lost and no watch event is lost, doubled or out of order when the
- * leader's process, and then all replicas at once, are killed with SIGKILL; writes go on in 2 s.
- * Method: one client creates ConfigMaps with rising numbers, another watches them from the start;
- * what was acknowledged is compared with what the watch delivered and what a list returns.
+ * Goal: no acknowledged write is lost, and no watch event is lost, duplicated or reordered, when
+ * the leader and then all replicas are killed with SIGKILL; writes resume within 2 s.
+ * Method: one client creates numbered ConfigMaps while another watches from the start. The
+ * acknowledged writes are compared with the watch's events and with a list.
  */
 import { performance } from 'node:perf_hooks';
 import t from 'tap';
@@ -12,7 +12,7 @@ t.setTimeout(180_000);
 
 type Client = typeof import('@kubernetes/client-node');
 
-/** Writes one ConfigMap after the other until stopped, and notes what was acknowledged and when. */
+/** Creates ConfigMaps in sequence until stopped, and records each acknowledgement and its time. */
 class Writer {
   readonly acknowledged: { readonly name: string; readonly atMs: number }[] = [];
   readonly unknown = new Set<string>();
@@ -34,7 +34,7 @@ class Writer {
         await api.createNamespacedConfigMap({ namespace: 'default', body });
         this.acknowledged.push({ name, atMs: performance.now() });
       } catch {
-        // Refused or unknown: never written again, so it may or may not be there.
+        // Rejected or unknown. It is not retried, so it may or may not exist.
         this.unknown.add(name);
       }
     }
@@ -46,12 +46,12 @@ class Writer {
   }
 }
 
-/** What the observer looks at of an object. */
+/** The fields of an object that the observer uses. */
 interface Watched {
   readonly metadata: { readonly name: string; readonly resourceVersion: string };
 }
 
-/** Watches all ConfigMaps of `default` on one connection, and again from the last revision. */
+/** Watches all ConfigMaps in `default`, resuming from the last resourceVersion. */
 class Observer {
   readonly names: string[] = [];
   readonly problems: string[] = [];

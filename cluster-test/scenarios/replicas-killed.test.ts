@@ -1,9 +1,9 @@
 /**
- * Goal: whatever replicas die, and when, clients see one store: nothing acknowledged is lost,
- * nothing happens twice, no read is stale, and a watch has each revision once and in order.
- * Method: for some seconds one, two or all replicas at a time are killed with SIGKILL, or paused for
- * a while, under writers, readers and a watch; what they saw is judged by `check/revision-order`.
- * `KEELSON_KILL_SECONDS` makes it longer.
+ * Goal: whichever replicas die, and whenever, clients see one store: no acknowledged write is lost,
+ * none is applied twice, no read is stale, and a watch has each revision once and in order.
+ * Method: for some seconds one, two or all replicas at a time are killed with SIGKILL or paused,
+ * under writers, readers and a watch. `check/revision-order` checks the history.
+ * `KEELSON_KILL_SECONDS` makes the test longer.
  */
 import t from 'tap';
 import { systemRandom } from '../../base/node';
@@ -24,7 +24,7 @@ function send(pids: readonly number[], signal: NodeJS.Signals): void {
   for (const pid of pids) if (isAlive(pid)) process.kill(pid, signal);
 }
 
-/** Breaks something, and gives it time to show. */
+/** Injects one fault, and gives it time to take effect. */
 async function breakSomething(
   cluster: ProcessCluster,
   round: number,
@@ -48,7 +48,7 @@ async function breakSomething(
   return `${count} killed`;
 }
 
-t.test('replicas are killed and paused again and again under load', async (t) => {
+t.test('replicas are repeatedly killed and paused under load', async (t) => {
   const { seed, random } = systemRandom();
   t.comment(`seed ${seed}`);
   const cluster = await ProcessCluster.start();

@@ -1,10 +1,10 @@
 /**
- * `npm run cluster-test:self-check`: whether the judge of real runs sees what it is there for.
- * First each breach, planted into a legal history; then builds with a bug in them, each under a
- * minute of real faults. Ends with status 1 if something was not seen.
+ * `npm run cluster-test:self-check`: verifies that the history checker detects what it should.
+ * First each breach is planted into a legal history; then mutant builds each run under a minute of
+ * real faults. Exits with 1 if anything goes undetected.
  *
- *   npm run cluster-test:self-check -- --planted         the first half alone
- *   npm run cluster-test:self-check -- --only=watch      builds whose bug has the word in its name
+ *   npm run cluster-test:self-check -- --planted         only the planted breaches
+ *   npm run cluster-test:self-check -- --only=watch      mutants whose name contains "watch"
  */
 import { Command } from 'commander';
 import { SeededRandom } from '../../base/ports/random';
@@ -21,7 +21,7 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** How many breaches were not seen, or seen where there are none. */
+/** Returns the number of missed breaches and false positives. */
 function checkPlanted(): number {
   const long = soundHistory(LONG, new SeededRandom('long'));
   const startMs = performance.now();
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   const missed = checkPlanted();
   if (planted === true) return missed;
   const mutants = mutantsForCluster().filter(({ name }) => name.includes(only));
-  // One at a time: real processes need the machine for themselves.
+  // One at a time, because the real processes need the whole machine.
   const { survived, unfit } = await kill(mutants, { jobs: 1 }, say);
   return missed + survived + unfit;
 }

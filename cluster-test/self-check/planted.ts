@@ -1,6 +1,6 @@
 /**
- * One breach of each promise, planted into a legal history by changing as little as possible. A
- * judge that does not see one of them would not see it in a real run either.
+ * One breach of each guarantee, planted into a legal history by a minimal change. A checker that
+ * misses one of these would miss it in a real run too.
  */
 import type { Invariant } from '../check/invariants';
 import { BANK, LISTS } from '../history/places';
@@ -15,7 +15,7 @@ import {
   type WriteRecord,
 } from '../history/record';
 
-/** A way to break a history. */
+/** A change to a legal history, and the rule that it breaks. */
 export interface Planted {
   readonly name: string;
   readonly rule: Invariant;
@@ -25,7 +25,7 @@ export interface Planted {
 type Kind = HistoryRecord['kind'];
 type Of<K extends Kind> = Extract<HistoryRecord, { kind: K }>;
 
-/** Puts `instead` in the place of the first record from the middle on that is wanted. */
+/** Replaces the first matching record in the second half of the history with `instead`. */
 function swap<K extends Kind>(
   history: readonly HistoryRecord[],
   kind: K,
@@ -40,7 +40,7 @@ function swap<K extends Kind>(
   return history.toSpliced(at, 1, ...instead(history[at] as Of<K>));
 }
 
-/** Changes a value wherever it occurs, so that only its meaning is wrong. */
+/** Changes a value everywhere it occurs, so that the history stays consistent otherwise. */
 function rewrite(
   history: readonly HistoryRecord[],
   prefix: string,
@@ -66,12 +66,12 @@ const isPut = (record: WriteRecord): boolean => isRegister(record) && record.cha
 const isTold = ({ freshness, revision, found, range }: ReadRecord): boolean =>
   freshness === 'linearizable' && revision > 0 && found.length > 0 && !range.endsWith('/');
 
-/** Half a second later, when all this is long past. */
+/** Shifts a record by half a second, well past the requests around it. */
 function later<T extends { startMs: number; endMs: number }>(record: T, ms = 500): T {
   return { ...record, startMs: record.startMs + ms, endMs: record.endMs + ms };
 }
 
-/** Puts a record where its time says. */
+/** Inserts a record in time order. */
 function insert(history: readonly HistoryRecord[], added: HistoryRecord): HistoryRecord[] {
   const endOf = (each: HistoryRecord): number => ('atMs' in each ? each.atMs : each.endMs);
   const at = history.findIndex((each) => endOf(each) > endOf(added));
@@ -90,7 +90,7 @@ function repeatLater(
   return insert(history, { ...later(record), ...change });
 }
 
-/** Changes a write to one key that was answered as done. */
+/** Changes an acknowledged single-key write. */
 function changePut(
   change: (record: WriteRecord, only: Change) => readonly HistoryRecord[],
 ): Planted['plant'] {
@@ -119,7 +119,7 @@ function changeRead(
     swap(history, 'read', isWanted, (record) => [{ ...record, ...change(record) }]);
 }
 
-/** Breaches in what requests were told. */
+/** Breaches in the responses to requests. */
 const REQUESTS: readonly Planted[] = [
   {
     name: 'an answered write is lost',
@@ -299,7 +299,7 @@ const WATCHES: readonly Planted[] = [
   },
 ];
 
-/** Breaches in what leases, locks, elections and transactions are for. */
+/** Breaches of the guarantees of leases, locks, elections and transactions. */
 const PURPOSES: readonly Planted[] = [
   {
     name: 'a lease ends early',
@@ -316,7 +316,7 @@ const PURPOSES: readonly Planted[] = [
     name: 'two have the same lock',
     rule: 'linearizable without revisions',
     plant: (history) => {
-      /** Since when a lock may be free at any time: somebody gave it up and got no answer. */
+      /** Per lock, the time from which it may be free, because a release had an unknown outcome. */
       const openSinceMs = new Map<string, number>();
       for (const each of history) {
         if (each.kind !== 'lock' || each.action !== 'free' || each.outcome !== 'unknown') continue;
@@ -353,5 +353,5 @@ const PURPOSES: readonly Planted[] = [
   },
 ];
 
-/** All of them. */
+/** Every planted breach that the self-check tries. */
 export const PLANTED: readonly Planted[] = [...REQUESTS, ...WATCHES, ...PURPOSES];

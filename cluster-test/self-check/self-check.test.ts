@@ -1,4 +1,4 @@
-/** The judge accepts legal histories, and sees each breach that is planted into one. */
+/** The checker accepts legal histories, and detects each planted breach. */
 import { mkdtempSync, rmSync, truncateSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { soundHistory } from './sound-history';
 
 const sound = soundHistory(6_000, new SeededRandom('sound'));
 
-t.test('a legal history is accepted, also one that broke off', (t) => {
+t.test('a legal history is accepted, even if truncated', (t) => {
   const { breaches, counts } = judge(sound);
   t.strictSame(breaches.slice(0, 3), []);
   for (const [what, count] of Object.entries(counts)) {
@@ -25,7 +25,7 @@ t.test('a legal history is accepted, also one that broke off', (t) => {
   t.end();
 });
 
-t.test('of two that asked for the same change, the one that asked in time made it', (t) => {
+t.test('of two requests for the same change, the one that started in time is its author', (t) => {
   const done = sound.find(
     (each, i): each is WriteRecord =>
       i > 1_000 && each.kind === 'write' && each.outcome === 'done' && each.changes.length === 1,
@@ -33,7 +33,7 @@ t.test('of two that asked for the same change, the one that asked in time made i
   if (done === undefined) throw new Error('Cannot find a write');
   const { startMs, endMs } = done;
   const unanswered = { ...done, outcome: 'unknown', error: 'ECONNRESET', revision: 0 } as const;
-  // The answers are lost in the other order.
+  // The two requests time out in the reverse order of their starts.
   const inTime = { ...unanswered, startMs, endMs: endMs + 700 };
   const late = { ...unanswered, client: 'late', startMs: endMs + 500, endMs: endMs + 600 };
   const history = [...sound.filter((each) => each !== done), late, inTime];
@@ -44,7 +44,7 @@ t.test('of two that asked for the same change, the one that asked in time made i
   t.end();
 });
 
-t.test('what is planted is a breach in other histories, too', (t) => {
+t.test('the planted breaches are detected in other histories too', (t) => {
   for (const seed of ['short', 'another']) {
     const other = soundHistory(8_000, new SeededRandom(seed));
     for (const { name, rule, plant } of PLANTED) {
@@ -56,7 +56,7 @@ t.test('what is planted is a breach in other histories, too', (t) => {
 });
 
 for (const { name, rule, plant } of PLANTED) {
-  t.test(`the judge sees that ${name}`, (t) => {
+  t.test(`the checker detects that ${name}`, (t) => {
     const { breaches } = judge(plant(sound));
     const breach = breaches.find((each) => each.rule === rule);
     t.ok(breach, `${rule}, found: ${breaches.map((each) => each.rule).join()}`);
@@ -65,7 +65,7 @@ for (const { name, rule, plant } of PLANTED) {
   });
 }
 
-t.test('a history is read back from its file, without a last line that is torn', (t) => {
+t.test('a history is read back from its file, ignoring a torn last line', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-history-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const path = join(directory, 'history');

@@ -1,6 +1,6 @@
 /**
- * A legal history of any length, made by a model in which every request takes effect at one moment.
- * The judge must find nothing in it; `planted.ts` then breaks one promise at a time.
+ * Generates a legal history of any length from a model in which every request is atomic. The
+ * checker must accept it; `planted.ts` then breaks one guarantee at a time.
  */
 import type { Random } from '../../base/ports/random';
 import { timeOf } from '../check/breaches';
@@ -18,7 +18,7 @@ import {
   type WriteRecord,
 } from '../history/record';
 
-/** What the observers follow; the first is the watch of everything. */
+/** The watches' selections. The first is the reference watch. */
 const WATCHES: readonly (Selection & { readonly client: string })[] = [
   { client: TIMELINE, range: '', label: '' },
   { client: 'watch-1', range: '/load/registers/', label: '' },
@@ -28,7 +28,7 @@ const CLIENTS = 40;
 const ACCOUNTS = 5;
 const LEASE_MS = 300;
 
-/** Some 1.3 records for each operation; one operation a millisecond. */
+/** Generates one operation per millisecond, with about 1.3 records each. */
 export function soundHistory(operations: number, random: Random): HistoryRecord[] {
   return new ModelRun(random).run(operations);
 }
@@ -129,7 +129,7 @@ class ModelRun {
       type: is ? (was ? 'modified' : 'added') : 'deleted',
       revision: this.#revision,
       value: is ? value : '',
-      // As through an API server, which does not tell all.
+      // Like an API server's watch, which omits some fields.
       version: watch.label === '' ? version : 0,
       previous: watch.label === '' || !is ? (before?.[1] ?? '') : null,
     } satisfies EventRecord);
@@ -166,7 +166,7 @@ class ModelRun {
     this.#write([[key, value === '' ? `w${i}` : `${value} w${i}`, modRevision]]);
   }
 
-  /** Each lock is used for a while only, as the workload does it: unknown outcomes add up. */
+  /** As in the workload, each lock is used only briefly, because unknown outcomes accumulate. */
   #lock(i: number): void {
     const { client, startMs, endMs } = this.#call();
     const lock = `lock-${Math.floor(i / 1_000)}`;
@@ -183,7 +183,7 @@ class ModelRun {
     this.#records.push({ kind: 'lock', ...call, lock, action, outcome, holder });
   }
 
-  /** A lease with its key, renewed at once, and its end in time. */
+  /** Generates a lease with its key, an immediate renewal, and a timely expiry. */
   #lease(i: number): void {
     const key = `/load/leases/${i}`;
     const { startMs, endMs, client, error } = this.#call();

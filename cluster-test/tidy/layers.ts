@@ -1,9 +1,9 @@
 /**
- * The layers of docs/ARCHITECTURE.md as a table: who may import whom, which file is the one door
- * to which outside thing.
+ * The layers of docs/ARCHITECTURE.md as tables: which layer may import which, and which files may
+ * import each restricted external module.
  */
 
-/** The first pattern that a path begins with decides its layer. */
+/** The first matching prefix decides a path's layer. */
 const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
   ['base/http/', 2],
@@ -90,7 +90,7 @@ export function importViolation(from: string, to: string): string | undefined {
   return `crosses from ${fromFolder} to ${toFolder}`;
 }
 
-/** Folders that another folder may enter by file: their files are modules of their own. */
+/** Folders whose files are independent modules, which may be imported without an index. */
 export const OPEN_FOLDERS: readonly string[] = [
   'base',
   'apiserver/machinery',
@@ -98,13 +98,13 @@ export const OPEN_FOLDERS: readonly string[] = [
   'apiserver/registry/resources/validation',
 ];
 
-/** Files that are left out of their folder's index on purpose, so that not all pay for them. */
+/** Files that their folder's index omits on purpose, so that not every importer loads them. */
 export const SIDE_DOORS: readonly string[] = [
   'store/engine/level-engine.ts',
   'store/engine/level-home.ts',
 ];
 
-/** The one importer of each outside thing. */
+/** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
   [/^level$|^classic-level$/, /^store\/engine\/level-engine\.ts$/],
@@ -124,7 +124,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
   [/^node:fs\/promises$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
-  // What speaks WebSocket needs the types of the server that carries its upgrades.
+  // The WebSocket code needs the types of the HTTP server that carries its upgrades.
   [
     /^node:https?2?$/,
     /^base\/node\/(http[2s]?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,

@@ -7,14 +7,14 @@ import * as ts from 'typescript';
 export interface ImportOf {
   /** As written: `../core/types`, `node:fs`, `ws`. */
   readonly specifier: string;
-  /** The project file that it means; undefined for packages and `node:`. */
+  /** The project file that it resolves to; undefined for packages and `node:`. */
   readonly target: string | undefined;
   readonly line: number;
 }
 
 /** One parsed source file. */
 export interface SourceFile {
-  /** From the project's root, with `/`. */
+  /** Relative to the project's root, with `/` as the separator. */
   readonly path: string;
   readonly text: string;
   readonly ast: ts.SourceFile;

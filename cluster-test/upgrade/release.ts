@@ -10,7 +10,7 @@ export const RELEASES = { '0.1.0': '9639e47', '0.2.0': 'fa82535f' } as const;
 /** A released version. */
 export type Release = keyof typeof RELEASES;
 
-/** All of them, the oldest first. */
+/** The released versions, oldest first. */
 export const ALL_RELEASES = Object.keys(RELEASES) as readonly Release[];
 
 /** A built checkout of a release. It comes from git, so the clone must not be shallow. */

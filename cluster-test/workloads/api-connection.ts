@@ -1,6 +1,6 @@
 /**
- * One client's connection to the API servers: sticks to one server and goes to another when that
- * fails, as clients behind a load balancer do. Every request has a deadline.
+ * One client's connection to the API servers. It sticks to one server and fails over to another,
+ * like a client behind a load balancer. Every request has a deadline.
  */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
@@ -8,26 +8,26 @@ import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { SILENCE } from '../history/record';
 
-/** An answer, also if there is none. */
+/** An HTTP response, or the failure to get one. */
 export interface ApiAnswer {
-  /** 0 for no answer. */
+  /** 0 if there was no response. */
   readonly status: number;
-  /** `ECONNRESET`, `504`, …; empty for an answer below 300. */
+  /** `ECONNRESET`, `504`, …; empty for a status below 300. */
   readonly error: string;
   readonly body: unknown;
 }
 
-/** An endless answer. */
+/** A streaming response. */
 export interface Followed {
-  /** Why it ended; empty for in order. */
+  /** Resolves with the error that ended it; empty for a clean end. */
   readonly ended: Promise<string>;
   readonly close: () => void;
 }
 
-/** What servers promise, and two seconds for a machine that has much to do. */
+/** The servers' 8 s limit, plus two seconds for a loaded machine. */
 const DEADLINE_MS = 10_000;
 
-/** One client of all API servers. */
+/** An HTTPS client that fails over between the API servers. */
 export class ApiConnection {
   readonly #cluster: RunningCluster;
   readonly #random: Random;
@@ -45,7 +45,7 @@ export class ApiConnection {
     try {
       const { status, text } = await this.#exchange(method, path, body);
       if (status < 300) return { status, error: '', body: JSON.parse(text) as unknown };
-      // Its text says nothing more, and that of a 429 is no JSON.
+      // The body adds nothing, and that of a 429 is not JSON.
       return { status, error: `HTTP ${status}`, body: undefined };
     } catch (error) {
       this.#url = this.#choose();
@@ -53,7 +53,7 @@ export class ApiConnection {
     }
   }
 
-  /** Asks for a watch, whose lines go to `onLine`; it is cut off after `forMs`. */
+  /** Starts a watch and passes its lines to `onLine`. It is aborted after `forMs`. */
   follow(path: string, onLine: (line: string) => void, forMs: number): Followed {
     const sent = httpsRequest(`${this.#url}${path}`, { ...this.#cluster.admin, agent: false });
     const ended = new Promise<string>((resolve) => {
@@ -92,7 +92,7 @@ export class ApiConnection {
   ): Promise<{ readonly status: number; readonly text: string }> {
     return new Promise((resolve, reject) => {
       const text = body === undefined ? '' : JSON.stringify(body);
-      // Without its length, the body of a DELETE would be taken for the next request.
+      // Without Content-Length, the body of a DELETE would be parsed as the next request.
       const length = Buffer.byteLength(text);
       const headers = { 'content-type': 'application/json', 'content-length': length };
       const options = { method, headers, agent: this.#agent };
@@ -102,7 +102,7 @@ export class ApiConnection {
           resolve({ status: response.statusCode ?? 0, text: answer });
         }, reject);
       });
-      // An answer may have come while this process had no turn: it is read first.
+      // Defer the abort, so that a response that arrived while this process stalled is read first.
       const giveUp = (): unknown => setImmediate(() => sent.destroy(failure(SILENCE)));
       const late = setTimeout(giveUp, DEADLINE_MS);
       sent.on('error', (error) => {

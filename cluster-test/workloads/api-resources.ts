@@ -1,23 +1,23 @@
 /**
- * The resources that clients of the API servers work on. For the history each object is a text, the
- * same whether it comes from an API server or out of the store, where objects are JSON.
+ * The resources that the API workloads use. The history represents each object as a text, which is
+ * the same whether the object comes from an API server or from the store's JSON.
  */
 
 /** The namespace of all these objects. */
 export const NAMESPACE = 'load';
 
-/** As much of an object as is looked at. */
+/** The fields of an object that the workloads use. */
 export interface ApiObject {
   readonly metadata: { readonly name: string; readonly resourceVersion?: string };
 }
 
-/** A resource and the one text that is in its objects. */
+/** A resource, and the mapping between its objects and their text. */
 export interface ApiResource {
-  /** Of the collection, for requests. */
+  /** The URL path of the collection. */
   readonly path: string;
-  /** What the store's keys of these objects begin with. */
+  /** The prefix of these objects' store keys. */
   readonly folder: string;
-  /** The object with this text, but for its name. */
+  /** Builds an object with this text, without a name. */
   readonly withText: (text: string) => object;
   readonly textOf: (object: ApiObject) => string;
 }
@@ -31,7 +31,7 @@ export const CONFIG_MAPS: ApiResource = {
   path: `/api/v1/namespaces/${NAMESPACE}/configmaps`,
   folder: `/registry/configmaps/${NAMESPACE}/`,
   withText: (text) => ({ metadata: { labels: { colour: wordsOf(text)[0] } }, data: { text } }),
-  // The namespace has one more of its own.
+  // The namespace also has a built-in ConfigMap, which has no text.
   textOf: (object) => (object as ConfigMap).data?.text ?? '-',
 };
 
@@ -43,7 +43,7 @@ interface Lease extends ApiObject {
   };
 }
 
-/** Leases; the text is who leads, for the how manieth time, and when that was last renewed. */
+/** Leases; the text is the holder, the number of transitions and the last renewal time. */
 export const LEASES: ApiResource = {
   path: `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`,
   folder: `/registry/leases/${NAMESPACE}/`,
@@ -62,7 +62,7 @@ interface Budget extends ApiObject {
   readonly status?: { readonly desiredHealthy?: number };
 }
 
-/** PodDisruptionBudgets; the text is what is wanted, and what their controller made of it. */
+/** PodDisruptionBudgets; the text is the desired value and the controller's status for it. */
 export const BUDGETS: ApiResource = {
   path: `/apis/policy/v1/namespaces/${NAMESPACE}/poddisruptionbudgets`,
   folder: `/registry/poddisruptionbudgets/${NAMESPACE}/`,

@@ -1,4 +1,4 @@
-/** Transfers between accounts: both change in one transaction, so the sum is always the same. */
+/** Transfers between accounts. Each changes both in one transaction, so the total is constant. */
 import type { Change, Found } from '../history/record';
 import { BANK } from '../history/places';
 import { pause } from './notebook';
@@ -9,7 +9,7 @@ const ACCOUNTS = 6;
 const BEGIN = 100;
 const RETRY_MS = 100;
 
-/** Clients that transfer, and look at all accounts at once. */
+/** Clients that make transfers and read all accounts at once. */
 export const bank: Workload = ({ random, store }) =>
   several(3, (number) => {
     const client = store(`bank-${number}`);
@@ -32,7 +32,7 @@ export const bank: Workload = ({ random, store }) =>
     return { pauseMs: 40, next };
   });
 
-/** Fills all accounts in one transaction; goes on until it is done. */
+/** Creates all accounts in one transaction, retrying until it succeeds. */
 export async function openAccounts(client: NotedStore): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     if ((await client.read(BANK))?.found.length === ACCOUNTS) return;

@@ -1,7 +1,7 @@
 /**
- * Controllers that bring the status of objects to what their spec wants, from the copy of an
- * informer, while users change the spec: neither may undo what the other wrote. Two controllers do
- * the same work, so conflicts are common.
+ * Controllers that reconcile the status of objects with their spec, from an informer's cache, while
+ * users change the spec. Neither side may undo the other's writes. Two controllers do the same
+ * work, so conflicts are common.
  */
 import { BUDGETS, wordsOf } from './api-resources';
 import { several, type Worker, type Workload } from './workload';
@@ -18,7 +18,7 @@ export const controllers: Workload = ({ random, api, informer }) => {
       const name = `budget-${own.below(OBJECTS)}`;
       const read = await client.get(name);
       if (read === undefined) return;
-      // Unique, as every value of a history.
+      // Unique, like every value in a history.
       const wanted = 10 * ++writes + number;
       const [found] = read;
       if (found === undefined) await client.create(name, `${wanted} 0`);

@@ -1,7 +1,7 @@
 /**
- * Leader election by a Lease object, as controllers of Kubernetes do it: the leader renews, the
- * others take over when they have seen no renewal for the whole duration, by their own clocks. A
- * leader that cannot renew in time stops before that.
+ * Leader election through a Lease object, as in Kubernetes controllers. The leader renews it; the
+ * others take over after seeing no renewal for the whole duration, by their own clocks. A leader
+ * that cannot renew in time steps down before that.
  */
 import type { Found } from '../history/record';
 import { LEASES, wordsOf } from './api-resources';
@@ -10,10 +10,10 @@ import { several, type Workload } from './workload';
 
 const NAME = 'leader';
 const DURATION_MS = 3_000;
-/** Shorter than the duration: clocks need not run alike, nor requests arrive at once. */
+/** Shorter than the duration, to allow for clock drift and request latency. */
 const RENEW_DEADLINE_MS = 2_000;
 
-/** Candidates for one office. */
+/** Three candidates in one election. */
 export const elections: Workload = ({ random, api, notebook }) =>
   several(3, (number) => {
     const client = api(`elector-${number}`, LEASES);
@@ -30,7 +30,7 @@ export const elections: Workload = ({ random, api, notebook }) =>
       }
       const isOwn = holder === client.client;
       const isOver = found === undefined || nowMs() - seen.atMs > DURATION_MS;
-      // Now and then a leader stops to renew, so that there is an election.
+      // A leader occasionally stops renewing, to force an election.
       if (!isOwn && !isOver) return;
       if (isOwn && own.unit() < 0.02) await rest();
       const count = Number(transitions) + (isOwn ? 0 : 1);
@@ -47,7 +47,7 @@ export const elections: Workload = ({ random, api, notebook }) =>
     return { pauseMs: 400, next };
   });
 
-/** Now, as Kubernetes writes it: microseconds and all. */
+/** The current time in Kubernetes' MicroTime format. */
 function microTime(): string {
   return new Date().toISOString().replace('Z', '000Z');
 }

@@ -1,3 +1,3 @@
-/** Clients that work on a cluster while it is hurt, and note all they see. */
+/** Clients that load a cluster under faults, and record a history. */
 export type { RunningWorkloads, WorkloadsOptions } from './running-workloads';
 export { startWorkloads } from './start-workloads';

@@ -1,7 +1,7 @@
 /**
- * A client that keeps a copy of a selection of objects, as controllers do: lists once, then
- * watches, goes on from the last revision when its watch ends, and lists anew only if that is
- * forgotten (410). At the end its copy must be what is stored.
+ * A client that caches a selection of objects, as controllers do. It lists once, then watches,
+ * resumes from the last revision when its watch ends, and lists again only if that revision was
+ * compacted (410). At the end its cache must match the stored state.
  */
 import type { Random } from '../../base/ports/random';
 import type { Found } from '../history/record';
@@ -18,7 +18,7 @@ interface WatchLine {
 const TYPES = { ADDED: 'added', MODIFIED: 'modified', DELETED: 'deleted' } as const;
 const RETRY_MS = 100;
 
-/** Runs from the moment it is made. */
+/** An informer that starts on construction. */
 export class Informer {
   readonly label: string;
   readonly api: NotedApi;
@@ -26,12 +26,12 @@ export class Informer {
   readonly #random: Random;
   readonly #running: Promise<void>;
   readonly #copy = new Map<string, Found>();
-  /** 0: it has to list first. */
+  /** 0 if it has to list first. */
   #reached = 0;
   #followed: Followed | undefined;
   #isRunning = true;
 
-  /** `label`: only objects of this colour; empty for all. */
+  /** `label` selects the objects of one colour; empty for all. */
   constructor(api: NotedApi, label: string, notebook: Notebook, random: Random) {
     this.api = api;
     this.label = label;
@@ -40,17 +40,17 @@ export class Informer {
     this.#running = this.#run();
   }
 
-  /** Everything up to here is in the copy. */
+  /** The revision up to which the cache is current. */
   get reached(): number {
     return this.#reached;
   }
 
-  /** What it believes to be stored. */
+  /** The cached objects. */
   get copy(): readonly Found[] {
     return [...this.#copy.values()];
   }
 
-  /** Notes the copy as the final state, and ends. */
+  /** Records the cache as a final read, and stops. */
   async finish(): Promise<void> {
     const { client, resource } = this.api;
     const atMs = nowMs();
@@ -76,7 +76,7 @@ export class Informer {
   }
 
   async #list(): Promise<void> {
-    // Informers list what any server has at once; what they miss comes with the watch.
+    // Informers may list a server's cached state; the watch delivers what that lacks.
     const freshness = this.#random.unit() < 0.5 ? 'past' : 'linearizable';
     const listed = await this.api.list({ freshness, label: this.label });
     if (listed === undefined) return;
@@ -92,7 +92,7 @@ export class Informer {
     this.#notebook.add({
       ...{ kind: 'watch', client, atMs: nowMs(), range: resource.folder, label, after },
     });
-    // Short ones, so that many begin in the middle of something.
+    // Short watches, so that many of them resume in the middle of activity.
     const seconds = 3 + this.#random.below(20);
     const query = new URLSearchParams({
       watch: '1',
@@ -115,7 +115,7 @@ export class Informer {
     const { client } = this.api;
     const atMs = nowMs();
     if (type === 'ERROR') {
-      // Whatever it is, a new list is the way out.
+      // Recover from any error event by listing again.
       this.#reached = 0;
       return;
     }

@@ -4,17 +4,17 @@ import type { LeaseRecord } from '../history/record';
 import { nowMs, type Notebook } from './notebook';
 import type { NotedStore } from './noted-store';
 
-/** Long enough to have something left when a new leader takes over. */
+/** Long enough that some TTL remains when a new leader takes over. */
 export const LEASE_TTL_SECONDS = 8;
 
-/** Who has a lease. */
+/** A handle on a granted lease. */
 export interface LeaseHolder {
-  /** False if it is over. */
+  /** Resolves with false if the lease has ended. */
   renew(): Promise<boolean>;
   revoke(): Promise<void>;
 }
 
-/** Gets a lease and writes its key; undefined if that did not succeed. */
+/** Grants a lease and writes its key; undefined on failure. */
 export async function holdLease({
   client,
   key,
@@ -25,7 +25,7 @@ export async function holdLease({
   readonly notebook: Notebook;
 }): Promise<LeaseHolder | undefined> {
   let leaseId = '';
-  /** Makes a request that says how long the lease has from then on; true for a while. */
+  /** Sends and records a request that returns the remaining TTL; true if the lease may be alive. */
   const ask = async (
     action: LeaseRecord['action'],
     request: () => Promise<number>,

@@ -1,6 +1,6 @@
 /**
- * Leases of the store, each with one key: renewed for a while, then revoked or left to end. The
- * watch of everything tells when the key went.
+ * Store leases with one key each: renewed for a while, then revoked or left to expire. The
+ * reference watch shows when the key was deleted.
  */
 import { holdLease, LEASE_TTL_SECONDS, type LeaseHolder } from './lease-holder';
 import { several, type Workload } from './workload';
@@ -22,7 +22,7 @@ export const leases: Workload = (place) =>
       const holder = held.shift() as LeaseHolder;
       const dice = own.unit();
       if (dice < 0.1) await holder.revoke();
-      // Left alone, it ends by itself.
+      // A lease that is dropped here expires on its own.
       else if (dice < 0.8 && (await holder.renew())) held.push(holder);
     };
     return { pauseMs: (LEASE_TTL_SECONDS * 1_000) / 12, next };

@@ -1,18 +1,18 @@
-/** Where all clients of a run note what they did and saw, and how much that was until now. */
+/** The history recorder that all clients of a run share. */
 import type { HistoryWriter } from '../history/history-file';
 import type { HistoryRecord } from '../history/record';
 
-/** The time of a record: a hundredth of a millisecond is enough, and short. */
+/** The timestamp for a record, rounded to 0.01 ms to keep the history short. */
 export function nowMs(): number {
   return Math.round(performance.now() * 100) / 100;
 }
 
-/** Resolves after a while. */
+/** Resolves after `ms` milliseconds. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Writes the history and counts. */
+/** Writes the history, and counts requests and errors. */
 export class Notebook {
   readonly errors = new Map<string, number>();
   operations = 0;
@@ -22,7 +22,7 @@ export class Notebook {
     this.#writer = writer;
   }
 
-  /** Has to be called at the moment that the record tells: a history is in the order of time. */
+  /** Must be called at the record's own time, because a history is in time order. */
   add(record: HistoryRecord): void {
     this.#writer.add(record);
     if (!('error' in record) || record.kind === 'watchEnd') return;

@@ -1,11 +1,11 @@
-/** A client of one resource of the API servers that notes every request. */
+/** An API client for one resource that records every request. */
 import type { Change, Found, ReadRecord } from '../history/record';
 import type { ApiAnswer, ApiConnection } from './api-connection';
 import type { ApiObject, ApiResource } from './api-resources';
 import { nowMs, type Notebook } from './notebook';
 import type { ReadAnswer, Written } from './noted-store';
 
-/** How a list is made. */
+/** The consistency, selector and page size of a list. */
 export interface ApiList {
   /** `past`: `resourceVersion=0`. `session`: not older than what this client has seen. */
   readonly freshness?: ReadRecord['freshness'];
@@ -19,7 +19,7 @@ interface ObjectList {
   readonly items: readonly ApiObject[];
 }
 
-/** One client; does one thing after the other. */
+/** A sequential client that records its requests in the history. */
 export class NotedApi {
   readonly client: string;
   readonly resource: ApiResource;
@@ -44,7 +44,7 @@ export class NotedApi {
     return this.#write('POST', path, [this.#keyOf(name), text, 0], this.#object(name, text));
   }
 
-  /** Writes over the object as it was found; `/status` changes that half alone. */
+  /** Replaces the object at the resourceVersion found; with `/status`, only its status. */
   replace(found: Found, text: string, subresource: '' | '/status' = ''): Promise<Written> {
     const [key, , resourceVersion] = found;
     const name = this.nameOf(key);
@@ -53,14 +53,14 @@ export class NotedApi {
     return this.#write('PUT', path, [key, text, resourceVersion], body);
   }
 
-  /** Deletes the object if it is still as it was found. */
+  /** Deletes the object if it still has the resourceVersion found. */
   remove([key, , modRevision]: Found): Promise<Written> {
     const preconditions = { resourceVersion: String(modRevision) };
     const path = `${this.resource.path}/${this.nameOf(key)}`;
     return this.#write('DELETE', path, [key, '', modRevision], { preconditions });
   }
 
-  /** The object, or none; undefined if there was no answer. */
+  /** Resolves with zero or one object; undefined if the request failed. */
   async get(name: string): Promise<readonly Found[] | undefined> {
     const startMs = nowMs();
     const answer = await this.connection.send('GET', `${this.resource.path}/${name}`);
@@ -74,7 +74,7 @@ export class NotedApi {
     return isAnswered ? found : undefined;
   }
 
-  /** Undefined if there was no answer. */
+  /** Lists the objects; undefined if the request failed. */
   async list(options: ApiList = {}): Promise<ReadAnswer | undefined> {
     const { freshness = 'linearizable', label = '' } = options;
     const startMs = nowMs();
@@ -86,7 +86,7 @@ export class NotedApi {
     return error === '' ? { revision, found } : undefined;
   }
 
-  /** The object as the history has it. */
+  /** Converts an object to its form in the history. */
   foundOf(object: ApiObject): Found {
     const { name, resourceVersion } = object.metadata;
     return [this.#keyOf(name), this.resource.textOf(object), Number(resourceVersion), 0, 0];
@@ -104,7 +104,7 @@ export class NotedApi {
     const startMs = nowMs();
     const answer = await this.connection.send(method, path, body);
     const outcome = outcomeOf(answer);
-    // A deletion is answered without the revision at which it was done.
+    // The response to a delete does not include the revision of the deletion.
     const isTold = outcome === 'done' && change[1] !== '';
     const revision = isTold ? this.#see(answer.body as ApiObject)[2] : 0;
     const error = outcome === 'conflict' ? '' : answer.error;
@@ -156,7 +156,7 @@ export class NotedApi {
   }
 }
 
-/** What an answer says about a write. Whoever could not connect has sent nothing. */
+/** The outcome of a write, from its response. A client that could not connect sent nothing. */
 export function outcomeOf({ status, error }: ApiAnswer): Written['outcome'] {
   if (status === 409 || status === 404) return 'conflict';
   if (status >= 200 && status < 300) return 'done';

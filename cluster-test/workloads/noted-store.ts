@@ -1,4 +1,4 @@
-/** A client of the store that notes every request, and bears whatever a cluster may answer. */
+/** A store client that records every request, and tolerates every store error. */
 import { keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { isStoreError, type KeyRange, type Operation, type Revision, type Txn } from '../../store';
@@ -7,23 +7,23 @@ import { ANY, type Change, type Found, type ReadRecord, type WriteRecord } from 
 import { nowMs, type Notebook } from './notebook';
 import { foundOf, valueOf } from './stored-text';
 
-/** What became of a write. */
+/** The outcome of a write. */
 export type Written = Pick<WriteRecord, 'outcome' | 'revision' | 'error'>;
 
-/** What a read found, and the revision it is of. */
+/** The result of a read, and its revision. */
 export interface ReadAnswer {
   readonly revision: number;
   readonly found: readonly Found[];
 }
 
-/** How a read is made. */
+/** The consistency and page size of a read. */
 export interface NotedRead {
   readonly freshness?: ReadRecord['freshness'];
-  /** Lists come in pages of so many keys, all of one revision. */
+  /** Keys per page. All pages are read at one revision. */
   readonly pageSize?: number;
 }
 
-/** One client; does one thing after the other. */
+/** A sequential client that records its requests in the history. */
 export class NotedStore {
   readonly client: string;
   readonly kv: KvClient;
@@ -35,7 +35,7 @@ export class NotedStore {
     this.#notebook = notebook;
   }
 
-  /** All changes in one transaction, if all their conditions hold. */
+  /** Applies all changes in one transaction, if all their conditions hold. */
   async write(changes: readonly Change[], leaseId = NO_ID): Promise<Written> {
     const startMs = nowMs();
     const written = await this.#try(async () => {
@@ -47,7 +47,7 @@ export class NotedStore {
     return written;
   }
 
-  /** Reads a key, or all below a path; undefined if there was no answer. */
+  /** Reads a key or a prefix; undefined if the request failed. */
   async read(
     range: string,
     { freshness = 'linearizable', pageSize = 0 }: NotedRead = {},
@@ -104,7 +104,7 @@ export class NotedStore {
     return { revision, found };
   }
 
-  /** Failures of the table are answers, too; any other is a bug and ends the run. */
+  /** Store errors are outcomes too; any other error is a bug and ends the run. */
   async #try(request: () => Promise<Written>): Promise<Written> {
     try {
       return await request();
@@ -116,7 +116,7 @@ export class NotedStore {
   }
 }
 
-/** The keys of a range of the history. */
+/** Converts a history's range to the store's `KeyRange`. */
 export function rangeOf(range: string): KeyRange {
   if (range === '') return { start: new Uint8Array([0]), end: undefined };
   const start = utf8(range);

@@ -1,6 +1,6 @@
 /**
- * Locks that are the existence of an object: who creates it has the lock, who deletes it frees it.
- * Most answers have no revision, so they are judged by their times alone.
+ * Locks that are held while an object exists: creating it acquires the lock, and deleting it
+ * releases the lock. Most responses have no revision, so they are checked by their times alone.
  */
 import type { LockRecord } from '../history/record';
 import type { ApiAnswer } from './api-connection';
@@ -9,11 +9,11 @@ import { nowMs } from './notebook';
 import { outcomeOf } from './noted-api';
 import { several, type Workload } from './workload';
 
-/** Then the next lock is taken: what a judge has to try grows with each unknown outcome. */
+/** Limits before moving to a new lock: the checker's search grows with each unknown outcome. */
 const USES_MAX = 200;
 const UNKNOWN_MAX = 5;
 
-/** Clients that want the same lock. */
+/** Clients that compete for one lock. */
 export const objectLocks: Workload = ({ random, api, notebook }) => {
   let number = 1;
   let uses = 0;
@@ -53,7 +53,7 @@ function outcomeOfLock(
   const outcome = outcomeOf(answer);
   const error = outcome === 'conflict' ? '' : answer.error;
   if (action !== 'look') return { outcome, holder: '', error };
-  // A look that was not answered says nothing, whatever became of it.
+  // A read without a response gives no information, so it counts as rejected.
   if (outcome === 'unknown') return { outcome: 'refused', holder: '', error };
   const holder = outcome === 'done' ? CONFIG_MAPS.textOf(answer.body as ApiObject) : '';
   return { outcome: outcome === 'conflict' ? 'done' : outcome, holder, error };

@@ -1,7 +1,7 @@
 /**
- * ConfigMaps as clients of Kubernetes use them: created, read, replaced under their
- * resourceVersion and deleted, by several at once. Their label changes with each write, so that
- * they enter and leave what watches select.
+ * ConfigMaps as Kubernetes clients use them: concurrently created, read, replaced at their
+ * resourceVersion and deleted. Each write changes their label, so that they enter and leave the
+ * watches' selections.
  */
 import { CONFIG_MAPS } from './api-resources';
 import { several, type Workload } from './workload';

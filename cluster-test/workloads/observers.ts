@@ -1,8 +1,8 @@
-/** Watches of the store that are closed and go on where they were, each time on another replica. */
+/** Store watches that are repeatedly closed and resumed, each time on another replica. */
 import { BANK, LISTS } from '../history/places';
 import type { Workload } from './workload';
 
-/** The empty range is everything: a second opinion on the timeline. */
+/** The empty range selects all keys, which cross-checks the reference watch. */
 const RANGES = ['', BANK, LISTS, '/load/registers/', '/load/registers/7'];
 
 /** One client for each range. */

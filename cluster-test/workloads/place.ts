@@ -1,4 +1,4 @@
-/** Makes the clients of a run, remembers them, and reads the final state when the load is over. */
+/** Creates and tracks the clients of a run, and reads the final state after the load. */
 import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { TIMELINE } from '../history/record';
@@ -12,10 +12,10 @@ import { StoreWatch } from './store-watch';
 import type { Workplace } from './workload';
 
 const RETRY_MS = 100;
-/** For each of the last things that have to succeed in a cluster without faults. */
+/** Timeout for each setup or final step, which must succeed in a cluster without faults. */
 const PATIENCE_MS = 60_000;
 
-/** The one workplace. */
+/** The `Workplace` of a real cluster. */
 export class Place implements Workplace {
   readonly random: Random;
   readonly notebook: Notebook;
@@ -59,7 +59,7 @@ export class Place implements Workplace {
     return informer;
   };
 
-  /** Begins the timeline, and makes the namespace of all objects. */
+  /** Starts the reference watch, and creates the workloads' namespace. */
   async prepare(): Promise<void> {
     const everything = this.store(TIMELINE);
     const begin = await insist('the store can be read', () => everything.read(''));
@@ -73,7 +73,7 @@ export class Place implements Workplace {
     });
   }
 
-  /** Has all copies come to the end, reads everything from every server, and ends the timeline. */
+  /** Lets all watches catch up, reads everything from each server, and ends the reference watch. */
   async finish(): Promise<void> {
     const timeline = this.#watches.get(TIMELINE);
     try {
@@ -104,7 +104,7 @@ export class Place implements Workplace {
     for (const client of this.#clients) client.close();
   }
 
-  /** A copy may be late; one that stays wrong is noted as it is. */
+  /** Gives an informer's cache time to catch up, then records it as it is. */
   async #finishInformer(informer: Informer): Promise<void> {
     const { api, label } = informer;
     const lister = this.api(`${api.client}, compared`, api.resource);
@@ -125,7 +125,7 @@ export class Place implements Workplace {
 
 class Impatience extends Error {}
 
-/** Asks again until there is an answer. */
+/** Retries until there is a result, for up to `PATIENCE_MS`. */
 async function insist<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
   const deadlineMs = performance.now() + PATIENCE_MS;
   while (performance.now() < deadlineMs) {

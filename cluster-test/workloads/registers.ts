@@ -1,6 +1,6 @@
 /**
- * Single keys of the store, written with and without a condition, deleted and read: half of the
- * writes are unconditional, so that nothing but the store keeps them from being done twice.
+ * Single store keys that are written, deleted and read. Half of the writes are unconditional, so
+ * that only the store's deduplication keeps them from being applied twice.
  */
 import { ANY } from '../history/record';
 import { several, type Workload } from './workload';
@@ -14,7 +14,7 @@ export const registers: Workload = ({ random, store }) =>
   several(CLIENTS, (number) => {
     const client = store(`registers-${number}`);
     const own = random.fork(client.client);
-    /** As this client knows it: often not true any more. */
+    /** Each key's modRevision as this client last saw it, which is often stale. */
     const known = new Map<string, number>();
     let writes = 0;
     const next = async (): Promise<void> => {
@@ -36,7 +36,7 @@ export const registers: Workload = ({ random, store }) =>
     return { pauseMs: 15, next };
   });
 
-/** Lists in pages while the keys change, of one state all the same. */
+/** Paginated lists, which must show one revision while the keys change. */
 export const registerLists: Workload = ({ random, store }) =>
   several(2, (number) => {
     const client = store(`lists-${number}`);
@@ -49,15 +49,15 @@ export const registerLists: Workload = ({ random, store }) =>
   });
 
 /**
- * Reads at a steady rate, answered or not. So there are always some in the sockets of a leader that
- * is paused; when it goes on, it must not answer them by what it knew.
+ * Reads at a fixed rate, without waiting for responses. So a paused leader always has some in its
+ * sockets, and when it resumes it must not serve them from stale state.
  */
 export const steadyReads: Workload = ({ random, store }) =>
   several(3, (number) => {
     const client = store(`steady-${number}`);
     const own = random.fork(client.client);
     const next = (): Promise<void> => {
-      // Not waited for: each ends by its deadline, so there are a hundred at most.
+      // Not awaited. Each has a deadline, so at most a hundred are pending.
       void client.read(`${FOLDER}${own.below(KEYS)}`);
       return Promise.resolve();
     };

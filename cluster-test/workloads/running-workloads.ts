@@ -1,30 +1,30 @@
-/** What a harness sees of the clients that work on its cluster. */
+/** The interface between the harness and the workloads. */
 import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 
-/** What the clients work on. */
+/** The cluster to load, and how. */
 export interface WorkloadsOptions {
   readonly cluster: RunningCluster;
   /** Chooses operations, keys and pauses. */
   readonly random: Random;
-  /** Percent: with 50, clients rest twice as long between two things. */
+  /** Percentage of the default load: at 50, clients pause twice as long between operations. */
   readonly load: number;
-  /** The file that gets every record, as it happens. */
+  /** The file to which each record is appended as it happens. */
   readonly historyPath: string;
 }
 
-/** Clients at work, from `startWorkloads(options)` on; no fault ends them. */
+/** The clients started by `startWorkloads(options)`. No fault stops them. */
 export interface RunningWorkloads {
-  /** Requests that ended until now, good or bad. */
+  /** The number of requests completed so far, including failed ones. */
   readonly operations: number;
-  /** Failed requests until now, by what their clients were told. */
+  /** The failed requests so far, counted by error. */
   readonly errors: ReadonlyMap<string, number>;
   /**
-   * Ends the load when all faults are healed: waits until every watch has delivered everything, and
-   * reads the final state from each server. The history is complete when this resolves; what did
-   * not come in time is missing there, and the judge will say so.
+   * Ends the load once all faults are healed: waits until every watch has caught up, and reads the
+   * final state from each server. The history is complete when this resolves; anything that did not
+   * arrive in time is missing from it, which the checker reports.
    */
   finish(): Promise<void>;
-  /** Ends everything at once. May be called twice. */
+  /** Stops everything at once. Idempotent. */
   close(): void;
 }

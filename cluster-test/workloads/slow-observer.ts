@@ -1,6 +1,6 @@
 /**
- * A watch whose client takes nothing for seconds, while long values are written: more than the
- * store sends ahead. It has to go on where it was.
+ * A watch whose client stops reading for seconds, while more long values are written than the store
+ * sends ahead. It must then continue without a gap.
  */
 import { ANY, type Change } from '../history/record';
 import { LONG } from '../history/places';

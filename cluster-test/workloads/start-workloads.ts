@@ -1,4 +1,4 @@
-/** Starts all workloads on a cluster, lets them work through every fault, and ends them. */
+/** Starts all workloads on a cluster, keeps them running through every fault, and stops them. */
 import { HistoryWriter } from '../history/history-file';
 import { bank, openAccounts } from './bank';
 import { controllers } from './controllers';
@@ -21,7 +21,7 @@ const WORKLOADS: readonly Workload[] = [
   ...[objects, objectLists, objectLocks, elections, controllers],
 ];
 
-/** Resolves when the first objects are written and all clients work. */
+/** Resolves when the initial objects are written and all clients are running. */
 export async function startWorkloads(options: WorkloadsOptions): Promise<RunningWorkloads> {
   const { cluster, random, load, historyPath } = options;
   const writer = new HistoryWriter(historyPath);
@@ -38,7 +38,7 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
     }
   };
   const lanes = Promise.all(WORKLOADS.flatMap((workload) => workload(place)).map(work));
-  // A client that fails is a bug; `finish` says so.
+  // A client that throws is a bug, which `finish` reports.
   lanes.catch(() => (isRunning = false));
   let isOpen = true;
   const close = (): void => {

@@ -1,4 +1,4 @@
-/** Follows a range of the store from a revision on and notes all that is delivered. */
+/** Watches a store range from a revision on, and records everything that is delivered. */
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { isStoreError, type KvWatch, type Revision, type WatchBatch } from '../../store';
 import type { KvClient } from '../../store/wire';
@@ -8,7 +8,7 @@ import { storedText } from './stored-text';
 
 const RETRY_MS = 200;
 
-/** What it follows, and who it is. */
+/** The client, range and start revision of a watch. */
 export interface StoreWatchOptions {
   readonly client: string;
   readonly kv: KvClient;
@@ -17,13 +17,13 @@ export interface StoreWatchOptions {
   readonly after: number;
 }
 
-/** Runs from the moment it is made, and begins anew if its watch fails. Owns its client. */
+/** Starts on construction, and resumes if its watch fails. Owns its client. */
 export class StoreWatch {
   readonly #options: StoreWatchOptions;
   readonly #running: Promise<void>;
   #reached: number;
   #watch: KvWatch | undefined;
-  /** Takes nothing before this resolves. */
+  /** While this is pending, no events are consumed. */
   #rest: Promise<void> | undefined;
   #isRunning = true;
 
@@ -33,19 +33,19 @@ export class StoreWatch {
     this.#running = this.#run();
   }
 
-  /** Everything up to here was delivered. */
+  /** The revision up to which everything was delivered. */
   get reached(): number {
     return this.#reached;
   }
 
-  /** Takes nothing for a while, so that what comes has to wait in the store. */
+  /** Stops consuming for `ms`, so that events back up in the store. */
   async rest(ms: number): Promise<void> {
     this.#rest = pause(ms);
     await this.#rest;
     this.#rest = undefined;
   }
 
-  /** Asks how far everything is; whether that was delivered already, undefined for not yet. */
+  /** Requests a progress notification; true if the watch has reached it, else undefined. */
   async isCurrent(): Promise<true | undefined> {
     try {
       const revision = (await this.#watch?.requestProgress()) ?? Infinity;
@@ -56,7 +56,7 @@ export class StoreWatch {
     }
   }
 
-  /** Ends it, and notes why: empty for in order. */
+  /** Stops the watch, and records `error` as the reason; empty for a clean end. */
   async stop(error = ''): Promise<void> {
     if (!this.#isRunning) return;
     this.#isRunning = false;
@@ -109,7 +109,7 @@ export class StoreWatch {
   }
 }
 
-/** A watch that a fault has broken is begun anew; any other failure is a bug. */
+/** A watch that fails with a store error is resumed; any other error is a bug. */
 function ignoreStoreErrors(error: unknown): void {
   if (!isStoreError(error)) throw error;
 }

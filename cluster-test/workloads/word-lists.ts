@@ -1,16 +1,16 @@
 /**
- * Sets and lists in single keys: each client adds words of its own by reading, then writing if
- * nothing has changed; every second time to two lists in one transaction. No word may get lost.
+ * Lists in single keys. Each client appends its own words by a read and a conditional write, half
+ * of the time to two lists in one transaction. No word may be lost.
  */
 import type { Change } from '../history/record';
 import { LISTS } from '../history/places';
 import { several, type Workload } from './workload';
 
 const KEYS = 4;
-/** Then a new list is begun: a value is read and noted as a whole each time. */
+/** A new list starts at this length, since each read and write records the whole value. */
 const WORDS_MAX = 25;
 
-/** Clients that add to the same lists. */
+/** Clients that append to the same lists. */
 export const wordLists: Workload = ({ random, store }) => {
   const volumes = Array.from({ length: KEYS }, () => 0);
   return several(3, (number) => {

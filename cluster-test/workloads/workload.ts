@@ -1,4 +1,4 @@
-/** What a workload is: some clients, each of which does its next thing when it is asked to. */
+/** The interface of a workload: a set of clients, each doing one operation per call. */
 import type { Random } from '../../base/ports/random';
 import type { ApiResource } from './api-resources';
 import type { Informer } from './informer';
@@ -7,31 +7,31 @@ import type { NotedApi } from './noted-api';
 import type { NotedStore } from './noted-store';
 import type { StoreWatch } from './store-watch';
 
-/** One client at work. */
+/** One client of a workload. */
 export interface Worker {
-  /** How long it rests between two things, on average. */
+  /** The mean pause between operations. */
   readonly pauseMs: number;
-  /** Does the next thing. Whatever the cluster answers, this does not fail. */
+  /** Does the next operation. Errors from the cluster never make it reject. */
   readonly next: () => Promise<void>;
 }
 
-/** What workers work with. All clients are closed with the place. */
+/** The client factories and shared state of the workers. Closing it closes all clients. */
 export interface Workplace {
   readonly random: Random;
   /** The revision at which the run began. */
   readonly startRevision: number;
   readonly notebook: Notebook;
-  /** A client of the store, which goes to any replica. */
+  /** Creates a store client that connects to any replica. */
   readonly store: (client: string) => NotedStore;
-  /** A client of the API servers. */
+  /** Creates a client of the API servers. */
   readonly api: (client: string, resource: ApiResource) => NotedApi;
-  /** Watches a range of the store behind a revision, in place of the client's last watch. */
+  /** Watches a store range after a revision, replacing the client's previous watch. */
   readonly watch: (client: string, range: string, after: number) => StoreWatch;
-  /** A copy of all objects, or of those with a label, which is compared at the end. */
+  /** Starts an informer for all objects or one label. Its cache is checked at the end. */
   readonly informer: (client: string, resource: ApiResource, label?: string) => Informer;
 }
 
-/** Makes the workers of one workload. */
+/** Creates the workers of one workload. */
 export type Workload = (place: Workplace) => readonly Worker[];
 
 /** Calls `make` with 1, 2, … */

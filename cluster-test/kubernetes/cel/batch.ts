@@ -6,7 +6,7 @@ import { parseBody } from '../normalise';
 import type { Server } from '../servers/server';
 import { VALUE_MARK } from './generator';
 
-/** What became of an expression. Two errors or rejections are the same whatever their text. */
+/** The outcome of an expression. Two errors or rejections are equal whatever their text. */
 export interface Outcome {
   readonly kind: 'rejected' | 'tooCostly' | 'error' | 'value' | 'failure';
   readonly text: string;

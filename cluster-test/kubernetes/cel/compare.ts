@@ -1,4 +1,4 @@
-/** Sends generated CEL expressions to both servers, and compares what becomes of each. */
+/** Sends generated CEL expressions to both servers, and compares the outcomes. */
 import { SeededRandom } from '../../../base/ports/random';
 import type { Server } from '../servers/server';
 import { allowanceFor } from './allowed-differences';
@@ -8,7 +8,7 @@ import { policySender } from './policies';
 import { Definition, ruleSender } from './rules';
 import { SUBJECT } from './subject';
 
-/** kube-apiserver needs seconds to serve a new CRD or policy, so batches wait side by side. */
+/** kube-apiserver needs seconds to serve a new CRD or policy, so batches run concurrently. */
 const BATCHES_AT_ONCE = 8;
 /** A rule shares its requests with a whole batch, so rules are the cheapest. */
 const SHARES: Readonly<Record<Site, number>> = {
@@ -23,7 +23,7 @@ const SHARES: Readonly<Record<Site, number>> = {
 export interface ExpressionResult {
   readonly site: Site;
   readonly expression: string;
-  /** What kube-apiserver made of it. */
+  /** The outcomes on kube-apiserver. */
   readonly outcomes: Outcomes;
   /** The first operation with another outcome, or else with another error text. */
   readonly difference: Difference | undefined;
