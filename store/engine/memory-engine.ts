@@ -105,7 +105,7 @@ export class MemoryEngine implements KvEngine {
     return new MemoryEngine({ location: this.location, ...options }, this.#pairs.fork());
   }
 
-  /** Damages a stored value in place, for tests of integrity. */
+  /** Corrupts a stored value in place, for integrity tests. */
   corrupt(key: Uint8Array, value: Uint8Array | undefined): void {
     for (const pairs of [this.#pairs, this.#durable]) {
       if (value === undefined) pairs.delete(key);

@@ -1,8 +1,7 @@
 /**
- * Raft's state machine: committed entry -> command -> state -> events, results. What applying an
- * entry does depends on the entry and the state alone (S2); what a member does besides (answer its
- * own callers, feed its watches) happens in the turn in which the batch becomes visible, events
- * before answers (store 3.1).
+ * Raft's state machine: committed entry -> command -> state -> events and results. An entry's
+ * effect depends only on the entry and the state (S2). The member's side effects run in the turn in
+ * which the batch becomes visible: first watch events, then responses to its own callers.
  */
 import {
   decodeConfChange,
@@ -24,34 +23,34 @@ import type { Revision } from '../kv';
 import type { ApplyOutcome, StateEntry } from '../state';
 import type { ServedState, StateSnapshots } from './replica-state';
 
-/** Who hears what was applied; each in the turn in which reads begin to see it. */
+/** Is notified of each applied batch, in the turn in which reads begin to see it. */
 export interface ApplyListener {
   /** Events, in order; before anything else of a batch. */
   onOutcome(outcome: ApplyOutcome): void;
-  /** A command and what it gave, in the order of the log, whoever proposed it. */
+  /** Each command with its result, in log order, regardless of which member proposed it. */
   onCommand(command: Command, outcome: NonNullable<ApplyOutcome['results'][number]>): void;
-  /** A command that came into the log in a later term than it was offered in: no effect. */
+  /** A command that was appended in a later term than it was proposed in, and had no effect. */
   onFencedOut(command: Command, term: number): void;
   /** After the commands of a batch: no entry of an earlier term follows. */
   onTerm(term: number): void;
   /** Everything up to `index` is visible. */
   onApplied(index: number): void;
   /**
-   * A snapshot has taken the place of the state: everything up to `index` is visible, and nobody
-   * can tell which commands of terms up to `term` are in it.
+   * A snapshot has replaced the state. Everything up to `index` is visible, and it is unknown which
+   * commands of terms up to `term` it includes.
    */
   onInstalled(index: number, term: number): void;
 }
 
 /**
- * Changes removed between two applies, 10 µs each: twice as many as were applied meanwhile. So
- * removal gains on what there is to remove, and small applies do not wait for large slices.
+ * The changes removed between two applies, at 10 µs each: twice as many as were applied meanwhile.
+ * Removal therefore outpaces the backlog, and small applies do not wait for large slices.
  */
 const COMPACT_SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
 
 interface Decoded {
   readonly command: Command;
-  /** The term it was offered in. */
+  /** The term in which it was proposed. */
   readonly term: number;
   readonly isFencedOut: boolean;
 }
@@ -66,15 +65,15 @@ export class Applier implements StateMachine {
   #decoded: readonly (Decoded | undefined)[] = [];
   #lastTerm = 0;
   #compacted: Revision;
-  /** Something may be left of earlier compactions. */
+  /** Earlier compactions may have left records to remove. */
   #isCompactionDue = false;
   #isCompacting = false;
   #changesSinceSlice = 0;
   #isStopped = false;
 
   /**
-   * `fail` is told what must end the process outside of `apply` (R95). Without `snapshots` there are
-   * no peers to take one from.
+   * `fail` receives fatal errors that occur outside `apply` (R95). A store without peers has no
+   * `snapshots`.
    */
   constructor(state: ServedState, fail: (error: unknown) => void, snapshots?: StateSnapshots) {
     this.#state = state;
@@ -84,13 +83,13 @@ export class Applier implements StateMachine {
     this.#compacted = state.compactRevision();
   }
 
-  /** Gives it its listener, which in turn needs an applier to be made. */
+  /** Sets the listener, which can only be constructed after the applier. */
   attach(listener: ApplyListener): void {
     this.#listener = listener;
   }
 
   applied(): AppliedState {
-    // The state keeps what Raft gave it, without Raft's names for the numbers.
+    // The state stores the same values, without Raft's branded types.
     return this.#state.applied() as unknown as AppliedState;
   }
 
@@ -130,7 +129,7 @@ export class Applier implements StateMachine {
         listener.onFencedOut(each.command, each.term);
       } else if (result !== undefined) listener.onCommand(each.command, result);
     }
-    // After the results: a command of an earlier term in this very batch was not in vain.
+    // After the results, so that an earlier term's command in this batch is not taken as lost.
     listener.onTerm(this.#lastTerm);
     listener.onApplied(outcome.appliedIndex);
   }
@@ -156,13 +155,13 @@ export class Applier implements StateMachine {
     return this.#source().installed();
   }
 
-  /** Goes on with physical work that a restart interrupted. */
+  /** Resumes a physical compaction that a restart interrupted. */
   start(): void {
     this.#isCompactionDue = true;
     this.#compactLater();
   }
 
-  /** Begins no further work besides applying. */
+  /** Stops physical compaction. Applies still work. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -192,7 +191,7 @@ export class Applier implements StateMachine {
   async #compact(): Promise<void> {
     let isMore = true;
     while (isMore && !this.#isStopped) {
-      // The state takes turns: an apply that arrives meanwhile goes before the next slice.
+      // Slices share the state's queue, so an apply that arrives meanwhile runs before the next.
       isMore = await this.#state.compactSlice(this.#nextSlice());
     }
   }
@@ -214,7 +213,7 @@ function decode(entry: Entry): Decoded | undefined {
     return { command: decodeCommand(entry.data, start), term, isFencedOut: term !== entry.term };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    // Skipping what others may understand would be divergence: the process must end (store 3.2).
+    // Skipping a command that other members may understand would diverge, so this is fatal.
     throw storeError(
       'STORE_CORRUPT',
       `Entry ${entry.index} of term ${entry.term} contains no known command: ` + error.message,
@@ -223,7 +222,7 @@ function decode(entry: Entry): Decoded | undefined {
   }
 }
 
-/** Who the members are that a change brings; undefined if it brings none. */
+/** The `memberChange` command in a configuration change's context; undefined without one. */
 function decodeMembers({ data, term }: Entry): Decoded | undefined {
   const { context } = decodeConfChange(data);
   if (context.length === 0) return undefined;

@@ -1,4 +1,4 @@
-/** The parts of a store over some `Proposer`, joined: the same for a replica and without a log. */
+/** Assembles a store on a `Proposer`. Replicas and unreplicated stores share this code. */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
@@ -20,12 +20,12 @@ import type { ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
 import { SnapshotReadings } from './snapshots/snapshot-readings';
 
-/** From a request to its end, elections apart (store 3.1). */
+/** The request timeout, not counting the allowance for elections. */
 const REQUEST_TIMEOUT_MS = 5_000;
 const WATCH_PROGRESS_MS = 10 * 60 * 1_000;
 const LEASE_CHECKPOINT_MS = 5 * 60 * 1_000;
 
-/** What a store is made of. */
+/** The state, proposer, settings and hooks from which a store is assembled. */
 export interface AssemblyOptions {
   readonly state: ServedState;
   readonly applier: Applier;
@@ -42,9 +42,9 @@ export interface AssemblyOptions {
   readonly historyKeptRevisionsMin?: number | undefined;
   /** In place of `historyKeptMs`. */
   readonly historyKeptRevisions?: number | undefined;
-  /** How often idle watches hear how far they are. Default 10 min. */
+  /** Interval between progress notifications to idle watches. Default 10 min. */
   readonly watchProgressMs?: number;
-  /** How often the log is told what long leases have left (S41). Default 5 min. */
+  /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
   /** Whether every member is known to support client sessions (S57); true by default. */
   readonly allSupportSessions?: () => boolean;
@@ -56,37 +56,37 @@ export interface AssemblyOptions {
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: (submit: (body: CommandBody) => Promise<CommandResult>) => Membership;
-  /** Called after each batch: the members may be others now. */
+  /** Called after each batch, which may have changed the members. */
   readonly onApplied?: () => void;
   /** Whether this member must not renew leases since its disk is stuck (R68); never by default. */
   readonly isDiskStuck?: () => boolean;
-  /** Told of what must end the process (R95). */
+  /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
-  /** Told of damage that a read met (S7); by default the read alone fails. */
+  /** Called when a read finds corruption (S7). By default only the read fails. */
   readonly onDamage?: (error: StoreError) => void;
 }
 
-/** What is on its way at one moment, and what failed so far. */
+/** A store's current load, and its count of failed proposals. */
 export interface StoreLoad {
   readonly proposalsPending: number;
   readonly proposalsFailed: number;
   readonly watchers: number;
-  /** Those that have not got all events yet. */
+  /** Watchers that are catching up or blocked. */
   readonly slowWatchers: number;
 }
 
-/** A store, and the way to end it. */
+/** A store with the controls that only its owner uses. */
 export interface AssembledStore {
   readonly store: ReplicatedStore;
-  /** Replicates a command of this member's own. */
+  /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
   messagesLost(memberId: string): void;
-  /** Read when somebody asks, for figures. */
+  /** The current load, for metrics. */
   load(): StoreLoad;
-  /** All of `term` so far is applied: for a proposer without elections. */
+  /** Reports that `term` has begun, for a proposer without elections. */
   begin(term: number): void;
-  /** Ends everything that waits; nothing may be applied afterwards. */
+  /** Fails all pending requests. Nothing may be applied afterwards. */
   stop(): void;
 }
 
@@ -95,7 +95,7 @@ export function requestDeadlineMs(electionTimeoutMs: number): number {
   return REQUEST_TIMEOUT_MS + 2 * electionTimeoutMs;
 }
 
-/** Joins the parts. */
+/** Creates and connects the store's parts, and starts its background work. */
 export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { state, applier, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
   const { fail } = options;

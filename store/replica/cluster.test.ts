@@ -2,10 +2,10 @@
  * Three real replicas, real clients, virtual time.
  *
  * Goal: what was acknowledged is never lost, a watch has each event exactly once and in order,
- * reads are linearizable, through crashes of leaders, power cuts of all and partitions.
- * Method: writers create and overwrite keys with values never used twice and note every answer; a
- * watcher notes every event; afterwards the watch is the history, and the answers must fit it. A
- * seed replays a run.
+ * reads are linearizable, through crashes of leaders, power cuts of all and partitions. Method:
+ * writers create and overwrite keys with values never used twice and record every response; a
+ * watcher notes every event; afterwards the watch is the history, and the responses must match it.
+ * A seed replays a run.
  */
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
@@ -76,7 +76,7 @@ async function collect(watch: KvWatch): Promise<WatchEvent[]> {
   return events;
 }
 
-/** The events are a history in which every answer has its place. */
+/** Checks that the events form a history consistent with every response. */
 function checkHistory(t: Test, events: readonly WatchEvent[], logs: readonly WriterLog[]): void {
   const byRevision = new Map<number, WatchEvent>();
   const state = new Map<string, { revision: number; value: string }>();
@@ -155,78 +155,78 @@ for (const seed of ['leader 1', 'leader 2']) {
   });
 }
 
+t.test('no write fails during a rolling stop of leaders (Raft §3.10, R12)', async (t) => {
+  const cluster = new SimReplicas('rolling', 3);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  await cluster.leader();
+  const watch = cluster.client().kv.watch(ALL, { startRevision: 2 as Revision });
+  const collected = collect(watch);
+  let isStopped = false;
+  const writers = [1, 2, 3, 4, 5, 6].map((n) =>
+    write(cluster, cluster.client().kv, `w${n}`, () => isStopped),
+  );
+  const stopped = new Set<string>();
+  for (let round = 0; round < 6; round++) {
+    await simulator.runFor(200 + simulator.random.below(200));
+    const leader = await cluster.leader();
+    await cluster.stop(leader);
+    stopped.add(leader.name);
+    const next = await cluster.leader();
+    t.not(next, leader, `${next.name} leads after ${leader.name}`);
+    await simulator.runFor(100);
+    await cluster.start(leader);
+  }
+  await simulator.runFor(300);
+  isStopped = true;
+  const logs = await simulator.runUntilSettled(Promise.all(writers));
+  await simulator.runUntilSettled(watch.requestProgress());
+  await simulator.runFor(10);
+  watch.close();
+  const events = await simulator.runUntilSettled(collected);
+  const count = logs.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
+  t.ok(count > 300, `${count} acknowledged`);
+  checkHistory(t, events, logs);
+  t.same(
+    logs.flatMap(({ refused }) => refused),
+    [],
+    'nothing was refused',
+  );
+  t.same(
+    logs.flatMap(({ unknown }) => unknown),
+    [],
+    'no outcome is unknown',
+  );
+  const gap = Math.max(...logs.map(({ longestGapMs }) => longestGapMs));
+  t.ok(gap < 200, `less than an election timeout: the longest pause was ${Math.round(gap)} ms`);
+  t.ok(stopped.size > 1);
+  t.same(cluster.failures, []);
+});
+
 t.test(
-  'leaders stop one after the other under writes: nothing fails (Raft §3.10, R12)',
+  'only the leader accepts a transfer, and moves leadership to the target (R12)',
   async (t) => {
-    const cluster = new SimReplicas('rolling', 3);
+    const cluster = new SimReplicas('wish', 3);
     const { simulator } = cluster;
     await cluster.startAll();
-    await cluster.leader();
-    const watch = cluster.client().kv.watch(ALL, { startRevision: 2 as Revision });
-    const collected = collect(watch);
-    let isStopped = false;
-    const writers = [1, 2, 3, 4, 5, 6].map((n) =>
-      write(cluster, cluster.client().kv, `w${n}`, () => isStopped),
-    );
-    const stopped = new Set<string>();
-    for (let round = 0; round < 6; round++) {
-      await simulator.runFor(200 + simulator.random.below(200));
-      const leader = await cluster.leader();
-      await cluster.stop(leader);
-      stopped.add(leader.name);
-      const next = await cluster.leader();
-      t.not(next, leader, `${next.name} leads after ${leader.name}`);
-      await simulator.runFor(100);
-      await cluster.start(leader);
-    }
-    await simulator.runFor(300);
-    isStopped = true;
-    const logs = await simulator.runUntilSettled(Promise.all(writers));
-    await simulator.runUntilSettled(watch.requestProgress());
-    await simulator.runFor(10);
-    watch.close();
-    const events = await simulator.runUntilSettled(collected);
-    const count = logs.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
-    t.ok(count > 300, `${count} acknowledged`);
-    checkHistory(t, events, logs);
-    t.same(
-      logs.flatMap(({ refused }) => refused),
-      [],
-      'nothing was refused',
-    );
-    t.same(
-      logs.flatMap(({ unknown }) => unknown),
-      [],
-      'no outcome is unknown',
-    );
-    const gap = Math.max(...logs.map(({ longestGapMs }) => longestGapMs));
-    t.ok(gap < 200, `less than an election timeout: the longest pause was ${Math.round(gap)} ms`);
-    t.ok(stopped.size > 1);
+    const leader = await cluster.leader();
+    const [target, third] = cluster.members.filter((member) => member !== leader);
+    // The third member may not know the leader yet.
+    await simulator.runFor(200);
+    const { kv } = cluster.client([leader.address]);
+    const ask = (client: typeof kv, targetId?: string): Promise<TransferResult> =>
+      simulator.runUntilSettled(client.transferLeadership(targetId));
+    t.match(await ask(kv, leader.memberId), { reason: 'alreadyLeader', leaderId: leader.memberId });
+    t.match(await ask(kv, '00000000000000ff'), { reason: 'notVoter' });
+    const elsewhere = cluster.client([third!.address]).kv;
+    t.match(await ask(elsewhere), { reason: 'notLeader', leaderId: leader.memberId });
+    const writing = kv.optimisticPut(utf8('k'), utf8('v'), 0 as Revision);
+    t.match(await ask(kv, target!.memberId), { reason: undefined, leaderId: target!.memberId });
+    t.ok((await simulator.runUntilSettled(writing)).succeeded, 'a write only waits');
+    t.equal(await cluster.leader(), target);
     t.same(cluster.failures, []);
   },
 );
-
-t.test('leadership moves where a client wants it, asked of the leader alone (R12)', async (t) => {
-  const cluster = new SimReplicas('wish', 3);
-  const { simulator } = cluster;
-  await cluster.startAll();
-  const leader = await cluster.leader();
-  const [target, third] = cluster.members.filter((member) => member !== leader);
-  // The third may not have heard of it yet.
-  await simulator.runFor(200);
-  const { kv } = cluster.client([leader.address]);
-  const ask = (client: typeof kv, targetId?: string): Promise<TransferResult> =>
-    simulator.runUntilSettled(client.transferLeadership(targetId));
-  t.match(await ask(kv, leader.memberId), { reason: 'alreadyLeader', leaderId: leader.memberId });
-  t.match(await ask(kv, '00000000000000ff'), { reason: 'notVoter' });
-  const elsewhere = cluster.client([third!.address]).kv;
-  t.match(await ask(elsewhere), { reason: 'notLeader', leaderId: leader.memberId });
-  const writing = kv.optimisticPut(utf8('k'), utf8('v'), 0 as Revision);
-  t.match(await ask(kv, target!.memberId), { reason: undefined, leaderId: target!.memberId });
-  t.ok((await simulator.runUntilSettled(writing)).succeeded, 'a write only waits');
-  t.equal(await cluster.leader(), target);
-  t.same(cluster.failures, []);
-});
 
 /** What `get` gives, by a transaction that changes nothing. */
 async function getByTxn(kv: TxnKv): Promise<{ readonly keyValue: KeyValue | undefined }> {
@@ -253,7 +253,7 @@ t.test('reads on any member see every acknowledged write', async (t) => {
       const { revision, succeeded } = await writer!.optimisticPut(utf8('k'), value, expected);
       if (!succeeded) throw new Error('Cannot overwrite what nobody else writes');
       expected = revision;
-      // Both followers and the leader in turn, asked as soon as the answer is here (R80, R81).
+      // Followers and the leader take turns, and read as soon as the write returns (R80, R81).
       const seen = await Promise.all(readers.flatMap((kv) => [kv.get(utf8('k')), getByTxn(kv)]));
       missed.push(...seen.filter(({ keyValue }) => keyValue?.modRevision !== revision));
     }
@@ -301,7 +301,7 @@ t.test('a leader cut off from the others serves no stale read, its clients move 
   t.same(cluster.failures, []);
 });
 
-t.test('a member that reads damaged data stops, its clients move on (S7)', async (t) => {
+t.test('a member that reads corrupt data stops, and its clients fail over (S7)', async (t) => {
   const cluster = new SimReplicas('damage', 3);
   const { simulator } = cluster;
   await cluster.startAll();

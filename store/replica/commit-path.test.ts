@@ -1,4 +1,4 @@
-/** Shortcuts on the way of a write: followers without clients, and clients at the leader. */
+/** Write path optimizations: batching on followers without clients, and leader affinity. */
 import t from 'tap';
 import { RAFT_UP } from '../../raft';
 import { utf8 } from '../../base/encoding/bytes';

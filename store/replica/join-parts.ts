@@ -52,11 +52,11 @@ export interface Parts {
   readonly upkeep: Upkeep;
   readonly failed: Promise<never>;
   readonly fail: (error: unknown) => void;
-  /** This member was removed from the cluster, and another one has said so. */
+  /** Resolves when a peer reports that this member was removed from the cluster. */
   readonly removed: Promise<void>;
 }
 
-/** What was opened for it. */
+/** The storage that was opened for a replica. */
 export interface Opened {
   readonly state: ReplicaState;
   readonly wal: Wal;
@@ -64,7 +64,7 @@ export interface Opened {
   readonly rebuiltMs: number;
 }
 
-/** Joins the parts. */
+/** Creates and connects the Raft node, transport, store, server and upkeep. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { state, wal } = opened;
@@ -72,7 +72,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise<never>((_resolve, reject) => (fail = reject));
-  // Whoever runs the replica gets it, also if something fails before that.
+  // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
   const applier = new Applier(state, fail, state);
   let leave: () => void = () => undefined;
@@ -257,7 +257,7 @@ function makeUpkeep(parts: {
   });
 }
 
-/** What the configuration says of times; the rest is as it is by default. */
+/** The intervals that the configuration sets. The others keep their defaults. */
 function timesOf({
   watchProgressMs,
   leaseCheckpointMs,

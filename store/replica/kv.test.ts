@@ -1,6 +1,6 @@
 /**
- * The suite of every `TxnKv` on the store called directly and over the wire: a store without a log
- * on the memory engine, on virtual time that passes while the test waits.
+ * Runs the `TxnKv` conformance suite directly and over the wire, on an unreplicated in-memory
+ * store. Virtual time advances while the test waits.
  */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';

@@ -1,13 +1,12 @@
 /**
- * Whether this member is of use to clients (S53): it follows a leader, or is one. A normal election
- * is no news; after three election timeouts without a leader clients are told, and look for a
- * member that has one.
+ * Tracks whether this member follows a leader or is one (S53). A normal election is not reported.
+ * After three election timeouts without a leader, clients are notified and look for another member.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Leadership, Proposer } from '../../raft/service';
 import type { LeaderHealth } from '../wire';
 
-/** Watches a proposer. */
+/** Derives leader health from a proposer's leadership changes. */
 export class ProposerHealth implements LeaderHealth {
   readonly #clock: Clock;
   readonly #patienceMs: number;

@@ -11,7 +11,7 @@ import { createKvClient, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
 
-/** What a link is made of. */
+/** The dependencies of a {@link LeaderLink}. */
 export interface LeaderLinkOptions {
   readonly network: Network;
   readonly clock: Clock;
@@ -20,7 +20,7 @@ export interface LeaderLinkOptions {
   readonly deadlineMs: number;
   /** Where a member listens; undefined for one that is not known. */
   readonly addressOf: (memberId: string) => string | undefined;
-  /** This member leads by now: it answers itself. */
+  /** The local implementation, for when this member has become the leader. */
   readonly atLeader: () => Leader;
 }
 
@@ -33,7 +33,7 @@ interface Leader {
 const ATTEMPT_TIMEOUT_MS = 1_000;
 const RETRY_DELAY_MS = 50;
 
-/** A connection to whoever leads. */
+/** A connection to the current leader, replaced when the leader changes. */
 export class LeaderLink {
   readonly #options: LeaderLinkOptions;
   #client: { readonly address: string; readonly kv: KvClient } | undefined;
@@ -43,7 +43,7 @@ export class LeaderLink {
     this.#options = options;
   }
 
-  /** Puts a question about leases to the leader, through changes of it. */
+  /** Sends a lease call to the leader, and retries across leader changes. */
   ask<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
     return this.#retry(({ atLeader }) => ask(atLeader));
   }

@@ -1,4 +1,4 @@
-/** Reads by the lease of a leader, which looks again when it has the answer (R84, Raft §6.4.1). */
+/** A lease-based read rechecks the leader's lease after it has read (R84, Raft §6.4.1). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { Simulator } from '../../cluster-test/sim';
@@ -11,7 +11,7 @@ import {
 import { createError } from './proposals/create-error';
 import { ReplicatedStore } from './replicated-store';
 
-/** A leader with a lease, whose answers a test gives. */
+/** A leader with a lease, whose ReadIndex results the test supplies. */
 class LeaseProposer implements Proposer {
   current: Leadership = { term: 3, isLeader: true, leaderId: 'me' };
   lease: LeaseUse | undefined;
@@ -38,7 +38,7 @@ class LeaseProposer implements Proposer {
   }
 }
 
-t.test('a leader that stood still between read and answer reads anew (R84)', async (t) => {
+t.test('a leader paused between a read and its response reads again (R84)', async (t) => {
   const simulator = new Simulator('second look');
   const { clock } = simulator.process('member');
   const proposer = new LeaseProposer();
@@ -59,7 +59,7 @@ t.test('a leader that stood still between read and answer reads anew (R84)', asy
   };
   const state = { ranges: { get }, revision: () => value, alarms: () => [] };
   const store = new ReplicatedStore({ reads, state, commitApplyGap: () => 0 } as never);
-  /** The newest question is answered, by the lease or else by a quorum. */
+  /** Resolves the newest ReadIndex call, by the lease or by a quorum. */
   const confirm = async ({ byLease }: { readonly byLease: boolean }): Promise<void> => {
     await simulator.runFor(1);
     if (byLease) proposer.lease = { answers: (proposer.lease?.answers ?? 0) + 1, holds: true };
@@ -70,7 +70,7 @@ t.test('a leader that stood still between read and answer reads anew (R84)', asy
   const quick = store.get(key);
   await confirm({ byLease: true });
   t.equal(await quick, 'old', 'the lease lasts');
-  // The process is stopped with the old value in its hands; the others elect and write.
+  // The process pauses after reading the old value, while the others elect and write.
   const stopped = (lost: () => void) => (): void => {
     lost();
     value = 'new';

@@ -1,4 +1,4 @@
-/** Every limit of `store/limits.ts`: what is taken at its value, and what is said one above (S25). */
+/** Tests every limit of `store/limits.ts` at its value and one above (S25). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
@@ -27,7 +27,7 @@ const DELETE_ALL: Txn = {
 };
 
 interface Row {
-  /** Uses so much; resolves with what is refused, '' if nothing is. */
+  /** Uses `amount`, and resolves with the rejection message, or '' on success. */
   readonly use: (kv: TxnKv, amount: number) => Promise<string>;
   readonly refusal: RegExp;
 }
@@ -79,7 +79,7 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
 };
 
 for (const [name, { use, refusal }] of Object.entries(ROWS)) {
-  t.test(`${name} holds at its value, and says so one above`, async (t) => {
+  t.test(`${name} allows its value, and is enforced one above`, async (t) => {
     const { clock } = new Simulator(name).process('store');
     const random = new SeededRandom(name);
     const store = await openLocalStore({ engine: new MemoryEngine(), clock, random });
@@ -128,14 +128,14 @@ function putOf(value: Uint8Array): Txn {
   return { compare: [], success: [put], failure: [] };
 }
 
-/** Transactions in each other, so many in all: the deepest that the limit allows. */
+/** A chain of `count` nested transactions. */
 function nested(count: number): Txn {
   let txn: Txn = { compare: [], success: [], failure: [] };
   for (let i = 0; i < count; i++) txn = { ...txn, success: [{ kind: 'txn', txn }] };
   return txn;
 }
 
-/** A transaction with so many operations in all, and few on each way through it. */
+/** A transaction with `count` operations in total, but few on any one path. */
 function branching(count: number): Txn {
   const success: Operation[] = [];
   for (let left = count; left > 0; left -= 64) {
@@ -159,7 +159,7 @@ async function listBehind(kv: TxnKv, bytes: number): Promise<string> {
   return more ? `more than ${keyValues.length} pairs` : '';
 }
 
-/** Offers batches to a watch that nobody reads; names the first that it refuses. */
+/** Offers batches to an unread watch, and names the first that it rejects. */
 function offer(batches: readonly WatchBatch[]): string {
   let sink: WatchSink | undefined;
   const source = {
@@ -181,7 +181,7 @@ function batchOf(bytes: number): WatchBatch {
   return { kind: 'events', revision: NONE, events: [event] };
 }
 
-/** A store that says to have so many keys. */
+/** A store that reports `count` keys. */
 function storeOf(count: number): ReplicatedStore {
   const result = { kind: 'txn', result: { revision: NONE, succeeded: true, results: [] } };
   const options = {
@@ -195,7 +195,7 @@ function storeOf(count: number): ReplicatedStore {
   return new ReplicatedStore(options as unknown as ReplicatedStoreOptions);
 }
 
-/** A store with so many entries committed and not applied, and nothing in it. */
+/** An empty store with `gap` entries committed but not applied. */
 function busyStore(gap: number): ReplicatedStore {
   const options: Partial<ReplicatedStoreOptions> = {
     commitApplyGap: () => gap,

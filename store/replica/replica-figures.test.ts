@@ -1,4 +1,4 @@
-/** What replicas say of their own work, in virtual time. */
+/** The metrics that replicas report, in virtual time. */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../kv';

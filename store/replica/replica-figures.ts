@@ -1,6 +1,6 @@
 /**
- * What a replica can be asked about its own work, for whoever shows it. Everything is read when it
- * is asked for: the work itself reports nothing.
+ * A replica's figures for metrics and health checks. They are read on demand, so the hot paths do
+ * no reporting.
  */
 import type { DiskState, MemberId, RaftNode } from '../../raft';
 import type { Proposer } from '../../raft/service';
@@ -9,7 +9,7 @@ import type { KvServer, RequestCount } from '../wire';
 import type { AssembledStore } from './assemble-store';
 import type { ReplicaState } from './replica-state';
 
-/** One moment of a replica. */
+/** A point-in-time sample of a replica's figures. */
 export interface ReplicaFigures {
   readonly term: number;
   readonly hasLeader: boolean;
@@ -20,7 +20,7 @@ export interface ReplicaFigures {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly proposalsPending: number;
-  /** Those that were given up: certainly not applied, or nobody knows. */
+  /** Proposals that were abandoned, whether definitely not applied or of unknown outcome. */
   readonly proposalsFailed: number;
   readonly revision: Revision;
   readonly compactRevision: Revision;
@@ -28,17 +28,17 @@ export interface ReplicaFigures {
   readonly keys: number | undefined;
   readonly quotaBytes: number;
   readonly watchers: number;
-  /** Those that have not got all events yet. */
+  /** Watchers that are catching up or blocked. */
   readonly slowWatchers: number;
-  /** The requests of clients that this member has answered. */
+  /** The client requests that this member has served, by kind and outcome. */
   readonly answers: readonly RequestCount[];
   /** Whether there is a state: a member that joins waits for its first snapshot. */
   readonly hasState: boolean;
-  /** Of the log. */
+  /** The state of the log's disk. */
   readonly disk: DiskState;
 }
 
-/** What is asked. */
+/** The parts that the figures are read from. */
 export interface FiguresParts {
   readonly memberId: string;
   readonly node: RaftNode;
@@ -49,7 +49,7 @@ export interface FiguresParts {
   readonly server: KvServer;
 }
 
-/** Makes the way to ask; leaders are counted from now on. */
+/** Returns a function that samples the figures. Leader changes are counted from this call on. */
 export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
   const { memberId, node, proposer, state, assembled, server, quotaBytes } = parts;
   let lastLeader: string | undefined;

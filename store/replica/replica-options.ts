@@ -1,4 +1,4 @@
-/** Who a replica is, how it behaves, and what it is made of. */
+/** A replica's configuration and injected dependencies. */
 import type { Clock } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
@@ -16,7 +16,7 @@ export interface ReplicaPeer {
   readonly address: string;
 }
 
-/** Who this replica is and how it behaves. */
+/** A replica's identity and settings. */
 export interface ReplicaConfig {
   readonly clusterId: string;
   readonly memberId: string;
@@ -25,10 +25,11 @@ export interface ReplicaConfig {
   readonly address: string;
   /**
    * The voters of a new cluster, this one included, in the same order everywhere. Once there is a
-   * state, its table says who the members are (R59), and these are further places to look.
+   * state, its table says who the members are (R59), and these only supply additional addresses to
+   * dial.
    */
   readonly peers: readonly ReplicaPeer[];
-  /** This member joins a cluster: it begins with nobody, and waits for a snapshot (R42). */
+  /** This member joins a cluster: it starts without members, and waits for a snapshot (R42). */
   readonly isJoining?: boolean;
   /** Whether peers prove their names by certificates (T1). Default false: a plain network. */
   readonly isMutuallyAuthenticated?: boolean;
@@ -36,13 +37,13 @@ export interface ReplicaConfig {
   readonly raft?: RaftSettings;
   /** How much history the compactor keeps; 0 turns it off. Default 5 min. */
   readonly historyKeptMs?: number;
-  /** In place of `historyKeptMs`: keeps so many revisions before the current one. */
+  /** Instead of `historyKeptMs`: the number of revisions to keep before the current one. */
   readonly historyKeptRevisions?: number;
-  /** Above this size of its state a member has the cluster refuse what grows. Default 2 GiB. */
+  /** Above this state size, a member makes the cluster reject growth. Default 2 GiB. */
   readonly quotaBytes?: number;
-  /** How often idle watches hear how far they are (S34). Default 10 min. */
+  /** Interval between progress notifications to idle watches (S34). Default 10 min. */
   readonly watchProgressMs?: number;
-  /** How often the log is told what long leases have left (S41). Default 5 min. */
+  /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
   /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
   readonly sessionsMax?: number | undefined;
@@ -52,15 +53,15 @@ export interface ReplicaConfig {
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */
   readonly retention?: LogRetention;
-  /** How snapshots travel; default of `raft/transport`. */
+  /** Settings for snapshot transfers; default of `raft/transport`. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
-  /** So many entries make the state's next flush due; default of `store/state`. */
+  /** The number of entries between flushes of the state; default of `store/state`. */
   readonly flushEntries?: number;
-  /** False refuses an empty log directory: this member had a log once (R66). Default true. */
+  /** False rejects an empty log directory, for a member that once had a log (R66). Default true. */
   readonly isLogCreationAllowed?: boolean;
 }
 
-/** Everything a replica is made of. It closes none of these but what it opens itself. */
+/** A replica's configuration and dependencies. It closes only what it opens itself. */
 export interface ReplicaOptions {
   readonly config: ReplicaConfig;
   readonly clock: Clock;

@@ -1,8 +1,7 @@
 /**
- * The state of a replica over its whole life: the `StateStore` in use, which a received snapshot
- * may replace while others read. Who holds this never sees the switch, but through what is told
- * then: reads that are under way end on the old state, later ones begin on the new one, whose
- * revision is never lower (R85).
+ * Wraps a replica's current `StateStore`, which a received snapshot may replace during reads. The
+ * switch is transparent except for its callback: running reads finish on the old state, and later
+ * ones start on the new one, whose revision is never lower (R85).
  *
  * Order of an installation (R43): received, checked and flushed beside · pointer switched, durably
  * · [Raft's log gets its mark] · old state dropped. A crash leaves the old state or the new one,
@@ -69,26 +68,26 @@ export interface StateSnapshots {
   installed(): Promise<void>;
 }
 
-/** How to open one. */
+/** The storage and settings of a {@link ReplicaState}. */
 export interface ReplicaStateOptions {
   readonly home: EngineHome;
-  /** The one in use there. */
+  /** The home's active engine. */
   readonly engine: KvEngine;
-  /** For every state in turn. */
+  /** Options for this state and each one that replaces it. */
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
   readonly random: Random;
-  /** Told of damage that a snapshot met: this member must not go on serving (S7). */
+  /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
 
-/** The state in use, and those that come and go beside it. */
+/** The active state, along with snapshots being received and states being retired. */
 export class ReplicaState implements ServedState, StateSnapshots {
   readonly #options: ReplicaStateOptions;
   #current: StateStore;
   /** Replaced, and not dropped yet. */
   #replaced: StateStore[] = [];
   #receiving: SnapshotReceiver | undefined;
-  /** Whole, and not installed yet. */
+  /** Completely received, and not installed yet. */
   #received: SnapshotReceiver[] = [];
 
   /** Checks what the engine holds. */
@@ -168,7 +167,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   async apply(entries: readonly StateEntry[], confState: Configuration): Promise<ApplyOutcome> {
-    // Without peers there is nobody to rebuild from (S6).
+    // A sole voter has no peer to rebuild from, so it syncs every batch (S6).
     this.#current.setSyncEveryBatch(isAlone(confState));
     try {
       return await this.#current.apply(entries, confState);
@@ -179,9 +178,9 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   /**
-   * Notes damage, so that the next start does not take this state for a sound one (S7). Alone there
-   * is nobody to rebuild from, and what can still be read is served. Never rejects: an engine that
-   * cannot take the note fails the next start by itself, or the damage is found once more.
+   * Records corruption, so that the next start does not trust this state (S7). A sole voter has no
+   * peer to rebuild from, so it skips that and serves what is still readable. Never rejects: if the
+   * record cannot be written, the next start fails anyway or finds the corruption again.
    */
   async condemn(error: unknown): Promise<void> {
     const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
@@ -201,9 +200,9 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.export(content);
   }
 
-  /** The snapshot that the log must have a mark of, if the state is one (R44). */
+  /** The snapshot that the state was installed from, while the log may lack its mark (R44). */
   installedSnapshot(): SnapshotMeta | undefined {
-    // The state keeps what Raft gave it, without Raft's names for the numbers.
+    // The state stores the same values, without Raft's branded types.
     return this.#current.installedSnapshot() as SnapshotMeta | undefined;
   }
 
@@ -276,7 +275,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
     for (const each of stale) await each.abort();
     const replaced = this.#replaced;
     this.#replaced = [];
-    // Readers first: an engine that is closed under them would fail what could end well.
+    // Wait for readers first, because closing the engine would fail reads that could finish.
     for (const each of replaced) await each.retire();
     await home.dropOthers();
   }

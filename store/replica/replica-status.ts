@@ -1,14 +1,14 @@
-/** What a replica tells about itself, from Raft and from its state. */
+/** A replica's status, combined from Raft and its state. */
 import type { Clock } from '../../base/ports/clock';
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
-/** The gap is looked up at most so often: each look copies Raft's state. */
+/** The minimum interval between samples of the gap, because each copies Raft's status. */
 const GAP_INTERVAL_MS = 20;
 
-/** Entries committed and not applied, looked up now and then (S53). */
+/** Returns a rate-limited reader of the number of committed but unapplied entries (S53). */
 export function gapReader(node: RaftNode, clock: Clock): () => number {
   let atMs = Number.NEGATIVE_INFINITY;
   let gap = 0;
@@ -23,7 +23,7 @@ export function gapReader(node: RaftNode, clock: Clock): () => number {
   };
 }
 
-/** Hands leadership over, with the outcome in the store's words. */
+/** Transfers leadership, and converts the outcome to a `TransferResult`. */
 export async function transferLeadership(
   node: RaftNode,
   targetId: string | undefined,

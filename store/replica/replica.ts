@@ -26,7 +26,7 @@ import type { ReplicaState } from './replica-state';
 import { forgetStarts } from './recovery/unproven-starts';
 
 const DRAIN_TIMEOUT_MS = 1_000;
-/** How long clients that do not leave of their own accord may have something on its way. */
+/** How long a drain waits for in-flight requests of clients that do not disconnect. */
 const DRAIN_GRACE_MS = 100;
 
 /** A running replica. */
@@ -35,7 +35,7 @@ export class Replica {
   readonly kv: ServedStore;
   /** Unlike `kv.membership`, forwards changes to the leader. */
   readonly membership: Membership;
-  /** Whether this member is of use to clients. */
+  /** Whether this member has a leader, as clients see it. */
   readonly health: LeaderHealth;
   /** The address really bound. */
   readonly address: string;
@@ -58,7 +58,7 @@ export class Replica {
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const parts = joinParts(options, { state, wal, rebuiltMs });
       opened.parts = parts;
-      // The log has its mark by now, if it was the one thing missing (R44).
+      // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
       const listener = await options.network.listen(config.address, (link, protocol) => {
         if (protocol !== 'kv') return parts.transport.accept(link, protocol);
@@ -89,12 +89,12 @@ export class Replica {
     this.health = parts.health;
     this.address = listener.address;
     this.#ended = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
-    // Whoever calls run() gets the failure.
+    // `run` reports the failure.
     this.#ended.catch(() => undefined);
     void parts.removed.then(() => this.#leave());
   }
 
-  /** Whether it has all that clients may have seen: a state that was built anew lags (R85). */
+  /** Whether it includes all that clients may have seen. A rebuilt state lags at first (R85). */
   get mayServe(): boolean {
     return this.#mayServe();
   }
@@ -109,7 +109,7 @@ export class Replica {
     return this.kv.status();
   }
 
-  /** This member at work, for its metrics and health. */
+  /** This member's figures, for metrics and health checks. */
   figures(): ReplicaFigures {
     return this.#parts.figures();
   }
@@ -157,7 +157,7 @@ export class Replica {
     await forgetStarts(this.#disk);
   }
 
-  /** Lets clients go elsewhere, and answers what they still ask. */
+  /** Sends clients to other replicas, and serves their remaining requests. */
   async #drain(): Promise<void> {
     const { server, clock } = this.#parts;
     const drained = new AbortController();
@@ -166,7 +166,7 @@ export class Replica {
     drained.abort();
   }
 
-  /** A removed member ends by itself: nothing that it says counts any more (R55, R56). */
+  /** A removed member shuts itself down, since the cluster ignores its messages (R55, R56). */
   async #leave(): Promise<void> {
     if (this.#closing !== undefined) return;
     await this.#drain();
@@ -208,7 +208,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),
-    // Whoever applied something had a log, and its votes must not be forgotten (R66).
+    // A member that has applied entries had a log, and must not forget its votes (R66).
     isCreationAllowed: (isLogCreationAllowed ?? true) && state.applied().index === 0,
     ...(faults !== undefined && { faultPoint: faults }),
   });

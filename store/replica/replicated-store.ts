@@ -62,10 +62,10 @@ import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { requireFewKeys } from './proposals/txn-keys';
 
-/** Puts a question about leases to the member that leads. */
+/** Runs a lease call on the leader. */
 export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;
 
-/** What a store is made of. */
+/** The parts and settings of a {@link ReplicatedStore}. */
 export interface ReplicatedStoreOptions {
   readonly state: ServedState;
   readonly proposals: PendingProposals;
@@ -75,13 +75,13 @@ export interface ReplicatedStoreOptions {
   readonly readings: SnapshotReadings;
   readonly leases: LeaseKeeper;
   readonly random: Random;
-  /** The shortest lease: it must outlast an election (S41). */
+  /** The minimum TTL, which must outlast an election (S41). */
   readonly leaseTtlSecondsMin: number;
   /** Entries committed and not yet applied here. */
   readonly commitApplyGap: () => number;
-  /** Told of damage that a read met: this member must not go on serving (S7). */
+  /** Called when a read finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
-  /** Asks the member that leads, for what only it can answer. */
+  /** Forwards the calls that only the leader can serve. */
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -89,7 +89,7 @@ export interface ReplicatedStoreOptions {
   /** Whether every member is known to support client sessions (S57). */
   readonly allSupportSessions: () => boolean;
   readonly sessionsMax: number;
-  /** Whose rights count for commands; absent for who is trusted. */
+  /** The user that commands are authorized for; absent for a trusted client. */
   readonly caller?: Caller;
 }
 
@@ -189,7 +189,7 @@ export class ReplicatedStore implements ServedStore {
           ttlSeconds: granted.ttlSeconds,
         };
       } catch (error) {
-        // Somebody drew the same 63 bits: another draw, and a sign of a broken source of chance.
+        // Retry a collision of random IDs. Repeated ones would mean a broken random source.
         const isDrawn = chosen === NO_ID && hasCode(error, 'STORE_LEASE_EXISTS');
         if (!isDrawn || attempt === LEASE_ID_ATTEMPTS) throw error;
       }
@@ -333,7 +333,7 @@ export class ReplicatedStore implements ServedStore {
     }
   }
 
-  /** A reader of damaged data is better served by another member; so is everybody else. */
+  /** Reports corruption that a read finds, so that clients move to another member. */
   #checked<T>(read: Promise<T>): Promise<T> {
     return read.catch((error: unknown) => {
       if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);

@@ -1,10 +1,10 @@
 /**
- * Each guarantee of a watch (S32) by its name, for slow readers, over compaction, changes of
- * leader, the installation of a snapshot and reconnects.
+ * Tests each watch guarantee (S32) with slow readers, across compaction, leader changes, snapshot
+ * installation and reconnects.
  *
- * Method: one writer changes several keys at a time and is told at which revision; readers of all
- * kinds watch on three real replicas in virtual time, while a story goes on around them. What they
- * got is then judged once for each guarantee.
+ * Method: one writer changes several keys at a time and records the revisions. Different readers
+ * watch three real replicas in virtual time while a fault scenario runs. What they received is then
+ * checked against each guarantee.
  */
 import t from 'tap';
 import { observeMarks } from '../../base/mark';
@@ -20,17 +20,17 @@ import { TrueHistory, WATCH_GUARANTEES, type Reading } from '../testing/watch-gu
 t.setTimeout(300_000);
 
 const ROUNDS = 60;
-/** So much that a reader that sleeps is behind by more than its window. */
+/** Large enough that a sleeping reader falls behind by more than its window. */
 const VALUE_BYTES = 30_000;
 const MARKER = 'marker';
 
-/** What goes on while others write and read. */
+/** A fault scenario that runs during the writes and reads. */
 interface Story {
   readonly name: string;
   readonly config?: Partial<ReplicaConfig>;
   /** All readers are at one member that does not lead at first; else anywhere. */
   readonly areReadersAway?: boolean;
-  /** A rare branch that shows that the story came about. */
+  /** A coverage mark that proves that the scenario occurred. */
   readonly mark?: MarkName;
   /** Called before each round. */
   readonly happen: (world: World, round: number) => Promise<void>;
@@ -76,7 +76,7 @@ class World {
     await simulator.runUntilSettled(Promise.all(this.#readers), 120_000);
   }
 
-  /** Forgets all that every reader has. */
+  /** Compacts the history that all readers have received. */
   async compact(): Promise<void> {
     const revision = Math.min(...this.readings.map(({ next }) => next)) as Revision;
     if (revision <= this.#compactRevision || revision > this.#lastRevision) return;
@@ -84,7 +84,7 @@ class World {
     await this.cluster.simulator.runUntilSettled(this.#kv!.compact(revision));
   }
 
-  /** Changes some keys, at once, however long it takes to learn that it has happened. */
+  /** Changes some keys in one transaction, retrying until its outcome is known. */
   async #write(round: number): Promise<void> {
     const { random } = this.cluster.simulator;
     const changes = new Map<string, string | undefined>([[MARKER, `${round}`]]);
@@ -105,7 +105,8 @@ class World {
     ] as const;
     for (;;) {
       try {
-        // Of an attempt with an unknown outcome the next one finds the mark, and changes nothing.
+        // If an attempt of unknown outcome was applied, the retry sees the marker and changes
+        // nothing.
         const { succeeded, revision } = await this.#kv!.txn({ compare, success, failure: [] });
         this.#lastRevision = succeeded ? revision : await this.#markedAt(round);
         this.history.wrote(this.#lastRevision, changes);
@@ -188,7 +189,7 @@ const STORIES: readonly Story[] = [
       if (round === 10) {
         const names = others.map(({ name }) => name);
         cluster.network.partition([away.name], names);
-        // Until nobody counts on it, the log waits for it.
+        // The leader retains its log until it considers the member absent.
         await cluster.simulator.runFor(3_000);
       }
       if (round === 45) cluster.network.heal();
@@ -208,7 +209,7 @@ const STORIES: readonly Story[] = [
   },
 ];
 
-t.test('stories of three replicas, their writer and their readers', async (t) => {
+t.test('fault scenarios on three replicas, with one writer and several readers', async (t) => {
   const worlds: World[] = [];
   for (const story of STORIES) {
     const marks = new Set<string>();

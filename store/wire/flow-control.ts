@@ -3,19 +3,19 @@ import type { WatchEvent } from '../kv';
 
 /** Wire limits, in bytes unless the name says otherwise. */
 export const WIRE_LIMITS = {
-  /** Events of one watch on their way or not yet taken by its consumer; one batch may exceed it. */
+  /** A watch's events in flight or not yet consumed. One batch may exceed it. */
   watchWindowBytes: 1024 * 1024,
-  /** A batch above this travels in parts, so that others are not kept waiting behind it. */
+  /** A larger batch is sent in parts, so that it does not block other messages. */
   eventsPartBytes: 512 * 1024,
   /** A frame is sent once it is this large, whatever else the turn may bring. */
   frameBytesSoft: 256 * 1024,
   /** What a link may hold before watches pause and no further requests are read from it. */
   linkBufferedBytesMax: 8 * 1024 * 1024,
-  /** A request above this is refused by the client: the store's own limit is well below. */
+  /** The client rejects a larger request. The store's own limit is well below. */
   requestBytesMax: 4 * 1024 * 1024,
-  /** An answer above this is refused: its frame would exceed what links carry. */
+  /** A larger response is rejected, because its frame would exceed the link's limit. */
   answerBytesMax: 14 * 1024 * 1024,
-  /** Requests of one connection being worked on; beyond it the link is not read. */
+  /** Requests in progress per connection. Beyond it, reading from the link pauses. */
   requestsPerConnectionMax: 8192,
   /** Watches of one connection. */
   watchesPerConnectionMax: 65_536,
@@ -31,7 +31,7 @@ export function eventsBytes(events: readonly WatchEvent[]): number {
   return bytes;
 }
 
-/** What one event counts for. */
+/** One event's size for flow control. */
 export function eventBytes(event: WatchEvent): number {
   const { keyValue, previous } = event;
   const before = previous === undefined ? 0 : previous.key.length + previous.value.length;

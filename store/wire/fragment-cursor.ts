@@ -1,23 +1,23 @@
 /**
- * How far the consumer of a watch is that gets large revisions in fragments (S32). After a change
- * of replica such a revision begins anew, and what the consumer has of it is passed over: every
- * replica has the events of a revision in the same order.
+ * Tracks the position of a watch that receives large revisions in fragments (S32). After a failover
+ * such a revision is sent again from its start, and the events already delivered are skipped. That
+ * is safe because all replicas order a revision's events alike.
  */
 import type { Revision, WatchEvent } from '../kv';
 
-/** A revision, and how many of its events were given on. */
+/** A revision, and how many of its events were delivered. */
 export class FragmentCursor {
   #revision = 0 as Revision;
   #given = 0;
-  /** On this connection. */
+  /** The revision's events received on this connection. */
   #arrived = 0;
 
-  /** Of the last event; its revision may be incomplete. */
+  /** The revision of the last event, which may be incomplete. */
   get revision(): Revision {
     return this.#revision;
   }
 
-  /** Those of `events` that the consumer does not have, and counts them as given. */
+  /** Returns the events not delivered before, and counts them as delivered. */
   take(events: readonly WatchEvent[]): readonly WatchEvent[] {
     return events.filter(({ keyValue: { modRevision } }) => {
       if (modRevision > this.#revision) {

@@ -1,16 +1,16 @@
 /**
- * Collects what a turn of the event loop has to say on a link into one frame: a thousand answers
- * that become known together cost one send. A microtask sends it, so nothing waits for a timer.
+ * Batches the messages of one event loop turn into one frame, so that a thousand responses that
+ * complete together cost one send. A microtask sends it, so nothing waits for a timer.
  */
 import type { Link } from '../../base/ports/network';
 import { WIRE_LIMITS } from './flow-control';
 import { MessageBuffer } from '../../base/protobuf';
 
-/** What happens around a frame. */
+/** Callbacks before and after a frame is sent. */
 export interface CorkHooks {
   /** The frame is about to be sent: the last moment to add to it. */
   beforeFlush?(): void;
-  /** The frame was given to the link; false: the link refused it, nothing of it was sent. */
+  /** Called after the send. False means that the link rejected the frame, and sent none of it. */
   afterFlush?(isSent: boolean): void;
 }
 
@@ -27,7 +27,7 @@ export class FrameCork {
     this.#hooks = hooks;
   }
 
-  /** Tells that something was written, or will be in `beforeFlush`. */
+  /** Schedules a flush for something that was written, or will be in `beforeFlush`. */
   touch(): void {
     if (this.writer.length >= WIRE_LIMITS.frameBytesSoft) {
       this.flush();
@@ -35,7 +35,7 @@ export class FrameCork {
     }
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // A microtask, not a timer: it runs when all promises that are settled now have been heard.
+    // A microtask, not a timer: it runs after the handlers of all promises settled so far.
     void Promise.resolve().then(() => {
       if (this.#isScheduled) this.flush();
     });

@@ -12,7 +12,7 @@ export type LeaseBody = Extract<
   }
 >;
 
-/** Answers one of them. */
+/** Serves a lease request on the replica. */
 export function callLease(store: ServedStore, body: LeaseBody): Promise<ServerBody> {
   const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
@@ -33,18 +33,18 @@ export function callLease(store: ServedStore, body: LeaseBody): Promise<ServerBo
   }
 }
 
-/** Sends a request and resolves with an answer of the kind asked for. */
+/** Sends a request, and resolves with a response of the expected kind. */
 export type Ask = <Kind extends ServerBody['kind']>(
   body: ClientBody,
   kind: Kind,
 ) => Promise<Extract<ServerBody, { readonly kind: Kind }>>;
 
-/** The clocks of leases behind the wire; `atLeader`: whoever is asked answers itself or refuses. */
+/** Lease calls over the wire. With `atLeader`, the replica rejects them instead of forwarding. */
 export class WireLeases implements LeaseClocks {
   readonly #ask: Ask;
   readonly #atLeader: boolean;
 
-  /** `ask` may repeat a question: renewing twice does no harm. */
+  /** `ask` may repeat a request, because renewing twice is harmless. */
   constructor(ask: Ask, atLeader: boolean) {
     this.#ask = ask;
     this.#atLeader = atLeader;

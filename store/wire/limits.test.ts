@@ -1,6 +1,6 @@
 /**
- * Every limit of the wire: the most that is taken as ever, and what happens one above. Most of them
- * refuse nothing: they cut, or have somebody wait.
+ * Tests every wire limit at its largest unaffected value and one above. Most limits reject nothing:
+ * they split messages or apply backpressure.
  */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
@@ -33,9 +33,9 @@ const READ = { revision: NONE, serializable: false, seenRevision: NONE };
 const GET: ClientBody = { kind: 'get', key: KEY, read: READ };
 
 interface Row {
-  /** The most that makes no difference. */
+  /** The largest value at which the limit has no effect. */
   readonly largest: number;
-  /** Uses so much; resolves with what became of it, '' if nothing special. */
+  /** Uses `amount`, and resolves with the limit's effect, or '' for none. */
   readonly use: (amount: number) => string | Promise<string>;
   readonly above: RegExp;
 }
@@ -162,7 +162,7 @@ for (const [name, { largest, use, above }] of Object.entries(ROWS)) {
   });
 }
 
-t.test('a write whose answer is too large was made all the same, and says so', async (t) => {
+t.test('a write whose response is too large is still applied, and the error says so', async (t) => {
   const world = new World('large answers');
   const { kv } = await world.store();
   await world.run(kv.optimisticPut(KEY, new Uint8Array(1024 * 1024), NONE));
@@ -218,7 +218,7 @@ class FakeLink implements Link {
     this.frames.length = 0;
   }
 
-  /** What was refused; '' if nothing was. */
+  /** The failures sent on the link; '' if there were none. */
   failure(): string {
     const bodies = this.frames.flatMap((frame) => readServerFrame(frame)).map(({ body }) => body);
     const failures = bodies.map((body) => ('failure' in body ? body.failure?.message : undefined));
@@ -245,12 +245,12 @@ async function connected(store: Partial<ServedStore>) {
   return { link, connection };
 }
 
-/** Until all that is settled now was heard, and the frame of this turn has left. */
+/** Waits until settled promises have run and this turn's frame has left. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A frame with so many such messages. */
+/** A frame with `count` copies of the message. */
 function frameOf(body: ClientBody, count = 1): Uint8Array {
   const writer = new MessageBuffer();
   for (let id = 1; id <= count; id++) writeClientMessage(writer, id, body);

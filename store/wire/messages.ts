@@ -19,18 +19,18 @@ import type {
 import type { MemberAddress, MemberList } from '../membership';
 import type { Session, WriteAttempt } from '../write-id';
 
-/** Raised when old and new cannot talk any more; both ends must have the same. */
+/** Incremented on an incompatible change. Both ends must have the same version. */
 export const PROTOCOL_VERSION = 1;
 
-/** How a read is made. */
+/** The revision and consistency of a read. */
 export interface WireRead {
   readonly revision: Revision;
   readonly serializable: boolean;
-  /** The newest revision the client has seen: a serializable answer must not be older (S50). */
+  /** The newest revision the client has seen. A serializable read must not be older (S50). */
   readonly seenRevision: Revision;
 }
 
-/** What a client asks for, once its number is taken off. */
+/** A client's request, without its id. */
 export type ClientBody =
   | { readonly kind: 'get'; readonly key: Uint8Array; readonly read: WireRead }
   | {
@@ -59,13 +59,13 @@ export type ClientBody =
   | { readonly kind: 'txn'; readonly txn: Txn }
   | { readonly kind: 'compact'; readonly revision: Revision }
   | { readonly kind: 'currentRevision' }
-  /** Without an id, `NO_ID`, the replica draws one. */
+  /** With `NO_ID`, the replica picks a random ID. */
   | { readonly kind: 'grantLease'; readonly ttlSeconds: number; readonly leaseId: string }
   | { readonly kind: 'revokeLease'; readonly leaseId: string }
   | {
       readonly kind: 'keepAliveLease';
       readonly leaseId: string;
-      /** Asked by a member of the one it takes for the leader: answer here or refuse. */
+      /** Forwarded by a member to the presumed leader, which must not forward it again. */
       readonly atLeader: boolean;
     }
   | {
@@ -85,13 +85,13 @@ export type ClientBody =
       readonly range: KeyRange;
       readonly startRevision: Revision;
       readonly filter: Required<WatchFilter>;
-      /** The client gives parts on as they come: they wait for room in its window. */
+      /** The client delivers parts as they arrive, so each waits for window space. */
       readonly fragments: boolean;
     }
   | { readonly kind: 'cancelWatch' }
   | { readonly kind: 'credit'; readonly bytes: number }
   | { readonly kind: 'progress'; readonly watchIds: readonly number[] }
-  /** Without a target to whom the leader thinks best. Only the leader can. */
+  /** Leader only. Without a target, the leader chooses one. */
   | { readonly kind: 'transferLeadership'; readonly targetId: string | undefined }
   | { readonly kind: 'memberList' }
   | ({ readonly kind: 'memberAdd' } & MemberAddress)
@@ -107,13 +107,13 @@ export type ClientBody =
   /** The next piece of what was opened on this connection. */
   | { readonly kind: 'readSnapshot' };
 
-/** One message of a client: its number, and what is asked. */
+/** A client's request with its id. */
 export interface ClientMessage extends WriteAttempt {
   readonly id: number;
   readonly body: ClientBody;
 }
 
-/** A failure as it travels; code and details make it whole again at the other end. */
+/** A serialized error, which the receiver rebuilds from its code and details. */
 export interface WireFailure {
   readonly code: string;
   readonly message: string;
@@ -126,7 +126,7 @@ export interface LeaderView {
   readonly leaderId: string | undefined;
 }
 
-/** What a replica says. */
+/** A replica's response or notification, without its id. */
 export type ServerBody =
   | {
       readonly kind: 'hello';
@@ -158,7 +158,7 @@ export type ServerBody =
       readonly kind: 'optimistic';
       readonly revision: Revision;
       readonly succeeded: boolean;
-      /** What was there before, or is there instead. */
+      /** The previous state on success, and the current state on failure. */
       readonly keyValue: KeyValue | undefined;
     }
   | { readonly kind: 'txn'; readonly result: TxnResult }
@@ -179,7 +179,7 @@ export type ServerBody =
       readonly revision: Revision;
       readonly events: readonly WatchEvent[];
       readonly more: boolean;
-      /** All that get these events. */
+      /** The watches that receive these events. */
       readonly watchIds: readonly number[];
     }
   | {
@@ -189,14 +189,14 @@ export type ServerBody =
     }
   | { readonly kind: 'watchEnded'; readonly failure: WireFailure | undefined }
   | { readonly kind: 'transfer'; readonly result: TransferResult }
-  /** Also unasked, with the number 0, when they change. */
+  /** Also sent unprompted, with id 0, when the members change. */
   | { readonly kind: 'members'; readonly list: MemberList }
   /** Its header, then piece after piece; an empty one is the end. */
   | { readonly kind: 'snapshot'; readonly revision: Revision; readonly bytes: Uint8Array }
-  /** The replica stops: whatever is new goes elsewhere. Answers still come. */
+  /** The replica is stopping. New requests go elsewhere, and pending responses still arrive. */
   | { readonly kind: 'goodbye' };
 
-/** One message of a replica: what it answers (0: nothing), and what it says. */
+/** A replica's message, with the id of the request that it responds to, or 0. */
 export interface ServerMessage {
   readonly id: number;
   readonly body: ServerBody;

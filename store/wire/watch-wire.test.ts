@@ -17,7 +17,7 @@ import type { ServedStore } from './server/watch-source';
 const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;
 
-t.test('watches of one range that begin apart miss nothing (S32)', async (t) => {
+t.test('watches of one range with different start revisions miss nothing (S32)', async (t) => {
   const world = new World('apart');
   const { kv } = await world.store();
   await world.serve('a', kv);
@@ -125,7 +125,7 @@ t.test('events travel once to all watches of a range on a connection', async (t)
   t.ok(events.length > 0 && events.every((count) => count === watches.length));
 });
 
-t.test('thousands of watches share a connection, each gets what is its own', async (t) => {
+t.test('thousands of watches share a connection, and each gets only its events', async (t) => {
   const world = new World('thousands');
   const { kv } = await world.store();
   await world.serve('a', kv);
@@ -168,7 +168,7 @@ async function serveWithLinks(world: World, kv: ServedStore): Promise<readonly L
   return links;
 }
 
-t.test('what slow readers make a replica hold is bounded (S38)', async (t) => {
+t.test('the memory that a replica holds for slow readers is bounded (S38)', async (t) => {
   const world = new World('bytes held');
   const { kv } = await world.store();
   const links = await serveWithLinks(world, kv);
@@ -206,43 +206,40 @@ async function deleteMany(world: World, kv: ServedStore, keys: number): Promise<
   return (await world.run(kv.txn({ compare: [], success: [all], failure: [] }))).revision;
 }
 
-t.test(
-  'a large revision comes in fragments to who wants them, each event once (S32)',
-  async (t) => {
-    const world = new World('fragments');
-    const { kv } = await world.store();
-    const { process } = await world.serve('a', kv);
-    await world.serve('b', kv);
-    const startRevision = await deleteMany(world, kv, 100);
-    const client = world.client(['a', 'b']);
-    const iterator = client.watch(ALL, { startRevision, fragments: true })[Symbol.asyncIterator]();
-    const next = async (): Promise<WatchBatch> => {
-      const step = await world.run(iterator.next());
-      if (step.done === true) throw new Error('the watch has ended');
-      return step.value;
-    };
-    const keys: string[] = [];
-    let count = 0;
-    for (let more = true; more; count++) {
-      const batch = await next();
-      if (batch.kind === 'progress') throw new Error('progress in the middle of a revision');
-      if (batch.revision !== startRevision) t.fail(`received revision ${batch.revision}`);
-      for (const { keyValue } of batch.events) keys.push(fromUtf8(keyValue.key));
-      more = batch.more === true;
-      // The next replica begins with the first event again.
-      if (count === 3) process.kill();
-    }
-    t.ok(count > 15, `${count} fragments`);
-    t.same(
-      keys,
-      Array.from({ length: 100 }, (_, i) => `k${1_000 + i}`),
-    );
-    await world.run(kv.optimisticPut(utf8('next'), utf8(''), NONE));
-    t.equal((await next()).revision, startRevision + 1);
-    const whole = readWatch(client.watch(ALL, { startRevision }));
-    t.equal((await world.run(whole.next())).events.length, 100, 'others get it as one');
-  },
-);
+t.test('a large revision comes in fragments on request, each event once (S32)', async (t) => {
+  const world = new World('fragments');
+  const { kv } = await world.store();
+  const { process } = await world.serve('a', kv);
+  await world.serve('b', kv);
+  const startRevision = await deleteMany(world, kv, 100);
+  const client = world.client(['a', 'b']);
+  const iterator = client.watch(ALL, { startRevision, fragments: true })[Symbol.asyncIterator]();
+  const next = async (): Promise<WatchBatch> => {
+    const step = await world.run(iterator.next());
+    if (step.done === true) throw new Error('the watch has ended');
+    return step.value;
+  };
+  const keys: string[] = [];
+  let count = 0;
+  for (let more = true; more; count++) {
+    const batch = await next();
+    if (batch.kind === 'progress') throw new Error('progress in the middle of a revision');
+    if (batch.revision !== startRevision) t.fail(`received revision ${batch.revision}`);
+    for (const { keyValue } of batch.events) keys.push(fromUtf8(keyValue.key));
+    more = batch.more === true;
+    // The next replica begins with the first event again.
+    if (count === 3) process.kill();
+  }
+  t.ok(count > 15, `${count} fragments`);
+  t.same(
+    keys,
+    Array.from({ length: 100 }, (_, i) => `k${1_000 + i}`),
+  );
+  await world.run(kv.optimisticPut(utf8('next'), utf8(''), NONE));
+  t.equal((await next()).revision, startRevision + 1);
+  const whole = readWatch(client.watch(ALL, { startRevision }));
+  t.equal((await world.run(whole.next())).events.length, 100, 'others get it as one');
+});
 
 t.test('a large revision waits for its readers part by part (S38)', async (t) => {
   const world = new World('large revision');
@@ -272,14 +269,14 @@ t.test('a large revision waits for its readers part by part (S38)', async (t) =>
   t.equal((await world.run(watch.next())).events.length, 200);
 });
 
-t.test('a watch that cannot be ends with the reason, its connection lives (S37)', async (t) => {
+t.test('an invalid watch ends with the reason, and its connection survives (S37)', async (t) => {
   const world = new World('refused');
   const { kv } = await world.store();
   await world.serve('a', kv);
   const client = world.client(['a']);
   const nothing = { start: utf8('b'), end: utf8('a') };
   await t.rejects(world.run(readWatch(client.watch(nothing)).next()), { code: 'STORE_INVALID' });
-  // One that the client let pass, as another client might.
+  // Bypasses the client's own validation, as another client might.
   const ended: string[] = [];
   const watch = { startRevision: NONE, filter: {} };
   const sink = { offer: () => true, end: ({ code }: { code: string }) => ended.push(code) };
@@ -288,26 +285,21 @@ t.test('a watch that cannot be ends with the reason, its connection lives (S37)'
   t.equal(await world.run(client.currentRevision()), 1);
 });
 
-t.test(
-  'idle watches hear every ten minutes how far they are, one word for all (S34)',
-  async (t) => {
-    const world = new World('idle');
-    const { kv } = await world.store();
-    await world.serve('a', kv);
-    const client = world.client(['a']);
-    const watches = ['x', 'y'].map((key) =>
-      client.watch({ start: utf8(key), end: utf8(`${key}~`) }),
-    );
-    await world.run(client.optimisticPut(utf8('a'), utf8(''), NONE));
-    const startMs = world.simulator.nowMs;
-    for (const watch of watches) {
-      const told = watch[Symbol.asyncIterator]().next();
-      t.same(await world.run(told, 700_000), {
-        value: { kind: 'progress', revision: 2 },
-        done: false,
-      });
-    }
-    const minutes = (world.simulator.nowMs - startMs) / 60_000;
-    t.ok(minutes > 8.9 && minutes < 11.1, `after ${minutes.toFixed(1)} min`);
-  },
-);
+t.test('idle watches get a progress notification every ten minutes (S34)', async (t) => {
+  const world = new World('idle');
+  const { kv } = await world.store();
+  await world.serve('a', kv);
+  const client = world.client(['a']);
+  const watches = ['x', 'y'].map((key) => client.watch({ start: utf8(key), end: utf8(`${key}~`) }));
+  await world.run(client.optimisticPut(utf8('a'), utf8(''), NONE));
+  const startMs = world.simulator.nowMs;
+  for (const watch of watches) {
+    const told = watch[Symbol.asyncIterator]().next();
+    t.same(await world.run(told, 700_000), {
+      value: { kind: 'progress', revision: 2 },
+      done: false,
+    });
+  }
+  const minutes = (world.simulator.nowMs - startMs) / 60_000;
+  t.ok(minutes > 8.9 && minutes < 11.1, `after ${minutes.toFixed(1)} min`);
+});

@@ -1,7 +1,7 @@
 /**
  * What is special to the wire: fail-over, unknown outcomes, exact resumption, flow control, and the
  * order of frames. Clients and servers are real, on a simulated network and virtual time; the store
- * behind a server is a local one, or a double where an answer has to be withheld.
+ * behind a server is a local one, or a double where a response has to be withheld.
  */
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
@@ -92,7 +92,7 @@ t.test('a silent replica is left even if it reports no elections', async (t) => 
   t.ok(world.simulator.nowMs - startMs < 2_000);
 });
 
-t.test('what a replica certainly did not do is asked of another', async (t) => {
+t.test('a request that definitely had no effect is retried on another replica', async (t) => {
   const world = new World('refused');
   const { kv } = await world.store();
   const stopping = await world.serve('a', kv);
@@ -109,7 +109,7 @@ t.test('what a replica certainly did not do is asked of another', async (t) => {
   t.equal((await world.run(readWatch(watch).next())).revision, 2, 'watches move along');
 });
 
-t.test('a replica that answers nothing in time is left', async (t) => {
+t.test('the client leaves a replica whose requests time out', async (t) => {
   const world = new World('behind');
   const { kv } = await world.store();
   await world.serve('a', double(kv, { get: () => never(), txn: () => never() }));
@@ -120,7 +120,7 @@ t.test('a replica that answers nothing in time is left', async (t) => {
   t.equal((await world.run(client.txn(txn))).succeeded, true, 'the next one is asked');
 });
 
-t.test('replicas that refuse quickly are not asked in a tight loop', async (t) => {
+t.test('replicas that reject quickly are not retried in a tight loop', async (t) => {
   const world = new World('tight loop');
   const { kv } = await world.store();
   let [refusals, dials, isServing] = [0, 0, false];
@@ -221,7 +221,7 @@ t.test('a watch whose next revision was compacted meanwhile says so', async (t) 
   t.equal(error instanceof KeelsonError && error.details['compactRevision'], 5);
 });
 
-t.test('one answer tells many watches that they are up to date, without polling', async (t) => {
+t.test('one response reports progress for many watches, without polling', async (t) => {
   const world = new World('progress');
   const { kv } = await world.store();
   let confirmed = 0;
@@ -261,32 +261,29 @@ t.test('one answer tells many watches that they are up to date, without polling'
   }
 });
 
-t.test(
-  'a slow watch holds up neither its neighbour nor the answers, and loses nothing',
-  async (t) => {
-    const world = new World('slow');
-    const { kv } = await world.store();
-    await world.serve('a', kv);
-    let bytes = 0;
-    const client = world.client(['a'], (own) => tap(own, (frame) => (bytes += frame.length)));
-    const [slow, quick] = [client.watch(ALL), client.watch(ALL)];
-    const value = new Uint8Array(64 * 1024);
-    const quickReader = readWatch(quick);
-    await world.run(client.currentRevision());
-    for (let i = 0; i < 100; i++) {
-      await world.run(client.optimisticPut(utf8(`${i}`), value, NONE));
-      const { revision } = await world.run(quickReader.next());
-      if (revision !== i + 2) t.fail(`received ${revision} after ${i + 1}`);
-    }
-    const limit = 100 * (value.length + 500) + WIRE_LIMITS.watchWindowBytes + value.length;
-    t.ok(bytes < limit, `the slow watch was sent its window and no more: ${bytes} of ${limit}`);
-    const slowReader = readWatch(slow);
-    for (let i = 0; i < 100; i++) {
-      const { revision } = await world.run(slowReader.next());
-      if (revision !== i + 2) t.fail(`received ${revision} after ${i + 1}`);
-    }
-  },
-);
+t.test('a slow watch delays neither other watches nor responses, and loses nothing', async (t) => {
+  const world = new World('slow');
+  const { kv } = await world.store();
+  await world.serve('a', kv);
+  let bytes = 0;
+  const client = world.client(['a'], (own) => tap(own, (frame) => (bytes += frame.length)));
+  const [slow, quick] = [client.watch(ALL), client.watch(ALL)];
+  const value = new Uint8Array(64 * 1024);
+  const quickReader = readWatch(quick);
+  await world.run(client.currentRevision());
+  for (let i = 0; i < 100; i++) {
+    await world.run(client.optimisticPut(utf8(`${i}`), value, NONE));
+    const { revision } = await world.run(quickReader.next());
+    if (revision !== i + 2) t.fail(`received ${revision} after ${i + 1}`);
+  }
+  const limit = 100 * (value.length + 500) + WIRE_LIMITS.watchWindowBytes + value.length;
+  t.ok(bytes < limit, `the slow watch was sent its window and no more: ${bytes} of ${limit}`);
+  const slowReader = readWatch(slow);
+  for (let i = 0; i < 100; i++) {
+    const { revision } = await world.run(slowReader.next());
+    if (revision !== i + 2) t.fail(`received ${revision} after ${i + 1}`);
+  }
+});
 
 t.test('a revision larger than a frame arrives whole', async (t) => {
   const world = new World('large');
@@ -358,28 +355,31 @@ t.test('a serializable read is never older than what the client has seen (S50)',
   t.same(asked, [false, true], 'who has seen nothing newer gets its past state');
 });
 
-t.test('another cluster is refused, so is a peer that sends no frames of ours', async (t) => {
-  const world = new World('foreign');
-  const { kv } = await world.store();
-  const own = await world.serve('a', kv);
-  await world.serve('b', kv, { clusterId: '00000000000000c2' });
-  const client = world.client(['a', 'b']);
-  await world.run(client.currentRevision());
-  own.process.kill();
-  const error = await world.run(client.get(utf8('k')).catch((error: unknown) => error));
-  t.match(error, { code: 'STORE_UNREACHABLE', message: /cluster 00000000000000c2/ });
-  const garbler = world.simulator.process('garbler');
-  let reason = '';
-  const served = await world.serve('c', kv);
-  const link = world.network.of(garbler).dial('c:1', 'kv', {
-    onOpen: () => link.send(Uint8Array.of(0xff, 0xff, 0xff)),
-    onFrame: () => undefined,
-    onClose: ({ code }) => (reason = `${code}`),
-  });
-  await world.simulator.runUntil('the link is closed', () => reason !== '');
-  t.equal(reason, '1002');
-  t.equal(served.server.connections, 0);
-});
+t.test(
+  'a replica of another cluster is rejected, and so is a peer with malformed frames',
+  async (t) => {
+    const world = new World('foreign');
+    const { kv } = await world.store();
+    const own = await world.serve('a', kv);
+    await world.serve('b', kv, { clusterId: '00000000000000c2' });
+    const client = world.client(['a', 'b']);
+    await world.run(client.currentRevision());
+    own.process.kill();
+    const error = await world.run(client.get(utf8('k')).catch((error: unknown) => error));
+    t.match(error, { code: 'STORE_UNREACHABLE', message: /cluster 00000000000000c2/ });
+    const garbler = world.simulator.process('garbler');
+    let reason = '';
+    const served = await world.serve('c', kv);
+    const link = world.network.of(garbler).dial('c:1', 'kv', {
+      onOpen: () => link.send(Uint8Array.of(0xff, 0xff, 0xff)),
+      onFrame: () => undefined,
+      onClose: ({ code }) => (reason = `${code}`),
+    });
+    await world.simulator.runUntil('the link is closed', () => reason !== '');
+    t.equal(reason, '1002');
+    t.equal(served.server.connections, 0);
+  },
+);
 
 async function firstProgress(watch: KvWatch): Promise<WatchBatch> {
   for await (const batch of watch) if (batch.kind === 'progress') return batch;

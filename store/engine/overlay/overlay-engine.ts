@@ -32,7 +32,7 @@ export interface OverlayOptions {
   readonly clock: Clock;
   /** Steps: `overlayBeforeDrain`, `overlayAfterDrain`. */
   readonly faults?: FaultPoint | undefined;
-  /** Told of a failed drain, for which no write may be waiting. */
+  /** Called on a failed drain, for which no write may be waiting. */
   readonly onFailure?: (error: unknown) => void;
 }
 

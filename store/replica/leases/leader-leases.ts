@@ -1,15 +1,15 @@
-/** What this member answers about leases if it leads; `RAFT_NOT_LEADER` otherwise. */
+/** The lease calls as the leader serves them. Other members fail with `RAFT_NOT_LEADER`. */
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive, Revision } from '../../kv';
 import type { LeaseKeeper } from './lease-keeper';
 
-/** What the answers are made from. */
+/** The sources of lease responses. */
 export interface LeaderLeasesOptions {
   readonly keeper: LeaseKeeper;
   readonly revision: () => Revision;
   readonly attachedKeys: (leaseId: string) => Promise<readonly Uint8Array[]>;
 }
 
-/** The clocks of this member. */
+/** Serves lease calls from this member's own timers, without forwarding. */
 export class LeaderLeases implements LeaseClocks {
   readonly #options: LeaderLeasesOptions;
 

@@ -1,6 +1,6 @@
 /**
- * What a lease has left survives its leader: three real replicas on virtual time, checkpoints every
- * second instead of every five minutes (S41).
+ * A lease's remaining TTL survives a leader change (S41). Three real replicas run on virtual time,
+ * with checkpoints every second instead of every five minutes.
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -32,7 +32,7 @@ async function withLease(seed: string) {
   return { cluster, simulator, leader, kv, run, leaseId, startMs };
 }
 
-t.test('a new leader gives a lease what was left of it, and no less', async (t) => {
+t.test('a new leader gives a lease its remaining TTL, and no less', async (t) => {
   const marks = new Set<string>();
   const before = observeMarks((name) => marks.add(name));
   t.teardown(() => observeMarks(before));
@@ -54,7 +54,7 @@ t.test('a new leader gives a lease what was left of it, and no less', async (t) 
   t.same(cluster.failures, []);
 });
 
-t.test('a renewal is not forgotten with the leader that gave it', async (t) => {
+t.test('a renewal survives the loss of the leader that granted it', async (t) => {
   const { cluster, simulator, leader, kv, run, leaseId } = await withLease('renewed');
   const renewing = kv.keepAliveLease(leaseId);
   t.equal((await run(renewing)).ttlSeconds, TTL_SECONDS);
@@ -70,7 +70,7 @@ t.test('a renewal is not forgotten with the leader that gave it', async (t) => {
   t.same(cluster.failures, []);
 });
 
-t.test('what an old leader says of leases has no effect in a later term (S40)', async (t) => {
+t.test("an old leader's lease commands have no effect in a later term (S40)", async (t) => {
   const marks = new Set<string>();
   const before = observeMarks((name) => marks.add(name));
   t.teardown(() => observeMarks(before));
@@ -81,7 +81,7 @@ t.test('what an old leader says of leases has no effect in a later term (S40)', 
     { kind: 'leaseExpire', leaseIds: [leaseId], term: 1 },
     { kind: 'leaseCheckpoint', checkpoints: [{ leaseId, remainingSeconds: 1 }], term: 1 },
   ];
-  // Offered in term 1, and taken into the log by the leader of term 2.
+  // Proposed in term 1, and appended by the leader of term 2.
   const late = entries(1, bodies).map((entry) => ({ ...entry, term: 2 as Term }));
   await member.applier.apply(late, member.state.applied().confState as unknown as ConfState);
   t.match([...member.state.leases()], [{ leaseId, ttlSeconds: 600, remainingSeconds: 600 }]);

@@ -1,8 +1,7 @@
 /**
- * Leases on the leader: it alone runs their clocks (S46). It begins when it has applied its first
- * entry of the term, so that every revoke committed before is known (S41); it proposes expiries
- * with its term (S40); it answers a renewal only after its leadership was confirmed by a round
- * begun after the request (S42).
+ * Runs the lease timers, which only the leader does (S46). It starts after applying the first entry
+ * of its term, so that all earlier revokes are known (S41). It proposes expiries with its term
+ * (S40), and renews a lease only after a round begun after the request confirms leadership (S42).
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -14,18 +13,18 @@ import type { LeaseRenewal, Revision } from '../../kv';
 import { Lessor, type Lease, type TimeLeft } from '../../lease';
 import { LeaseRecorder } from './lease-recorder';
 
-/** At most so many leases end with one command, and one command goes out a second. */
+/** Rate limit for expiries: at most this many leases per command, and one command per second. */
 const EXPIRE_BATCH_MAX = 1_000;
 const EXPIRE_INTERVAL_MS = 1_000;
 const POLL_MS = 20;
 
-/** What a keeper is made of. */
+/** The dependencies and timing of a {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly proposer: Proposer;
   readonly electionTimeoutMs: number;
-  /** How often what long leases have left is recorded (S41). */
+  /** Interval between checkpoints of long leases (S41). */
   readonly checkpointMs: number;
   /** How long a renewal waits at most. */
   readonly deadlineMs: number;
@@ -36,7 +35,7 @@ export interface LeaseKeeperOptions {
   readonly submit: (body: CommandBody, onlyInTerm: number) => Promise<CommandResult>;
   /** Whether this member's own disk is stuck: then it renews nothing (R68). */
   readonly isDiskStuck: () => boolean;
-  /** Told of what must end the process (R95). */
+  /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -52,7 +51,7 @@ export class LeaseKeeper {
   #cancelTimer: Cancel | undefined;
   #lastExpiryMs = Number.NEGATIVE_INFINITY;
   #isExpiring = false;
-  /** Their end was proposed, and what became of it is not known. */
+  /** Leases whose expiry was proposed with an unknown outcome. */
   #doubtful: readonly string[] = [];
 
   constructor(options: LeaseKeeperOptions) {
@@ -62,7 +61,7 @@ export class LeaseKeeper {
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#follow());
   }
 
-  /** Whether this member runs the clocks. */
+  /** Whether this member runs the lease timers. */
   get isRunning(): boolean {
     return this.#term !== undefined;
   }
@@ -73,9 +72,9 @@ export class LeaseKeeper {
     this.#follow();
   }
 
-  /** A snapshot has taken the place of the state: its leases are others. */
+  /** Called when a snapshot has replaced the state, and with it the leases. */
   installed(term: number): void {
-    // A leader takes no snapshot; whoever still believes to be one gives full times again (S41).
+    // A real leader installs no snapshot. One that still believes it leads resets its timers (S41).
     this.#demote();
     this.termApplied(term);
   }
@@ -96,8 +95,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * A client's revoke is being proposed: renewals wait for what becomes of it (S43). Returns what
-   * to call once if it certainly failed: the lease lives on.
+   * Makes renewals wait for a client's revoke that is being proposed (S43). Returns a function to
+   * call once if the revoke definitely failed.
    */
   revoking(leaseId: string): () => void {
     return this.#lessor.revoking(leaseId);
@@ -111,7 +110,7 @@ export class LeaseKeeper {
     await confirm();
     for (;;) {
       this.#checkLeading(term, `renew lease ${leaseId}`);
-      // Before the renewal, so that the answer does not claim more than was looked at (S43).
+      // Read before the renewal, so that the revision is not newer than the state checked (S43).
       const header = revision();
       const renewal = this.#lessor.renew(clock.monotonicMs(), leaseId);
       if (renewal.kind === 'renewed') {
@@ -131,7 +130,7 @@ export class LeaseKeeper {
     }
   }
 
-  /** What is left of a lease, on the leader alone; undefined if there is none. */
+  /** The remaining time of a lease; undefined if there is none. Leader only. */
   async timeLeft(leaseId: string): Promise<TimeLeft | undefined> {
     const term = this.#term;
     await this.#options.confirm();
@@ -139,7 +138,7 @@ export class LeaseKeeper {
     return this.#lessor.timeLeft(this.#options.clock.monotonicMs(), leaseId);
   }
 
-  /** All leases, the first to end first, on the leader alone. */
+  /** All lease IDs, earliest expiry first. Leader only. */
   async list(): Promise<readonly string[]> {
     const term = this.#term;
     await this.#options.confirm();
@@ -153,8 +152,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * Confirmed in `term` and still in it: the clocks here are the ones that count. Else the others
-   * may have another leader by now (etcd issue 15247).
+   * The timers here are authoritative only if leadership was confirmed in `term` and has not
+   * changed. Otherwise another member may lead by now (etcd issue 15247).
    */
   #checkLeading(term: number | undefined, what: string): void {
     if (this.#options.isDiskStuck()) {
@@ -222,8 +221,8 @@ export class LeaseKeeper {
         }
         logger.warn('failed to expire leases', { leases: leaseIds.length, error: error.message });
         if (this.#term !== term) return;
-        // In doubt no renewal may be promised (S43). Proposing the end again does no harm: what is
-        // gone already is passed over at apply.
+        // While the outcome is unknown, no renewal may succeed (S43). Proposing the expiry again is
+        // harmless, because apply skips leases that are already gone.
         if (error.outcome === 'unknown') this.#doubtful = leaseIds;
         else this.#lessor.giveBack(leaseIds);
       })

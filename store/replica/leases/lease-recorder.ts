@@ -1,7 +1,7 @@
 /**
- * Records in the log what long leases have left, so that a new leader goes on from there instead of
- * giving them their full time again (S41). Proposed by the leader with its term; an entry of
- * another term has no effect.
+ * Checkpoints the remaining TTL of long leases in the log, so that a new leader resumes from there
+ * instead of restoring the full TTL (S41). The leader proposes checkpoints with its term, and an
+ * entry of another term has no effect.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -9,17 +9,17 @@ import type { CommandBody, CommandResult, LeaseCheckpoint } from '../../command'
 import { isStoreError } from '../../errors';
 import type { Lessor } from '../../lease';
 
-/** At most so many leases in one command, and some time between two. */
+/** Rate limit: the most leases per command, and the interval between commands. */
 const BATCH_MAX = 1_000;
 const BATCH_INTERVAL_MS = 100;
 
-/** What a recorder is made of. */
+/** The dependencies of a {@link LeaseRecorder}. */
 export interface LeaseRecorderOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lessor: Lessor;
   readonly submit: (body: CommandBody, onlyInTerm: number) => Promise<CommandResult>;
-  /** Told of what must end the process (R95). */
+  /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -35,7 +35,7 @@ export class LeaseRecorder {
     this.#options = options;
   }
 
-  /** Clocks run here in `term`; undefined: they run elsewhere. */
+  /** Starts checkpointing in `term`, or stops if it is undefined. */
   follow(term: number | undefined): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
@@ -43,7 +43,7 @@ export class LeaseRecorder {
     this.schedule();
   }
 
-  /** Leases were granted or renewed: there may be something to wait for now. */
+  /** Schedules the next checkpoint. Call it after a grant or renewal. */
   schedule(): void {
     const { clock, lessor } = this.#options;
     const nextMs = lessor.nextCheckpointMs();
@@ -56,7 +56,7 @@ export class LeaseRecorder {
     });
   }
 
-  /** Has the full time of a lease in the log again, before a renewal promises it. */
+  /** Records a lease's full TTL in the log, before a renewal promises it. */
   recordFull(full: LeaseCheckpoint): Promise<void> {
     this.#options.lessor.recording(full.leaseId);
     return this.#propose([full]);
@@ -73,7 +73,7 @@ export class LeaseRecorder {
     this.#isProposing = true;
     void this.#propose(due)
       .catch((error: unknown) => {
-        // They are due again later; until then a new leader gives them more time, not less.
+        // They become due again later. Until then a new leader gives them more time, never less.
         if (!isStoreError(error)) fail(error);
         else
           logger.warn('failed to checkpoint leases', { leases: due.length, error: error.message });
@@ -93,7 +93,7 @@ export class LeaseRecorder {
       await submit({ kind: 'leaseCheckpoint', checkpoints, term }, term);
       isApplied = true;
     } finally {
-      // Another term has clocks of its own, which know nothing of this proposal.
+      // A later term has its own timers, which this proposal must not affect.
       if (this.#term === term) lessor.recorded(checkpoints, isApplied);
     }
   }

@@ -2,7 +2,7 @@
 import { storeError } from '../../errors';
 import type { MemberList, Membership } from '../../membership';
 
-/** Lists `memberId` alone; every change is refused. */
+/** Lists `memberId` as the only member, and rejects every change. */
 export function localMembership(memberId: string, lastIndex: () => number): Membership {
   const list = (): Promise<MemberList> => {
     const member = { memberId, name: 'local', address: '', role: 'voter' as const };

@@ -8,7 +8,7 @@ import type { Leadership, Proposer } from '../../../raft/service';
 
 const TERM = 1 as Term;
 
-/** Applies at once. */
+/** A proposer that applies commands directly, without replication. */
 export class LocalProposer implements Proposer {
   readonly #leadership: Leadership;
   readonly #fail: (error: unknown) => void;
@@ -17,13 +17,13 @@ export class LocalProposer implements Proposer {
   #queue: Uint8Array[] = [];
   #isApplying = false;
 
-  /** `fail` is told if applying fails: the owner must end (R95). */
+  /** `fail` is called if an apply fails, which is fatal for the owner (R95). */
   constructor(memberId: string, fail: (error: unknown) => void) {
     this.#leadership = { term: TERM, isLeader: true, leaderId: memberId };
     this.#fail = fail;
   }
 
-  /** Gives it what it applies to, which in turn needs a proposer to be made. */
+  /** Sets the state machine to apply to. Call it before the first proposal. */
   attach(machine: StateMachine): void {
     this.#machine = machine;
     this.#lastIndex = machine.applied().index;

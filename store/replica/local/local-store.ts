@@ -13,7 +13,7 @@ import { assembleStore } from '../assemble-store';
 import { localMembership } from './local-membership';
 import { LocalProposer } from './local-proposer';
 
-/** What a local store is made of; the engine stays its owner's. */
+/** The dependencies and settings of a local store. The caller still owns the engine. */
 export interface LocalStoreOptions {
   readonly engine: KvEngine;
   readonly clock: Clock;
@@ -25,7 +25,7 @@ export interface LocalStoreOptions {
   readonly historyKeptMs?: number;
   /** This many revisions outlast `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
-  /** Told of what must end the process (R95); throws it by default. */
+  /** Called with an error that must end the process (R95). The default throws it. */
   readonly fail?: (error: unknown) => void;
 }
 
@@ -37,7 +37,7 @@ export interface LocalStore {
   close(): Promise<void>;
 }
 
-/** There are no elections; leases still have a shortest time. */
+/** There are no elections, but the minimum lease TTL derives from this. */
 const ELECTION_TIMEOUT_MS = 500;
 /** The memory engine keeps every batch until the next flush, which costs it nothing. */
 const FLUSH_BYTES = 1024 * 1024;

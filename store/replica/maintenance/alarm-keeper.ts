@@ -4,16 +4,16 @@ import { hasAlarm, type Alarm, type Alarms } from '../../alarm';
 import type { CommandBody } from '../../command';
 import { isStoreError } from '../../errors';
 
-/** What a keeper is made of. */
+/** The dependencies of an {@link AlarmKeeper}. */
 export interface AlarmKeeperOptions {
   readonly alarms: () => Alarms;
   readonly submit: (body: CommandBody) => Promise<unknown>;
   readonly logger: Logger;
-  /** Told of what is not a failure of the store's table: the process must end (R95). */
+  /** Called with an error that is not a store error, and must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
-/** Makes the alarms what they should be. */
+/** Proposes alarm changes, one at a time. */
 export class AlarmKeeper {
   readonly #options: AlarmKeeperOptions;
   #isProposing = false;
@@ -27,8 +27,8 @@ export class AlarmKeeper {
   }
 
   /**
-   * Proposes the change if there is one. Whoever is responsible calls this again and again: what
-   * fails now, without a leader for instance, is tried again then.
+   * Proposes the change, unless the alarm is already in that state. Callers repeat this
+   * periodically, which retries a proposal that failed, for example without a leader.
    */
   set(alarm: Alarm, isRaised: boolean): void {
     const { alarms, submit, logger, fail } = this.#options;

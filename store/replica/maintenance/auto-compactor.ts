@@ -1,8 +1,7 @@
 /**
- * The store's own compactor: history is kept for a while (5 min by default), or for a number of
- * revisions, and then forgotten.
- * Every member notes which revision was current when, so that a new leader can go on at once; the
- * leader alone proposes. Time decides only what is proposed, never what applying it does (S2).
+ * Periodic compaction: keeps history for a duration (5 min by default) or a number of revisions.
+ * Every member samples the current revision over time, so that a new leader can continue at once,
+ * but only the leader proposes. Time affects only what is proposed, never its effect (S2).
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { hasCode } from '../../../base/error';
@@ -10,11 +9,11 @@ import type { Logger } from '../../../base/ports/logger';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
 
-/** What a compactor is made of. */
+/** The retention settings and dependencies of an {@link AutoCompactor}. */
 export interface AutoCompactorOptions {
   readonly clock: Clock;
   readonly keptMs: number;
-  /** In place of `keptMs`: so many revisions before the current one are kept. */
+  /** Instead of `keptMs`: the number of revisions to keep before the current one. */
   readonly keptRevisions?: number | undefined;
   /** With `keptMs`: this many revisions stay whatever their age. */
   readonly keptRevisionsMin?: number | undefined;
@@ -23,7 +22,7 @@ export interface AutoCompactorOptions {
   readonly revision: () => Revision;
   readonly compactRevision: () => Revision;
   readonly compact: (revision: Revision) => Promise<unknown>;
-  /** Told of what is not a failure of the store's table: the process must end (R95). */
+  /** Called with an error that is not a store error, and must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -76,7 +75,7 @@ export class AutoCompactor {
     const newest = revision() - keptRevisionsMin;
     const target = Math.min(last.revision, newest) as Revision;
     if (target <= compactRevision() || !isLeader()) {
-      // Kept in mind: a leader that comes to office now compacts there with its next look.
+      // Keep the sample, so that this member can compact there once it becomes the leader.
       if (target > compactRevision()) this.#notes.unshift(last);
       return;
     }
@@ -92,7 +91,7 @@ export class AutoCompactor {
       logger.debug('compacted', { revision: target });
     } catch (error) {
       if (!isStoreError(error)) this.#options.fail(error);
-      // Somebody else compacted further: just as well. All else is tried again at the next look.
+      // Another client may already have compacted further. Other failures are retried next time.
       else if (!hasCode(error, 'STORE_COMPACTED')) {
         logger.warn('automatic compaction failed', { revision: target, error: error.message });
       }

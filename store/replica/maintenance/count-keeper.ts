@@ -1,16 +1,16 @@
 /**
- * Has the index of counts completed while the store serves: at a leisurely pace after a start and
- * while keys come in, at once where a count has met what is missing.
+ * Builds the count index in the background: slowly after a start and as keys are added, and without
+ * pauses once a count has had to scan a missing block.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { KeyCounter } from '../../state';
 
-/** What a keeper is made of. */
+/** The dependencies of a {@link CountKeeper}. */
 export interface CountKeeperOptions {
   readonly clock: Clock;
-  /** Of the state in use. */
+  /** The counter of the current state, which a snapshot may replace. */
   readonly counter: () => Pick<KeyCounter, 'isDue' | 'isWanted' | 'readSlice'>;
-  /** Told of what must end the process (R95). */
+  /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -29,7 +29,7 @@ export class CountKeeper {
     this.wake();
   }
 
-  /** The state has changed, or is another one. */
+  /** Schedules a read if one is due. Call it when the state changes or is replaced. */
   wake(): void {
     const isBusy = this.#cancel !== undefined || this.#isReading || this.#isStopped;
     if (isBusy || !this.#options.counter().isDue) return;

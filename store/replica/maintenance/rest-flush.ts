@@ -1,30 +1,30 @@
 /**
- * Flushes a state that nobody writes to any more. A start checks all that came after the last flush
- * (S7): with 16 MiB of it, three members on two CPUs take a second longer to be there.
+ * Flushes an idle state. A start checks everything written since the last flush (S7), and with 16
+ * MiB of that, three members on two CPUs take a second longer to start.
  */
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { StateUpkeep } from '../../state';
 
-/** What of a state it needs. */
+/** The part of a state that the idle flush uses. */
 export interface RestingState {
   applied(): { readonly index: number };
   readonly upkeep: Pick<StateUpkeep, 'unflushedBytes' | 'flush'>;
 }
 
-/** What it is made of. */
+/** The dependencies of a {@link RestFlush}. */
 export interface RestFlushOptions {
   readonly state: RestingState;
   readonly clock: Clock;
-  /** Told of what the engine says: the process must end (R95). */
+  /** Called with an engine error, which must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
-/** A second without a write is a rest. */
+/** A second without a write counts as idle. */
 const INTERVAL_MS = 1_000;
 /** Less is checked in a few milliseconds, and each flush makes a file that is merged later. */
 const BYTES_MIN = 1024 * 1024;
 
-/** Looks every second until it is stopped. */
+/** Checks every second until it is stopped. */
 export class RestFlush {
   readonly #options: RestFlushOptions;
   readonly #stop = new AbortController();

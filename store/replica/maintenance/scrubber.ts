@@ -1,6 +1,6 @@
 /**
- * Reads the whole state again and again (spec: store 6), slowly enough that nobody notices: damage
- * at rest is found within a period and a pass, whether anybody reads what is damaged or not.
+ * Periodically rereads the whole state, throttled so that it does not affect requests. Corruption
+ * at rest is found within one period and one pass, even in data that no client reads.
  */
 import { delay, type Clock } from '../../../base/ports/clock';
 import { hasCode } from '../../../base/error';
@@ -8,26 +8,26 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 
-/** What a scrubber is made of. */
+/** The dependencies of a {@link Scrubber}. */
 export interface ScrubberOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Reads all of it; see `StateStore.scrub`. */
+  /** Runs one pass; see `StateUpkeep.scrub`. */
   readonly scrub: (pause: (bytes: number) => Promise<void>) => Promise<number>;
-  /** This member must not go on serving (S7). */
+  /** Called on corruption, after which this member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
-  /** Told of what is not a failure of the store's table: the process must end (R95). */
+  /** Called with an error that is not a store error, and must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
 /** 2 GiB take 9 minutes at least: their files are read, and then the records. */
 const BYTES_PER_SECOND = 8 * 1024 * 1024;
-/** Pauses are so many times as long as the work between them: small records take much of it. */
+/** The ratio of pause to work, which bounds CPU use where small records are expensive. */
 const PAUSES_PER_WORK = 24;
-/** But a pass holds a snapshot, and with it the space of all that is deleted meanwhile. */
+/** A minimum rate, because a pass holds a snapshot that pins all data deleted meanwhile. */
 const BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
-/** From a start to the first pass: the open check does not look at what was flushed before. */
+/** The delay before the first pass. It is short, since the open check skips flushed data. */
 const FIRST_MS = 10_000;
 const PERIOD_MS = 60 * 60 * 1_000;
 
@@ -65,7 +65,7 @@ export class Scrubber {
       const workMs = clock.monotonicMs() - pieceStartMs;
       const restMs = Math.max((1_000 * bytes) / BYTES_PER_SECOND, workMs * PAUSES_PER_WORK);
       await delay(clock, Math.min(restMs, (1_000 * bytes) / BYTES_PER_SECOND_MIN), signal);
-      // Without its pauses the rest would be read as fast as the disk can, beside the hand-over.
+      // Abort, or the rest would be read at full speed during the leadership handover.
       if (signal.aborted)
         throw storeError('STORE_STOPPED', 'Integrity check canceled: the member is shutting down');
       pieceStartMs = clock.monotonicMs();
@@ -76,7 +76,7 @@ export class Scrubber {
       logger.debug('state integrity check passed', { bytes, seconds });
     } catch (error) {
       if (!isStoreError(error)) throw error;
-      // Another state took its place, or the member stops.
+      // The state was replaced, or the member is stopping.
       if (hasCode(error, 'STORE_STOPPED')) return;
       logger.error('the state is corrupt', { reason: error.message });
       onDamage(error);

@@ -1,7 +1,7 @@
 /**
- * The size of one member's state (S27): over its quota it raises the alarm that has all members
- * refuse what grows, and clears it when there is room. LevelDB returns the space of removed records
- * only when it happens to rewrite their files, so this has it do that when it is worth it.
+ * Enforces one member's quota (S27). Over the quota it raises the alarm that makes all members
+ * reject growth, and clears it when there is room. LevelDB frees the space of removed records only
+ * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { mark } from '../../../base/mark';
@@ -10,25 +10,25 @@ import type { Revision } from '../../kv';
 import type { StateUpkeep } from '../../state';
 import type { AlarmKeeper } from './alarm-keeper';
 
-/** What of a state it needs. */
+/** The part of a state that quota enforcement uses. */
 export interface SizedState {
   sizeBytes(): Promise<number>;
   readonly upkeep: Pick<StateUpkeep, 'compactDone' | 'reclaim' | 'rewrite'>;
 }
 
-/** What a keeper is made of. */
+/** The quota and dependencies of a {@link SpaceKeeper}. */
 export interface SpaceKeeperOptions {
   readonly memberId: string;
   readonly state: SizedState;
   readonly clock: Clock;
   readonly alarms: AlarmKeeper;
   readonly quotaBytes: number;
-  /** Told of what the engine says: the process must end (R95). */
+  /** Called with an engine error, which must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
 const INTERVAL_MS = 1_000;
-/** The alarm is over below this part of the quota, so that it does not come and go. */
+/** The alarm clears below this share of the quota, so that it does not flap. */
 const ROOM = 0.9;
 /** Rewriting everything is worth it when the state has grown by half, and is not small. */
 const GROWTH = 1.5;
@@ -44,12 +44,12 @@ const REST_FACTOR = 3;
 
 type Pass = 'reclaim' | 'rewrite';
 
-/** Looks at the size every second. */
+/** Checks the state's size every second. */
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
   #cancel: Cancel | undefined;
   #isStopped = false;
-  /** Undefined before the first look. */
+  /** Undefined before the first check. */
   #bytesAfterReclaim: number | undefined;
   #compactDone: Revision;
   #rewriteAtMs: number;

@@ -1,6 +1,6 @@
 /**
- * Members whose states differ (S52): the comparison alone, by tables of what members say, and a
- * cluster in which one state was changed behind its member's back.
+ * Divergent members (S52): clusters in which one state is modified directly in its engine, and the
+ * encoding of the hash messages.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -60,14 +60,14 @@ async function start(seed: string): Promise<World> {
     return result;
   };
   await put('1');
-  // A follower applies it when the leader next speaks of its commit.
+  // A follower applies it when the leader next sends its commit index.
   const isThere = ({ engines }: SimMember): boolean =>
     engines.current.getSync(currentKey(key)) !== undefined;
   await cluster.simulator.runUntil('all have it', () => cluster.members.every(isThere), 2_000);
   return { cluster, leader, followers: cluster.members.filter((each) => each !== leader), put };
 }
 
-t.test('a member with another state than the majority ends within 2 s (S52)', async (t) => {
+t.test('a member whose state differs from the majority exits within 2 s (S52)', async (t) => {
   for (const who of ['follower', 'leader'] as const) {
     const { cluster, leader, followers, put } = await start(`outvoted ${who}`);
     const wrong = who === 'leader' ? leader : followers[0]!;
@@ -86,7 +86,7 @@ t.test('a member with another state than the majority ends within 2 s (S52)', as
   }
 });
 
-t.test('without a majority nothing is written until there is one (S52)', async (t) => {
+t.test('writes are rejected until a majority agrees on the state (S52)', async (t) => {
   const { cluster, followers, put } = await start('no majority');
   const [one, other] = followers as [SimMember, SimMember];
   await changeBehindItsBack(one, 'x');
@@ -113,7 +113,7 @@ t.test('without a majority nothing is written until there is one (S52)', async (
   t.match(await put('4'), { succeeded: true }, 'the alarm is over');
 });
 
-t.test('frames about state hashes are what the .proto says, others are refused', (t) => {
+t.test('state hash frames match the .proto, and malformed ones are rejected', (t) => {
   const { root } = protobuf.parse(readFileSync(join(__dirname, 'state-hash.proto'), 'utf8'));
   const type = root.lookupType('keelson.store.StateHashes');
   const said = {

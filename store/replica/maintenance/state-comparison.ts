@@ -1,16 +1,15 @@
 /**
- * Compares the states of the members all the time (spec: store 6, point 4; S52). Apply is a
- * function of the log alone (S2), so behind one entry all have the same state hash, or somebody
- * is wrong.
+ * Continuously compares the members' states (S52). Apply is a function of the log alone (S2), so
+ * after a given entry all members have the same state hash unless one is corrupt.
  *
  *   agreeing ──a hash differs──► asking ──my hash has a quorum──────► agreeing
  *                                 │  └────another hash has a quorum──► this member ends (S7)
  *                                 └───────no quorum shows in time────► alarm `corrupt`; asks on
  *
- * Each second the leader says its hashes. Whoever has another one asks all members; these see the
- * difference too and ask in their turn, so it does not matter who is wrong, the leader or another.
- * The alarm is cleared by a leader that finds a quorum with its own hash. Frames may be lost: what
- * matters is said again a second later.
+ * The leader sends its hashes every second. A member with a different hash queries all members,
+ * which then see the difference and query too, so a corrupt leader is found like any other member.
+ * A leader that finds a quorum for its own hash clears the alarm. Lost frames are harmless, because
+ * the exchange repeats every second.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -27,7 +26,7 @@ export interface ComparedState {
   readonly hashes: Pick<StateHashes, 'at' | 'newest'>;
 }
 
-/** What a comparison is made of. */
+/** The dependencies of a {@link StateComparison}. */
 export interface StateComparisonOptions {
   readonly memberId: string;
   readonly state: ComparedState;
@@ -35,32 +34,32 @@ export interface StateComparisonOptions {
   readonly logger: Logger;
   readonly alarms: AlarmKeeper;
   readonly isLeader: () => boolean;
-  /** Says something to one member, or to all others; may be lost (T10). */
+  /** Sends to one member, or to all others. Delivery is not guaranteed (T10). */
   readonly send: (data: Uint8Array, to?: string) => void;
-  /** A majority has another state than this member, which must end. */
+  /** Called when a majority has a different state. This member must then exit. */
   readonly onOutvoted: (what: string) => void;
 }
 
 const INTERVAL_MS = 1_000;
-/** So long a majority may take to show. Members that are down never answer. */
+/** How long to wait for a majority before raising the alarm. Members that are down never reply. */
 const PATIENCE_MS = 3_000;
 
-/** A difference, and what the members say about it. */
+/** A hash mismatch, with the hash that each member has reported. */
 interface Dispute {
   readonly own: HashPoint;
   readonly sinceMs: number;
   readonly hashes: Map<string, string>;
 }
 
-/** This member's part in it. */
+/** This member's side of the state comparison. */
 export class StateComparison {
   readonly #options: StateComparisonOptions;
   #cancel: Cancel | undefined;
   #dispute: Dispute | undefined;
-  /** A majority had this member's hash there. */
+  /** The last index at which a majority confirmed this member's hash. */
   #settledIndex = 0;
   #isCorrupt = false;
-  /** What others said of entries that are not applied here yet. */
+  /** Hashes from other members for entries that are not applied here yet. */
   #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
 
   constructor(options: StateComparisonOptions) {
@@ -78,7 +77,7 @@ export class StateComparison {
     this.#tick();
   }
 
-  /** Everything up to `index` is applied: what waited for it is compared now. */
+  /** Compares the buffered hashes for entries up to `index`, which are now applied. */
   applied(index: number): void {
     if (this.#ahead.length === 0) return;
     const due = this.#ahead.filter(({ point }) => point.index <= index);
@@ -87,7 +86,7 @@ export class StateComparison {
     for (const { from, point } of due) this.#compare(from, point);
   }
 
-  /** A member says its hashes. What cannot be read is passed over, as if it were lost. */
+  /** Handles a member's hashes. A malformed frame is logged and ignored. */
   receive(from: string, data: Uint8Array): void {
     const { state, send, logger } = this.#options;
     try {

@@ -1,4 +1,4 @@
-/** What members do of their own accord: the quota with its alarm (S27), and the scrubber. */
+/** Background maintenance: the quota and its alarm (S27), compaction, and integrity checks. */
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
@@ -14,7 +14,7 @@ import { Scrubber } from './scrubber';
 import { SimReplicas } from '../../testing/sim-replicas';
 import { readWatch } from '../../testing/watch-reader';
 
-/** Fills a store until it refuses, and gives what writes to it. */
+/** Fills a store until it rejects writes, and returns helpers to write to it. */
 async function filled(t: Test, name: string, config: Partial<ReplicaConfig>) {
   const cluster = new SimReplicas(name, 3, { quotaBytes: 100_000, ...config });
   const { simulator } = cluster;
@@ -44,7 +44,7 @@ async function filled(t: Test, name: string, config: Partial<ReplicaConfig>) {
 
 const EVERYTHING = { start: new Uint8Array(0), end: undefined };
 
-t.test('over its quota a member has growth refused until there is room (S27)', async (t) => {
+t.test('a member over its quota blocks growth until there is room (S27)', async (t) => {
   const { cluster, kv, run, put } = await filled(t, 'quota', {});
   const { simulator } = cluster;
   const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
@@ -97,7 +97,7 @@ t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
   t.match((await cluster.statuses())[0]?.alarms, [{ kind: 'noSpace' }]);
 });
 
-t.test('history of a number of revisions is kept if it is asked for', async (t) => {
+t.test('history can be retained by number of revisions', async (t) => {
   const cluster = new SimReplicas('by revisions', 3, { historyKeptRevisions: 5 });
   const { simulator } = cluster;
   await cluster.startAll();
@@ -164,7 +164,7 @@ t.test('a single member with a corrupt table serves only serializable reads (S7)
   t.same(cluster.failures, []);
 });
 
-t.test('what rots is found though nobody reads it, and ends the member (S7)', async (t) => {
+t.test('corruption in unread data is found, and ends the member (S7)', async (t) => {
   for (const lost of ['key', 'revision'] as const) {
     const cluster = new SimReplicas(`scrubber ${lost}`, 3);
     const { simulator } = cluster;
@@ -176,7 +176,7 @@ t.test('what rots is found though nobody reads it, and ends the member (S7)', as
     }
     const rotten = cluster.members.find((member) => member !== leader)!;
     await simulator.runFor(500); // The overlay drains.
-    // As a damaged block of LevelDB does: the record is not there, and there is no error.
+    // Like a corrupt LevelDB block: the record is missing, without an error.
     const { start } = revisionBounds(NAMESPACE.revisionLog, 3);
     rotten.engines.current.corrupt(lost === 'key' ? currentKey(utf8('b')) : start, undefined);
     await simulator.runFor(13_000);
@@ -243,7 +243,7 @@ t.test('a scrubber that is stopped in the middle of a pass reads no further', as
   t.equal(pieces, before);
 });
 
-t.test('the scrubber rests longer where a byte is much work, but not for ever', async (t) => {
+t.test('the scrubber pauses longer for expensive data, down to a minimum rate', async (t) => {
   const simulator = new Simulator('share');
   const { clock } = simulator.process('a');
   let workMs = 0;
@@ -271,45 +271,42 @@ t.test('the scrubber rests longer where a byte is much work, but not for ever', 
   scrubber.stop();
 });
 
-t.test(
-  'a state that nobody writes to is flushed, if that spares the next start work',
-  async (t) => {
-    const simulator = new Simulator('rest');
-    const state = { index: 0, unflushedBytes: 0, flushes: 0 };
-    const restFlush = new RestFlush({
-      clock: simulator.process('a').clock,
-      state: {
-        applied: () => state,
-        upkeep: {
-          get unflushedBytes() {
-            return state.unflushedBytes;
-          },
-          flush: () => {
-            state.flushes += 1;
-            state.unflushedBytes = 0;
-            return Promise.resolve();
-          },
+t.test('an idle state is flushed if that saves work at the next start', async (t) => {
+  const simulator = new Simulator('rest');
+  const state = { index: 0, unflushedBytes: 0, flushes: 0 };
+  const restFlush = new RestFlush({
+    clock: simulator.process('a').clock,
+    state: {
+      applied: () => state,
+      upkeep: {
+        get unflushedBytes() {
+          return state.unflushedBytes;
+        },
+        flush: () => {
+          state.flushes += 1;
+          state.unflushedBytes = 0;
+          return Promise.resolve();
         },
       },
-      fail: (error) => t.fail(String(error)),
-    });
-    const write = async (times: number, bytes: number): Promise<void> => {
-      for (let i = 0; i < times; i++) {
-        state.index += 1;
-        state.unflushedBytes += bytes;
-        await simulator.runFor(500);
-      }
-    };
-    await write(20, 1_000_000);
-    t.equal(state.flushes, 0, 'not while somebody writes');
-    await simulator.runFor(2_000);
-    t.equal(state.flushes, 1);
-    await write(1, 1_000);
-    await simulator.runFor(10_000);
-    t.equal(state.flushes, 1, 'not for a little');
-    restFlush.stop();
-    await write(2, 1_000_000);
-    await simulator.runFor(10_000);
-    t.equal(state.flushes, 1, 'not when it is stopped');
-  },
-);
+    },
+    fail: (error) => t.fail(String(error)),
+  });
+  const write = async (times: number, bytes: number): Promise<void> => {
+    for (let i = 0; i < times; i++) {
+      state.index += 1;
+      state.unflushedBytes += bytes;
+      await simulator.runFor(500);
+    }
+  };
+  await write(20, 1_000_000);
+  t.equal(state.flushes, 0, 'not while somebody writes');
+  await simulator.runFor(2_000);
+  t.equal(state.flushes, 1);
+  await write(1, 1_000);
+  await simulator.runFor(10_000);
+  t.equal(state.flushes, 1, 'not for a little');
+  restFlush.stop();
+  await write(2, 1_000_000);
+  await simulator.runFor(10_000);
+  t.equal(state.flushes, 1, 'not when it is stopped');
+});

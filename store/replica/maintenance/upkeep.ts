@@ -1,7 +1,6 @@
 /**
- * What a member does of its own accord for its state, clients or not: compares it with the others',
- * reads it again, flushes it, and keeps it small. Damage ends the member, and its next start knows
- * of it (S7).
+ * A member's background maintenance: compares its state with the others', scrubs it, flushes it and
+ * enforces the quota. Corruption ends the member, and is recorded for its next start (S7).
  */
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -18,7 +17,7 @@ import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
 import { TableChecker } from './table-checker';
 
-/** What it is made of. */
+/** The state, settings and callbacks of {@link Upkeep}. */
 export interface UpkeepOptions {
   readonly memberId: string;
   /** For messages: where the state lies. */
@@ -30,20 +29,20 @@ export interface UpkeepOptions {
   readonly quotaBytes: number;
   readonly isLeader: () => boolean;
   readonly submit: (body: CommandBody) => Promise<unknown>;
-  /** Says something to one member, or to all others (T10). */
+  /** Sends to one member, or to all others (T10). */
   readonly send: (data: Uint8Array, to?: string) => void;
-  /** The whole state was read, and is what was written. */
+  /** Called after a full scrub has found no corruption. */
   readonly onWhole: () => Promise<void>;
-  /** Told of damage that was met here, after it was noted. */
+  /** Called on corruption, after it was recorded. */
   readonly onDamage: (error: StoreError) => void;
-  /** Told of what must end the process (R95). */
+  /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
-/** A disk that is damaged may also hang; wrong answers must not wait for it. */
+/** A failing disk may also hang, and the member must not serve corrupt data while it waits. */
 const NOTE_TIMEOUT_MS = 1_000;
 
-/** Works until it is stopped. */
+/** Runs the maintenance tasks until it is stopped. */
 export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #comparison: StateComparison;
@@ -98,17 +97,17 @@ export class Upkeep {
     });
   }
 
-  /** Another member says something about its state. */
+  /** Handles another member's state hashes. */
   receive(from: string, data: Uint8Array): void {
     this.#comparison.receive(from, data);
   }
 
-  /** More is applied. */
+  /** Called after each applied batch. */
   applied(): void {
     this.#comparison.applied(this.#options.state.applied().index);
   }
 
-  /** Somebody has met damage: it is noted for the next start, then the owner is told. */
+  /** Records corruption for the next start, and then notifies the owner. */
   damaged(error: StoreError): void {
     const { state, clock, onDamage } = this.#options;
     const isNoted = new AbortController();

@@ -1,6 +1,6 @@
 /**
- * Membership changes through any member. The native protocol answers `RAFT_NOT_LEADER` and lets its
- * client find the leader, but an etcd client expects the member to forward the change.
+ * Membership changes through any member. The native protocol responds with `RAFT_NOT_LEADER` and
+ * lets its client find the leader, but an etcd client expects the member to forward the change.
  */
 import { isStoreError } from '../../errors';
 import type { MemberList, Membership } from '../../membership';

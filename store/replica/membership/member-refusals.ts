@@ -1,31 +1,31 @@
 /**
- * Why a change of the membership does not happen, in words for whoever asked: what was wanted, the
- * rule that speaks against it with the values it looked at, and what to do.
+ * Error messages for rejected membership changes. Each names the change, the rule and values that
+ * prevent it, and the remedy.
  */
 import { storeError, type StoreError } from '../../errors';
 import type { MemberInfo, MemberList } from '../../membership';
 import type { ConfChangeRefusal } from '../../../raft';
 
-/** What was wanted. */
+/** The requested change. */
 export interface WantedChange {
   readonly verb: 'add' | 'promote' | 'remove';
   readonly member: { readonly memberId: string; readonly name: string };
 }
 
-/** What the rules looked at. */
+/** The members and limits that the rules were checked against. */
 export interface RefusalContext {
   readonly list: MemberList;
   readonly learnerReadyPercent: number;
   readonly maxLearners: number;
 }
 
-/** How far a member is, in words: for refusals, and for who waits. */
+/** Describes a member's replication progress, for errors and progress output. */
 export function describeLag({ lastIndex }: MemberList, { matchIndex = 0 }: MemberInfo): string {
   const percent = lastIndex === 0 ? 100 : Math.floor((matchIndex / lastIndex) * 100);
   return `it has ${matchIndex} of ${lastIndex} entries (${percent} %)`;
 }
 
-/** The failure for a refusal of Raft. */
+/** The store error for a change that Raft rejected. */
 export function refusalError(
   reason: ConfChangeRefusal,
   wanted: WantedChange,

@@ -1,6 +1,6 @@
 /**
- * Members that come and go, on the real replicas in virtual time: learners, promotion, removal of
- * the leader, refusals in words, ids that never come back (R54, R56, R57, R58, R59, R66).
+ * Membership changes on real replicas in virtual time: learners, promotion, leader removal, error
+ * messages, and IDs that are never reused (R54, R56, R57, R58, R59, R66).
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -74,28 +74,25 @@ t.test('a member is added, catches up, is promoted and counts (R58, R59)', async
   t.same(sim.failures, []);
 });
 
-t.test(
-  'the leader is removed: it hands over, ends by itself, and no write fails (R54)',
-  async (t) => {
-    const { sim, kv } = await cluster('remove');
-    const { simulator } = sim;
-    const leader = await sim.leader();
-    const removing = kv.memberRemove(leader.memberId);
-    const writing = Promise.all(Array.from({ length: 20 }, (_, i) => put(kv, `k${i}`)));
-    const list = await simulator.runUntilSettled(removing);
-    t.equal(list.members.length, 2);
-    await simulator.runUntilSettled(writing);
-    await simulator.runUntil('it ends', () => sim.failures.length > 0, 5_000);
-    t.match(sim.failures, [{ code: 'STORE_MEMBER_REMOVED' }]);
-    t.equal((await simulator.runUntilSettled(put(kv, 'after'))).succeeded, true);
-    const same = await simulator.runUntilSettled(kv.memberRemove(leader.memberId));
-    t.equal(same.members.length, 2, 'removed is removed: asking again is fine');
-    const back = await simulator.runUntilSettled(refusal(kv.memberAdd(addressOf(leader))));
-    t.match(back, /Cannot add r\d: ID .* belonged to the removed member r\d/, 'R56');
-  },
-);
+t.test('a removed leader hands over and exits, and no write fails (R54)', async (t) => {
+  const { sim, kv } = await cluster('remove');
+  const { simulator } = sim;
+  const leader = await sim.leader();
+  const removing = kv.memberRemove(leader.memberId);
+  const writing = Promise.all(Array.from({ length: 20 }, (_, i) => put(kv, `k${i}`)));
+  const list = await simulator.runUntilSettled(removing);
+  t.equal(list.members.length, 2);
+  await simulator.runUntilSettled(writing);
+  await simulator.runUntil('it ends', () => sim.failures.length > 0, 5_000);
+  t.match(sim.failures, [{ code: 'STORE_MEMBER_REMOVED' }]);
+  t.equal((await simulator.runUntilSettled(put(kv, 'after'))).succeeded, true);
+  const same = await simulator.runUntilSettled(kv.memberRemove(leader.memberId));
+  t.equal(same.members.length, 2, 'removed is removed: asking again is fine');
+  const back = await simulator.runUntilSettled(refusal(kv.memberAdd(addressOf(leader))));
+  t.match(back, /Cannot add r\d: ID .* belonged to the removed member r\d/, 'R56');
+});
 
-t.test('who was away when it was removed hears it from its peers (R55, R56)', async (t) => {
+t.test('a member removed while it was down learns that from its peers (R55, R56)', async (t) => {
   const { sim, kv } = await cluster('away');
   const { simulator } = sim;
   const leader = await sim.leader();
@@ -110,31 +107,34 @@ t.test('who was away when it was removed hears it from its peers (R55, R56)', as
   t.equal(after.term, before.term, 'and nobody was disturbed');
 });
 
-t.test('what would stop the cluster is refused, with names and values (R57)', async (t) => {
-  const { sim, kv, joiner } = await cluster('refusals');
-  const { simulator } = sim;
-  const ask = (promise: Promise<unknown>) => simulator.runUntilSettled(refusal(promise));
-  const leader = await sim.leader();
-  const [dead, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
-  sim.kill(dead!);
-  await simulator.runFor(2_000);
-  t.match(await ask(kv.memberRemove(other!.memberId)), new RegExp(`unreachable: ${dead!.name}`));
-  t.match(await ask(kv.memberRemove('00000000000000ee')), /member not found/);
-  const { memberId } = joiner;
-  const named = { memberId, name: other!.name, address: 'x:1' };
-  t.match(await ask(kv.memberAdd(named)), /a member with that name already exists/);
-  const addressed = { memberId, name: 'r9', address: other!.address };
-  t.match(await ask(kv.memberAdd(addressed)), /Cannot add r9: r\d already has the address r\d:1/);
-  for (const address of ['x', '10.0.0.256:1', 'x:99999', 'x/y:1', '#x:1']) {
-    const mistyped = { memberId, name: 'r9', address };
-    t.match(await ask(kv.memberAdd(mistyped)), /the address must be host:port/, address);
-  }
-  await simulator.runUntilSettled(kv.memberRemove(dead!.memberId));
-  const last = await simulator.runUntilSettled(kv.memberRemove(other!.memberId));
-  t.match(await ask(kv.memberRemove(last.members[0]!.memberId)), /it is the last voter/);
-});
+t.test(
+  'a change that would stop the cluster is rejected with names and values (R57)',
+  async (t) => {
+    const { sim, kv, joiner } = await cluster('refusals');
+    const { simulator } = sim;
+    const ask = (promise: Promise<unknown>) => simulator.runUntilSettled(refusal(promise));
+    const leader = await sim.leader();
+    const [dead, other] = sim.members.slice(0, 3).filter((member) => member !== leader);
+    sim.kill(dead!);
+    await simulator.runFor(2_000);
+    t.match(await ask(kv.memberRemove(other!.memberId)), new RegExp(`unreachable: ${dead!.name}`));
+    t.match(await ask(kv.memberRemove('00000000000000ee')), /member not found/);
+    const { memberId } = joiner;
+    const named = { memberId, name: other!.name, address: 'x:1' };
+    t.match(await ask(kv.memberAdd(named)), /a member with that name already exists/);
+    const addressed = { memberId, name: 'r9', address: other!.address };
+    t.match(await ask(kv.memberAdd(addressed)), /Cannot add r9: r\d already has the address r\d:1/);
+    for (const address of ['x', '10.0.0.256:1', 'x:99999', 'x/y:1', '#x:1']) {
+      const mistyped = { memberId, name: 'r9', address };
+      t.match(await ask(kv.memberAdd(mistyped)), /the address must be host:port/, address);
+    }
+    await simulator.runUntilSettled(kv.memberRemove(dead!.memberId));
+    const last = await simulator.runUntilSettled(kv.memberRemove(other!.memberId));
+    t.match(await ask(kv.memberRemove(last.members[0]!.memberId)), /it is the last voter/);
+  },
+);
 
-t.test('a wiped directory under the old id gives no vote, whoever restarts (R66)', async (t) => {
+t.test('a wiped member with its old ID cannot vote, even after peers restart (R66)', async (t) => {
   const { sim } = await cluster('wiped');
   const { simulator } = sim;
   await simulator.runFor(500);
@@ -146,7 +146,7 @@ t.test('a wiped directory under the old id gives no vote, whoever restarts (R66)
   await sim.start(other!);
   await simulator.runFor(500);
   sim.kill(leader);
-  // What the other one knows of the wiped one is what the table says.
+  // After a restart, the other member knows the wiped one only from the member table.
   sim.kill(other!);
   await sim.start(other!);
   await sim.start(wiped!);
@@ -164,7 +164,7 @@ t.test('a wiped directory under the old id gives no vote, whoever restarts (R66)
   t.equal(status.commitIndex, 0, 'and it is brought nothing');
 });
 
-t.test('a client that follows the members outlives the only one that it was told of', async (t) => {
+t.test('a client that follows the members survives the loss of its only endpoint', async (t) => {
   const { sim } = await cluster('follow');
   const { simulator } = sim;
   const process = simulator.process('follower');
@@ -183,7 +183,7 @@ t.test('a client that follows the members outlives the only one that it was told
   kv.close();
 });
 
-t.test('a client outlives all members that it was told of, one after the other', async (t) => {
+t.test('a client survives the replacement of all its initial endpoints', async (t) => {
   const sim = new SimReplicas('successors', 6, {}, { initial: 3 });
   const { simulator } = sim;
   for (const member of sim.members.slice(0, 3)) await sim.start(member);
@@ -198,7 +198,7 @@ t.test('a client outlives all members that it was told of, one after the other',
   });
   await simulator.runUntilSettled(put(kv, 'before'));
   const status = await simulator.runUntilSettled(kv.status());
-  // The one that it talks to goes last: nothing but its word tells the client of the others.
+  // Its current replica goes last, so only that one's updates can name the new members.
   const old = sim.members.slice(0, 3).sort((a) => (a.memberId === status.memberId ? 1 : -1));
   for (const [i, member] of old.entries()) {
     const joiner = sim.members[3 + i]!;

@@ -1,7 +1,7 @@
 /**
- * Changes of the membership at the leader (Raft §4): checks what only the table knows (names,
- * addresses, ids that were used) and offers the change to Raft, which has the rules about quorums.
- * A change is of one member; every call may be repeated, since what is already so succeeds.
+ * Membership changes at the leader (Raft §4). This checks names, addresses and used IDs against the
+ * member table, then proposes the change to Raft, which enforces the quorum rules. Each change
+ * concerns one member, and is idempotent.
  */
 import {
   isRaftError,
@@ -20,23 +20,23 @@ import type { Configuration, MemberTable } from '../../state';
 import { refusalError, type WantedChange } from './member-refusals';
 import { toStoreError } from '../proposals/raft-proposer';
 
-/** What Raft is asked. */
+/** The part of the Raft node that membership changes use. */
 export interface MembershipRaft {
   status(): RaftStatus;
-  /** Offers a change; resolves when it is applied here, which has to be the leader. */
+  /** Proposes a change on the leader, and resolves when it is applied there. */
   proposeConfChange(change: ConfChange): Promise<unknown>;
 }
 
-/** What it is made of. */
+/** The dependencies and limits of a {@link ReplicaMembership}. */
 export interface ReplicaMembershipOptions {
   readonly memberId: string;
   readonly raft: MembershipRaft;
   readonly proposer: Pick<Proposer, 'leadership'>;
   readonly table: () => MemberTable;
-  /** Who has which role: applied with the table, in one batch (R59). */
+  /** The members' roles, applied in the same batch as the table (R59). */
   readonly configuration: () => Configuration;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
-  /** Hands leadership to whom Raft thinks best. */
+  /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
   readonly learnerReadyPercent: number;
   readonly maxLearners: number;
@@ -161,7 +161,7 @@ export class ReplicaMembership implements Membership {
     throw refused(`Cannot ${verb} ${name}: ${same.name} already has the address ${address}`);
   }
 
-  /** A leader that is to go hands over first: an election by timeout would keep writes waiting. */
+  /** A leader hands over before its removal, since an election timeout would stall writes. */
   async #handOver(name: string): Promise<void> {
     const { memberId, members } = this.#list();
     const others = members.filter((each) => each.role === 'voter' && each.memberId !== memberId);
@@ -172,7 +172,7 @@ export class ReplicaMembership implements Membership {
       const message = `${name} transferred leadership to ${leaderId} before its removal: retry on the new leader`;
       throw storeError('RAFT_NOT_LEADER', message);
     }
-    // Then it leads on until its own removal is applied (R54).
+    // If the transfer failed, it stays leader until its own removal is applied (R54).
   }
 
   async #change(

@@ -1,4 +1,4 @@
-/** The store's commands between their proposal and their result (store 3.1, S26). */
+/** Tracks the store's commands from proposal to result (S26). */
 import { ProposalTracker, type ProposalTrackerOptions } from '../../../raft/service';
 import type { CommandBody, CommandOrigin, CommandResult } from '../../command';
 import { createError } from './create-error';
@@ -7,17 +7,17 @@ import { encodeFencedCommand } from './fenced-command';
 /** Options of {@link PendingProposals}. */
 export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, 'createError'> {
   readonly memberId: string;
-  /** Rises with each start of the member, so that no request id is used twice. */
+  /** Increases with each start of the member, so that no request ID is used twice. */
   readonly incarnation: number;
 }
 
-/** How to offer a command. */
+/** The origin of a command, and its term restriction. */
 export interface SubmitOptions extends CommandOrigin {
-  /** Offered in this term or not at all: for what a leader decides (S40). */
+  /** Propose only in this term, for commands that the leader decides on (S40). */
   readonly onlyInTerm?: number;
 }
 
-/** All commands of this member on their way. */
+/** This member's proposals in flight. */
 export class PendingProposals extends ProposalTracker<CommandResult> {
   readonly #options: PendingProposalsOptions;
 
@@ -26,7 +26,7 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
     this.#options = options;
   }
 
-  /** Replicates a command; resolves with what applying it gave, rejects if it was refused then. */
+  /** Replicates a command. Resolves with its result, or rejects if apply rejected it. */
   submit(body: CommandBody, options: SubmitOptions = {}): Promise<CommandResult> {
     const { memberId, incarnation } = this.#options;
     const encode = (fence: number, counter: number): Uint8Array =>

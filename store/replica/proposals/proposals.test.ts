@@ -1,7 +1,6 @@
 /**
- * The small parts of a replica against a proposer that does as told: when a proposal is offered
- * again and when its outcome is unknown (S26), which readers a round of confirmation serves (R80,
- * R83), when leases run (S41, S43), what a compactor proposes.
+ * Unit tests of a replica's parts against a scripted proposer: proposal retries and unknown
+ * outcomes (S26), ReadIndex rounds (R80, R83), lease timers (S41, S43), and the compactor.
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -45,7 +44,7 @@ const PUT: CommandBody = {
 };
 const DONE: CommandResult = { kind: 'put', revision: 2 as Revision, previous: undefined };
 
-/** A proposer whose answers a test gives. */
+/** A proposer whose results the test supplies. */
 class ScriptedProposer implements Proposer {
   current: Leadership = { term: 3, isLeader: false, leaderId: 'leader' };
   readonly proposed: { term: number; command: Command }[] = [];
@@ -155,7 +154,7 @@ t.test('a command of another term than its entry has no effect, on any member (S
   t.equal(applier.applied().index, 4, 'what is not understood is not passed over');
 });
 
-t.test('a proposal is offered again only when it certainly is not applied', async (t) => {
+t.test('a proposal is retried only when it was definitely not applied', async (t) => {
   const { simulator, proposer, pending } = proposals('again');
   const written = pending.submit(PUT);
   t.equal(proposer.proposed.length, 1);
@@ -177,7 +176,7 @@ t.test('a proposal is offered again only when it certainly is not applied', asyn
   t.equal(pending.size, 0);
 });
 
-t.test('at its deadline a proposal is unknown, unless it certainly is in no log', async (t) => {
+t.test('a timed-out proposal has an unknown outcome, unless it reached no log', async (t) => {
   const { simulator, proposer, pending } = proposals('deadline');
   const unknown = codeOf(pending.submit(PUT));
   proposer.change({ term: 4, isLeader: false, leaderId: undefined });
@@ -204,7 +203,7 @@ t.test('at its deadline a proposal is unknown, unless it certainly is in no log'
   t.equal(await codeOf(pending.submit(PUT)), 'STORE_STOPPED none');
 });
 
-t.test('a round of confirmation serves those who came before it began', async (t) => {
+t.test('a ReadIndex round serves only reads that arrived before it began', async (t) => {
   const simulator = new Simulator('rounds');
   const { clock } = simulator.process('member');
   const proposer = new ScriptedProposer();
@@ -322,7 +321,7 @@ t.test(
   },
 );
 
-t.test('the compactor keeps its time, and the leader alone proposes', async (t) => {
+t.test('the compactor honors its retention, and only the leader proposes', async (t) => {
   const simulator = new Simulator('compactor');
   const { clock } = simulator.process('member');
   let [revision, compacted, isLeader] = [1 as Revision, 0 as Revision, false];
@@ -360,7 +359,7 @@ t.test('the compactor keeps its time, and the leader alone proposes', async (t) 
 });
 
 t.test(
-  'clients hear of a leader at once, of its loss after three election timeouts (S53)',
+  'clients learn of a leader at once, of its loss after three election timeouts (S53)',
   async (t) => {
     const simulator = new Simulator('health');
     const { clock } = simulator.process('member');

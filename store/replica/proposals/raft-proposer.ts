@@ -3,7 +3,7 @@ import { isRaftError, type RaftError, type RaftNode } from '../../../raft';
 import type { Leadership, LeaseUse, Proposer } from '../../../raft/service';
 import { storeError, type StoreError } from '../../errors';
 
-/** Offers commands to a Raft group. */
+/** Proposes commands to a Raft group. */
 export class RaftProposer implements Proposer {
   readonly #node: RaftNode;
   /** Raft gives one promise to all proposals of a turn; so does this. */
@@ -41,7 +41,7 @@ function rethrow(error: unknown): never {
   throw isRaftError(error) ? toStoreError(error) : error;
 }
 
-/** The store's failure for one of Raft's. */
+/** Converts a Raft error to a store error. */
 export function toStoreError(error: RaftError): StoreError {
   const { code, message } = error;
   switch (code) {

@@ -11,9 +11,9 @@ import type { WriteAttempt } from '../../write-id';
 type CountKeys = (range: KeyRange, revision: Revision) => Promise<CountResult>;
 
 /**
- * Refuses a transaction whose ranges have too many keys, each revision for itself. Every member
- * reads them all at once to apply it, and again at its next start: one that cannot would never come
- * back. Keys that come meanwhile do not count, so the limit is one of sanity, and no part of the
+ * Rejects a transaction whose ranges cover too many keys, counting each revision separately. Every
+ * member loads them all to apply it, and again on replay, so one that ran out of memory could never
+ * restart. Keys added after the check do not count: it is a sanity limit, and not part of the
  * replicated state (S2).
  */
 export async function requireFewKeys(
@@ -38,7 +38,7 @@ export async function requireFewKeys(
   }
 }
 
-/** As members will read it: what is compacted not at all, and the future as the present. */
+/** Counts as apply would read: nothing if compacted, and a future revision as the latest. */
 async function countAt(range: KeyRange, revision: Revision, count: CountKeys): Promise<number> {
   try {
     return (await count(range, revision)).count;

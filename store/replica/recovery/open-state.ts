@@ -1,4 +1,4 @@
-/** Opens the state of a replica, or has it built anew if it is damaged (S7). */
+/** Opens a replica's state, or rebuilds it from a peer if it is corrupt (S7). */
 import { nullLogger } from '../../../base/ports/logger';
 import { OverlayHome, type KvEngine } from '../../engine';
 import { corrupt, META_KEYS } from '../../mvcc';
@@ -8,17 +8,17 @@ import { ReplicaState } from '../replica-state';
 import { isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
 
-/** How long others are asked for a state in place of one that is only in doubt. */
+/** How long to wait for a peer's state when the local one is only suspected of corruption. */
 const DOUBT_PATIENCE_MS = 30_000;
 
 /** A state that may be used. */
 export interface OpenedReplicaState {
   readonly state: ReplicaState;
-  /** Whether it has all that clients may have seen before it was built anew (R85). */
+  /** Whether it includes everything that clients may have seen before a rebuild (R85). */
   readonly mayServe: () => boolean;
 }
 
-/** Opens it; `opened` gets the parts that are told of what is applied. */
+/** Opens or rebuilds the state. The caller sets `opened.parts` later, for the callbacks. */
 export async function openReplicaState(
   given: ReplicaOptions,
   opened: { readonly parts?: Parts },
@@ -39,7 +39,7 @@ export async function openReplicaState(
       random: random.fork('snapshots'),
       onDamage: (error) => opened.parts?.upkeep.damaged(error),
     });
-  // Alone there is nobody to take another state from, whatever is found.
+  // A single member has no peer to rebuild from, so crashes are not counted.
   const trust = config.peers.length > 1 ? await countStart(disk) : 'open';
   try {
     if (trust === 'replace')
@@ -65,7 +65,7 @@ export async function openReplicaState(
       const state = await open(engine);
       const mayServe = (): boolean => {
         const { index, term } = state.applied();
-        // Entries that it lacks before one of a later term were never committed: nobody saw them.
+        // Once a later term is applied, the log's missing entries were never committed or seen.
         return index >= log.lastIndex || term > log.lastTerm;
       };
       return { state, mayServe };

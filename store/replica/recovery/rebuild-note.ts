@@ -1,10 +1,10 @@
-/** `rebuilt.json` in a member's directory: when its state was last built anew, and why (S7). */
+/** `rebuilt.json` in a member's directory: when and why its state was last rebuilt (S7). */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Disk } from '../../../base/ports/disk';
 
 const FILE = 'rebuilt.json';
 
-/** What is noted. */
+/** The contents of `rebuilt.json`. */
 export interface RebuildNote {
   /** Milliseconds since 1970. */
   readonly atMs: number;
@@ -17,7 +17,7 @@ export async function noteRebuilt(disk: Disk, note: RebuildNote): Promise<void> 
   await disk.replaceFile(FILE, utf8(`${JSON.stringify(note, undefined, 2)}\n`));
 }
 
-/** When the state was last built anew; 0 for never. */
+/** When the state was last rebuilt; 0 for never. */
 export async function lastRebuiltMs(disk: Disk): Promise<number> {
   const bytes = await disk.readFile(FILE);
   if (bytes === undefined) return 0;
@@ -25,7 +25,7 @@ export async function lastRebuiltMs(disk: Disk): Promise<number> {
     const { atMs } = JSON.parse(fromUtf8(bytes)) as Partial<RebuildNote>;
     return Number.isSafeInteger(atMs) ? Number(atMs) : 0;
   } catch {
-    // For people alone: a note that cannot be read is none, and no reason not to start.
+    // The note is only informational, so an unreadable one must not prevent a start.
     return 0;
   }
 }

@@ -29,7 +29,7 @@ export class RestartCatchUp {
     this.#cancel = clock.after(WAIT_MS_MAX, () => this.end());
   }
 
-  /** Resolves when reads may go on; undefined once they may. */
+  /** Resolves when reads may proceed; undefined once they may. */
   get pending(): Promise<void> | undefined {
     return this.#pending;
   }
@@ -39,7 +39,7 @@ export class RestartCatchUp {
     if (index >= this.#logEnd.index || term > this.#logEnd.term) this.end();
   }
 
-  /** Lets reads go on. */
+  /** Lets reads proceed. */
   end(): void {
     this.#cancel?.();
     this.#pending = undefined;

@@ -1,6 +1,6 @@
 /**
- * A member whose state is damaged takes a new one from the others, without an operator (S7). Real
- * replicas on simulated edges; the damage is in the engine, the log is whole.
+ * A member with a corrupt state rebuilds it from a peer, without an operator (S7). Real replicas
+ * run on simulated I/O. The corruption is in the engine, and the log is intact.
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -38,7 +38,7 @@ async function write(cluster: SimReplicas, name: string, keys: number): Promise<
   }
 }
 
-/** Damages many records of a member that does not run. */
+/** Corrupts many records of a stopped member. */
 function rot({ engines }: SimMember): void {
   for (let i = 0; i < 40; i++) engines.current.flip(i / 40, i % 8);
 }
@@ -66,7 +66,7 @@ async function areEqual(cluster: SimReplicas): Promise<boolean> {
   return others.every((each) => JSON.stringify(each) === JSON.stringify(first));
 }
 
-t.test('a damaged state is replaced by one of a peer at the next start (S7)', async (t) => {
+t.test('a corrupt state is rebuilt from a peer at the next start (S7)', async (t) => {
   for (const ending of ['stop', 'kill', 'powerCut'] as const) {
     const cluster = await withKeys(`rebuild after ${ending}`);
     const member = await follower(cluster);
@@ -98,7 +98,7 @@ t.test('an empty state is not replayed from the current members (R56)', async (t
   t.ok((await statusOf(cluster, member!)).rebuiltMs > 0, 'a replay would forget the removed ID');
 });
 
-t.test('without a healthy peer it waits, says so, and serves nothing', async (t) => {
+t.test('without a healthy peer it reports rebuilding, and serves nothing', async (t) => {
   const cluster = await withKeys('alone');
   const member = await follower(cluster);
   for (const each of cluster.members) cluster.kill(each);
@@ -113,14 +113,14 @@ t.test('without a healthy peer it waits, says so, and serves nothing', async (t)
   t.equal(member.replica, undefined);
 });
 
-t.test('two of three are enough, and nobody sees the older state of the peer (R85)', async (t) => {
+t.test('two of three suffice, and no client sees the older state of the peer (R85)', async (t) => {
   const cluster = await withKeys('two');
   const leader = await cluster.leader();
   const [lagging, member] = cluster.members.filter((each) => each !== leader);
   cluster.kill(lagging!);
   await write(cluster, 'later', 30);
   for (const each of cluster.members) cluster.kill(each);
-  // Nothing of it can be read any more, not even where it was.
+  // The engine cannot be opened, so even its applied index is unknown.
   member!.engines.beforeChange = (operation) => {
     if (operation === 'open') throw corrupt('memory', 'a table file is damaged');
   };
@@ -135,7 +135,7 @@ t.test('two of three are enough, and nobody sees the older state of the peer (R8
   t.ok((await statusOf(cluster, member!)).rebuiltMs > 0);
 });
 
-t.test('a peer that lacks what the log here has released is no source (R44)', async (t) => {
+t.test('a peer behind the start of the local log is not used as a source (R44)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
   const cluster = await withKeys('lagging', 3, 60, { retention, walSegmentBytes: 16 * 1024 });
   const leader = await cluster.leader();
@@ -157,7 +157,7 @@ t.test('a state whose reading ends the process is replaced after some starts (S7
   const cluster = await withKeys('abort');
   const member = await follower(cluster);
   cluster.kill(member);
-  // As LevelDB does for some damage: there is no error that anybody could catch.
+  // LevelDB aborts the process on some corruption, with no error to catch.
   member.engines.beforeChange = (operation) => {
     if (operation === 'open') cluster.kill(member);
   };
@@ -172,7 +172,7 @@ t.test('a state whose reading ends the process is replaced after some starts (S7
   t.same(cluster.failures, []);
 });
 
-t.test('a state that is only in doubt is used if nobody has another one', async (t) => {
+t.test('a suspect state is still used if no peer offers another', async (t) => {
   const cluster = await withKeys('doubt');
   const { simulator } = cluster;
   const operator = simulator.process('operator');
@@ -194,7 +194,7 @@ t.test('a state that is only in doubt is used if nobody has another one', async 
   t.equal((await cluster.statuses())[0]?.rebuiltMs, 0);
 });
 
-t.test('a member without peers refuses, and names what helps', async (t) => {
+t.test('a member without peers fails to start, and names the remedy', async (t) => {
   const cluster = await withKeys('single', 1);
   const member = cluster.members[0]!;
   cluster.kill(member);

@@ -1,12 +1,14 @@
 /**
- * A member whose state is damaged takes a new one from another member (S7), without an operator:
+ * Rebuilds a corrupt state from another member, without an operator (S7):
  *
- *   log whole? · a healthy peer's snapshot, into an engine beside the damaged one · switched to ·
- *   damaged one put aside · opened like any installed snapshot, with the mark in the log (R43, R44)
+ * 1. Check that the log is intact.
+ * 2. Receive a healthy peer's snapshot into a new engine.
+ * 3. Switch to that engine, and put the corrupt one aside.
+ * 4. Open it like any installed snapshot, with the mark in the log (R43, R44).
  *
- * Until then it tells how it is, and nothing else: it neither serves nor votes. Its log was never
- * in doubt, so all that it promised stands: what its snapshot lacks is in the log, or comes from
- * the leader. A crash on the way leaves the damaged state in use, and the next start begins anew.
+ * Until then the member only reports its status, and neither serves nor votes. Its log is intact,
+ * so its votes and acknowledgements still hold, and entries that the snapshot lacks come from the
+ * log or the leader. After a crash the corrupt state is still active, and the rebuild restarts.
  */
 import { delay } from '../../../base/ports/clock';
 import { hasCode } from '../../../base/error';
@@ -21,34 +23,33 @@ import { openRemoteSnapshot, serveStatusOnly, type SnapshotReading } from '../..
 import { noteRebuilt } from './rebuild-note';
 import type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from '../replica-options';
 
-/** How long a peer may take for an answer, and between two rounds of all peers. */
+/** The timeout for a peer's response, and the pause between two rounds of all peers. */
 const SILENCE_MS = 10_000;
 const RETRY_MS = 1_000;
 
-/** Whether `error` says that the state is damaged, and there is somebody to take another from. */
+/** Whether `error` reports a corrupt state, and there is a peer to rebuild from. */
 export function isRebuildable(error: unknown, config: ReplicaConfig): error is StoreError {
   return hasCode(error, 'STORE_CORRUPT') && config.peers.length > 1;
 }
 
-/** The log of a member as it lies on its disk. */
+/** Reads the extent of the member's log from disk; undefined if it has none. */
 export function logOf(options: ReplicaOptions): Promise<LogExtent | undefined> {
   const { config, disk, logger = nullLogger } = options;
   const { clusterId, memberId } = config;
   return readLogExtent({ disk, directory: 'wal', clusterId, memberId, logger });
 }
 
-/** A state that took the place of a damaged one. */
+/** A state that has replaced a corrupt one. */
 export interface RebuiltState {
-  /** In use, and whole. */
+  /** Complete and active. */
   readonly engine: KvEngine;
-  /** This member's own log, in which all is that it had applied before. */
+  /** This member's own log, which covers everything that it had applied before. */
   readonly log: LogExtent;
 }
 
 /**
- * Takes a state from another member. Fails with `damage` if the log is
- * not whole either: then the member has to be replaced; and if nobody has a state to give within
- * `patienceMs`.
+ * Fetches a state from another member. Fails with `damage` if the log is missing too, in which case
+ * the member must be replaced, or if no peer provides a state within `patienceMs`.
  */
 export async function rebuildState(
   options: ReplicaOptions,
@@ -81,7 +82,7 @@ export async function rebuildState(
   }
 }
 
-/** Asks one peer after the other, again and again; undefined when `patienceMs` are over. */
+/** Tries the peers in turn, repeatedly. Returns undefined after `patienceMs`. */
 async function receiveFromAny(
   options: ReplicaOptions,
   log: LogExtent,
@@ -98,7 +99,7 @@ async function receiveFromAny(
       try {
         return await receiveFrom(options, log, peer);
       } catch (error) {
-        // Anything else is of this member, and ends it.
+        // Any other error is a local fault, and fatal.
         if (!isStoreError(error)) throw error;
         reasons.push(`${peer.name}: ${error.message}`);
       }
@@ -119,7 +120,7 @@ async function receiveFrom(
 ): Promise<KvEngine> {
   const { network, clock, config, engines } = options;
   const { clusterId } = config;
-  // The peer's own state will do: without this member there may be no majority to confirm more.
+  // A serializable snapshot suffices: without this member there may be no quorum to confirm one.
   const source = { network, clock, address, serializable: true, silenceMs: SILENCE_MS };
   const reading = await openRemoteSnapshot({ ...source, withSessions: true });
   try {
@@ -147,7 +148,7 @@ async function receive(reading: SnapshotReading, sink: StateImport): Promise<voi
   await sink.finish();
 }
 
-/** What is neither in the state nor in the log would be missing for ever. */
+/** A gap between the snapshot and the start of the log could never be filled. */
 function checkPosition({ header }: StateImport, { firstIndex }: LogExtent): void {
   const { index, configuration } = header.applied;
   if (index >= firstIndex - 1 && configuration.voters.length > 0) return;

@@ -1,14 +1,14 @@
 /**
- * `unproven.json` in a member's directory: how many starts in a row have ended before the state was
- * read as a whole once. For some damage LevelDB ends the process itself, so that nobody can note
- * it; without this count such a member would start and end for ever (S7).
+ * `unproven.json` in a member's directory: counts consecutive starts that ended before one full
+ * read of the state. On some corruption LevelDB aborts the process, so nothing can record it, and
+ * without this count the member would crash-loop forever (S7).
  *
- *   starts 1 to 4   as ever; the first pass of the scrubber, or a stop in order, ends the count
+ *   starts 1 to 4   normal; a full scrub or a clean shutdown resets the count
  *   start 5         the whole state is read before it is used
- *   the next one    did not survive that: a state is taken from another member
+ *   the next one    start 5 crashed too, so the state is rebuilt from a peer
  *
- * Whoever reads may also have been killed. So a state that is only in doubt is never given up for
- * good: if nobody has another one soon, the next start reads it again.
+ * The process may simply have been killed, so a suspect state is never abandoned for good. If no
+ * peer provides another one soon, the next start reads it again.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Disk } from '../../../base/ports/disk';
@@ -19,7 +19,7 @@ const CHECKED_START = 5;
 /** What a start does with the state it finds. */
 export type Trust = 'open' | 'checkFirst' | 'replace';
 
-/** Counts this start, and tells what the ones before it mean. */
+/** Counts this start, and returns how far the state can be trusted. */
 export async function countStart(disk: Disk): Promise<Trust> {
   const start = (await startsBefore(disk)) + 1;
   const isTooMany = start > CHECKED_START;
@@ -33,7 +33,7 @@ export async function countStart(disk: Disk): Promise<Trust> {
   return start === CHECKED_START ? 'checkFirst' : 'open';
 }
 
-/** The state is whole, or its process has ended in order. */
+/** Resets the count, after a full read of the state or a clean shutdown. */
 export function forgetStarts(disk: Disk): Promise<void> {
   return disk.remove(FILE);
 }

@@ -1,7 +1,6 @@
 /**
- * Snapshots between real replicas on virtual time: a member that was away for longer than the log
- * reaches back catches up by one, while it serves, and whatever step its process ends at (R43 to
- * R46).
+ * Snapshots between real replicas on virtual time. A member that has fallen behind the log's start
+ * catches up by snapshot while it serves, and after a crash at any step (R43 to R46).
  */
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
@@ -20,7 +19,7 @@ const SHORT = {
   historyKeptMs: 0,
 };
 
-/** By then the leader does not count on a member that is away: the log waits for others alone. */
+/** After this long, the leader no longer retains its log for an absent member. */
 const GONE_MS = 3_000;
 
 /** Where a member's engine says that it is. */
@@ -136,7 +135,7 @@ t.test('a member that was down for long catches up, under writes', async (t) => 
   t.same(cluster.failures, []);
 });
 
-/** A follower that was away ends at its `step`-th change of disk or engines; true if it did. */
+/** Crashes a lagging follower at its `step`-th disk or engine change. Returns whether it did. */
 async function endAt(step: number, isPowerCut: boolean): Promise<boolean> {
   const cluster = new SimReplicas(`snapshot ends ${step} ${isPowerCut}`, 3, SHORT);
   const { simulator } = cluster;
@@ -173,7 +172,7 @@ async function endAt(step: number, isPowerCut: boolean): Promise<boolean> {
   return hasEnded;
 }
 
-t.test('whatever step its process ends at, it catches up at last (R43 to R46)', async (t) => {
+t.test('a member catches up after a crash at any step (R43 to R46)', async (t) => {
   const marks = new Set<string>();
   const before = observeMarks((name) => marks.add(name));
   t.teardown(() => observeMarks(before));

@@ -1,4 +1,4 @@
-/** Snapshots over the wire (spec: store 7): whole, of one moment, and bounded in what they cost. */
+/** Snapshot downloads over the wire: complete, consistent, and bounded in cost. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
@@ -21,7 +21,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
   return error instanceof KeelsonError ? String(error.code) : 'no failure';
 }
 
-/** A served store with so many keys of 10 kB. */
+/** A served store with `keys` keys of 10 kB each. */
 async function served(seed: string, keys: number) {
   const world = new World(seed);
   const local = await world.store();
@@ -38,7 +38,7 @@ async function served(seed: string, keys: number) {
   return { world, local, server, put, open };
 }
 
-t.test('a snapshot is the state of one moment, whatever is written meanwhile', async (t) => {
+t.test('a snapshot is unaffected by concurrent writes', async (t) => {
   const { world, local, put, open } = await served('moment', 200);
   const reading = await open();
   const { revision } = reading;
@@ -62,7 +62,7 @@ t.test('a snapshot is the state of one moment, whatever is written meanwhile', a
   t.equal(await codeOf(world.run(reading.next())), 'STORE_STOPPED', 'nothing follows the end');
 });
 
-t.test('a reader that falls silent holds the state for a bounded time', async (t) => {
+t.test('an idle reader holds the state for a bounded time', async (t) => {
   const { world, open } = await served('silent', 200);
   const readings: SnapshotReading[] = [];
   for (let i = 0; i < READING_LIMITS.readingsMax; i++) readings.push(await open(true));
@@ -74,9 +74,9 @@ t.test('a reader that falls silent holds the state for a bounded time', async (t
   t.ok(await world.run(next.next()), 'there is room again');
 });
 
-t.test('a reader that is slow for ever is ended too', async (t) => {
+t.test('a reader that never finishes is ended too', async (t) => {
   const { clock, simulator } = new Simulator('slow').process('replica');
-  // Something else happens all the time, as in any process.
+  // Keeps the event loop busy, as in a real process.
   const tick = (): void => void clock.after(100, tick);
   tick();
   let closed = 0;
@@ -103,7 +103,7 @@ t.test('a reader that is slow for ever is ended too', async (t) => {
   t.equal(closed, 1);
 });
 
-t.test('a reader that goes away frees the state', async (t) => {
+t.test('a reader that disconnects releases the state', async (t) => {
   const { world, open } = await served('gone', 200);
   for (let i = 0; i < 3 * READING_LIMITS.readingsMax; i++) {
     const reading = await open();
@@ -113,7 +113,7 @@ t.test('a reader that goes away frees the state', async (t) => {
   }
 });
 
-t.test('a piece is asked for when the one before has come, from what was opened', async (t) => {
+t.test('pieces are read one at a time, and only from an open snapshot', async (t) => {
   const { local } = await served('twice', 1);
   const snapshot = new ServedSnapshot(local.kv);
   t.equal(await codeOf(snapshot.read()), 'STORE_INVALID');

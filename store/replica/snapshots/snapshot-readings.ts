@@ -1,7 +1,6 @@
 /**
- * States that clients read out (spec: store 7). Each costs the engine space for what is overwritten
- * meanwhile, so there are few at once, and each ends: when its reader is silent for long, and after
- * an hour at the latest.
+ * Snapshot downloads by clients. Each pins the data that is overwritten meanwhile, so their number
+ * is limited, and each ends when its reader is idle for long or after an hour.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../../errors';
@@ -9,16 +8,16 @@ import type { Revision } from '../../kv';
 import type { ExportContent } from '../../state';
 import type { SnapshotReading } from '../../wire';
 
-/** Limits of what clients read out. */
+/** Limits of snapshot downloads. */
 export const READING_LIMITS = {
   readingsMax: 4,
   pieceBytes: 512 * 1024,
-  /** From a piece to the question for the next one. */
+  /** The idle timeout between a piece and the request for the next one. */
   silenceMs: 30_000,
   durationMs: 60 * 60 * 1_000,
 } as const;
 
-/** A state that is read out: `StateExport`, as far as it matters here. */
+/** The part of `StateExport` that a download uses. */
 export interface StateSource {
   readonly applied: { readonly revision: Revision };
   readonly header: Uint8Array;
@@ -26,16 +25,16 @@ export interface StateSource {
   close(): void;
 }
 
-/** What readings are made of. */
+/** The dependencies of {@link SnapshotReadings}. */
 export interface SnapshotReadingsOptions {
   readonly clock: Clock;
-  /** The state as it is at that moment. */
+  /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
-  /** Told of damage that a reading met (S7). */
+  /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
 
-/** All readings of a member. */
+/** A member's open snapshot downloads. */
 export class SnapshotReadings {
   readonly #options: SnapshotReadingsOptions;
   readonly #open = new Set<TimedReading>();
@@ -63,7 +62,7 @@ export class SnapshotReadings {
     return reading;
   }
 
-  /** Ends all. */
+  /** Closes all downloads. */
   stop(): void {
     for (const reading of [...this.#open]) reading.close();
   }
@@ -82,7 +81,7 @@ export class SnapshotReadings {
   }
 }
 
-/** One of them. */
+/** One download, with its idle and total timeouts. */
 class TimedReading implements SnapshotReading {
   readonly revision: Revision;
   readonly header: Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * A snapshot on its way into an engine beside the one in use (R46): the sink that Raft's driver
- * writes to. However it ends, but well, the engine is gone afterwards.
+ * Receives a snapshot into an engine beside the active one, as the sink that Raft's driver writes
+ * to (R46). The engine is discarded unless the transfer succeeds.
  */
 import { assert } from '../../../base/assert';
 import type { SnapshotSink } from '../../../raft';
@@ -9,19 +9,19 @@ import type { EngineHome, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { StateImport } from '../../state';
 
-/** What a receiver is made of. */
+/** The home to receive into, and the snapshot's header. */
 export interface SnapshotReceiverOptions {
   readonly home: EngineHome;
   readonly clusterId: string;
   readonly header: Uint8Array;
   readonly flushBytes?: number | undefined;
-  /** The state is there, whole and durable. */
+  /** Called once the state is complete and durable. */
   readonly onFinished: (receiver: SnapshotReceiver) => void;
 }
 
 /** Receives one snapshot. */
 export class SnapshotReceiver implements SnapshotSink {
-  /** Where it goes. */
+  /** The engine being filled. */
   readonly engine: KvEngine;
   readonly #home: EngineHome;
   readonly #import: StateImport;
@@ -31,7 +31,7 @@ export class SnapshotReceiver implements SnapshotSink {
   #ended: 'taken' | 'discarded' | undefined;
   #discarding: Promise<void> | undefined;
 
-  /** Refuses a header that does not fit, and leaves nothing behind. */
+  /** Creates the engine and checks the header. On failure it removes the engine again. */
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
     const engine = await options.home.create();
     try {
@@ -56,7 +56,7 @@ export class SnapshotReceiver implements SnapshotSink {
     return this.#import.header.applied;
   }
 
-  /** Whether its engine is gone, or on its way. */
+  /** Whether its engine is discarded, or being discarded. */
   get isDiscarded(): boolean {
     return this.#ended === 'discarded';
   }
@@ -96,7 +96,7 @@ export class SnapshotReceiver implements SnapshotSink {
   }
 
   async #discard(): Promise<void> {
-    // What is under way ends first; how, is nobody's concern any more.
+    // Wait for the write in flight. Its outcome no longer matters.
     await this.#serial.idle().catch(() => undefined);
     await this.#home.discard(this.engine);
   }

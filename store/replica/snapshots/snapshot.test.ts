@@ -1,6 +1,6 @@
 /**
- * A snapshot takes the place of a state that is in use (R43, R85, S35): what watches, reads,
- * proposals and leases of that member notice. What a crash leaves is in `snapshot-crash.test.ts`.
+ * A snapshot replaces a state in use (R43, R85, S35): its effect on the member's watches, reads,
+ * proposals and leases. Crashes are covered by `snapshot-crash.test.ts`.
  */
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -30,7 +30,7 @@ import type { WatchSink } from '../../wire';
 const LEASE = '00000000000000aa';
 const at = (revision: number): Revision => revision as Revision;
 
-/** A watch that takes at most `room` batches before it refuses. */
+/** A watch sink that accepts at most `room` batches. */
 class Watched implements WatchSink {
   readonly batches: WatchBatch[] = [];
   ended: StoreError | undefined;
@@ -84,7 +84,7 @@ async function truth(member: SnapshotMember, from: number): Promise<string[]> {
   return sink.events;
 }
 
-t.test('a member that was away goes on as if it had applied everything (S35)', async (t) => {
+t.test('a member that was away continues as if it had applied everything (S35)', async (t) => {
   const { source, away } = await world('away', 4_000);
   const revision = away.state.revision();
   const synced = new Watched();
@@ -169,7 +169,7 @@ t.test('proposals that may be in the snapshot end as unknown (S26)', async (t) =
 });
 
 t.test(
-  'linearizable reads go on with the snapshot, serializable ones never back (R85)',
+  'linearizable reads resume after a snapshot, serializable ones never regress (R85)',
   async (t) => {
     const { source, away } = await world('reads');
     const index = source.state.applied().index;
@@ -235,7 +235,7 @@ t.test(
   },
 );
 
-t.test('a damaged snapshot is refused, leaves nothing, and costs only itself (R46)', async (t) => {
+t.test('a corrupt snapshot is rejected, removed, and affects nothing else (R46)', async (t) => {
   const { source, away } = await world('damaged');
   const before = await hashOf(away);
   const snapshot = await source.applier.snapshot();
@@ -258,7 +258,7 @@ t.test('a damaged snapshot is refused, leaves nothing, and costs only itself (R4
   t.equal(await hashOf(away), await hashOf(source), 'the next one is taken');
 });
 
-t.test('rot at the source is told there: it must not go on serving (S7)', async (t) => {
+t.test('corruption at the source is reported there, so that it stops serving (S7)', async (t) => {
   const { source, away } = await world('rot');
   const engine = source.home.current;
   const iterator = engine.iterate({ start: Uint8Array.of(0x30) });
@@ -270,7 +270,7 @@ t.test('rot at the source is told there: it must not go on serving (S7)', async 
   t.same(away.failures, []);
 });
 
-t.test('a snapshot takes the place of a state on LevelDB, under a long read', async (t) => {
+t.test('a snapshot replaces a state on LevelDB during a long read', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'keelson-snapshot-'));
   t.teardown(() => rm(root, { recursive: true, force: true }));
   const directory = (name: string): string => join(root, name);

@@ -18,7 +18,7 @@ import { WatchTable } from './client-watch-table';
 import { StallTimer } from './stall-timer';
 import { WriteSessions } from './write-sessions';
 
-/** More than a replica's own deadline for writes: its answer is better than our guess. */
+/** Longer than a replica's own write deadline, because its response is more informative. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** For a replica that does not report its own: that of the default profile. */
 const ELECTION_TIMEOUT_MS = 500;
@@ -28,18 +28,18 @@ export interface ChannelOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
-  /** Addresses of replicas, any of them will do; `host:port`. */
+  /** Interchangeable replica addresses, as `host:port`. */
   readonly endpoints: readonly string[];
   readonly logger?: Logger;
   /** How long a request may take, fail-over included. Default 10 s. */
   readonly requestTimeoutMs?: number;
 }
 
-/** What a channel tells its client. */
+/** The callbacks from a channel to its client. */
 export interface ChannelOwner {
   /** Requests go to another replica from now on. */
   onCurrent(): void;
-  /** A replica has sent the members, asked or not. */
+  /** A replica has sent the member list, on request or unprompted. */
   onMembers(list: MemberList): void;
 }
 

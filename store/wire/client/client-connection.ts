@@ -1,4 +1,4 @@
-/** One link of a client to a replica: it is of use once the replica has said who it is. */
+/** One link from a client to a replica. It is usable once the replica has sent its hello. */
 import {
   describeClose,
   type CloseReason,
@@ -20,7 +20,7 @@ import {
 import { readServerFrame } from '../codec/server-codec';
 import { ListParts } from './list-parts';
 
-/** The owner's side. Nothing is told after `onGone`. */
+/** The owner's callbacks. None is called after `onGone`. */
 export interface ClientConnectionOwner {
   /** The replica introduced itself: requests may be sent. */
   onReady(connection: ClientConnection): void;
@@ -31,7 +31,7 @@ export interface ClientConnectionOwner {
   onGoodbye(connection: ClientConnection): void;
   /** The last moment to add to the frame of this turn. */
   beforeFlush(connection: ClientConnection): void;
-  /** The link is gone, or never came to be. */
+  /** The link has closed, or could not be established. */
   onGone(connection: ClientConnection, reason: string): void;
 }
 
@@ -50,7 +50,7 @@ export class ClientConnection implements LinkHandler {
   #leaderView: LeaderView | undefined;
   #frames = 0;
   #silentChecks = 0;
-  /** What to mark once the frame that holds it has left. */
+  /** The requests to mark as sent once the current frame has left. */
   #inFrame: { isSent: boolean }[] = [];
 
   constructor(network: Network, address: string, owner: ClientConnectionOwner) {
@@ -71,7 +71,7 @@ export class ClientConnection implements LinkHandler {
     return this.#state === 'ready';
   }
 
-  /** Whose data it serves; known once ready. */
+  /** The replica's cluster; known once ready. */
   get clusterId(): string {
     return this.#hello?.clusterId ?? '';
   }
@@ -98,7 +98,7 @@ export class ClientConnection implements LinkHandler {
     return this.#hasLeader;
   }
 
-  /** Frames received: a number that stands still for long means a dead peer. */
+  /** The number of frames received. If it stops increasing for long, the peer is dead. */
   get frames(): number {
     return this.#frames;
   }
@@ -114,9 +114,9 @@ export class ClientConnection implements LinkHandler {
   }
 
   /**
-   * Adds a message to this turn's frame; `sent.isSent` is set when the frame has left. False if
-   * the message is larger than any replica would take, and then it was not added; nor is one that
-   * has no encoding, which throws a `RangeError`.
+   * Adds a message to this turn's frame, and sets `sent.isSent` when the frame has left. Returns
+   * false without adding it if it exceeds the request limit. Throws a `RangeError`, also without
+   * adding it, if it cannot be encoded.
    */
   write(id: number, body: ClientBody, sent?: { isSent: boolean }, attempt?: WriteAttempt): boolean {
     const { writer } = this.#cork;
@@ -132,12 +132,12 @@ export class ClientConnection implements LinkHandler {
     return true;
   }
 
-  /** Asks for a last look at the frame of this turn. */
+  /** Schedules a flush, so that the owner's `beforeFlush` runs in this turn. */
   touch(): void {
     this.#cork.touch();
   }
 
-  /** Ends the link; the owner hears `onGone`. */
+  /** Closes the link, and calls the owner's `onGone`. */
   close(reason: string): void {
     if (this.#state === 'gone') return;
     this.#link.close(1000, reason);
@@ -169,7 +169,7 @@ export class ClientConnection implements LinkHandler {
   }
 
   #receive(message: ServerMessage): void {
-    // The owner may close in answer to any message.
+    // The owner may close the connection while handling any message.
     if (this.#state === 'gone') return;
     const { body } = message;
     if (body.kind === 'hello') this.#greet(body);
@@ -201,7 +201,7 @@ export class ClientConnection implements LinkHandler {
   #afterFlush(isSent: boolean): void {
     const inFrame = this.#inFrame;
     this.#inFrame = [];
-    // Refused by the link: nothing of the frame was sent, and onClose follows.
+    // If the link rejected the frame, none of it was sent, and onClose follows.
     if (isSent) for (const each of inFrame) each.isSent = true;
   }
 

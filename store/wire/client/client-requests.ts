@@ -30,13 +30,13 @@ export interface RequestsHost {
   nextId(): number;
   /** A connection is needed. */
   want(): void;
-  /** The replica cannot serve: go elsewhere. */
+  /** Fails over from a replica that cannot serve. */
   leave(connection: ClientConnection, reason: string): void;
-  /** One request less on it. */
+  /** Called when a request on this connection has ended. */
   settle(connection: ClientConnection): void;
   /** Why there is no connection. */
   reason(): string;
-  /** Ends what else has a deadline; true while there is such. */
+  /** Expires the other waits that have a deadline. Returns whether any remain. */
   expire(nowMs: number): boolean;
 }
 
@@ -64,13 +64,13 @@ export class ClientRequests {
     return this.#sent.keys().next().value;
   }
 
-  /** Whether an answer is awaited on `connection`. */
+  /** Whether a response is awaited on `connection`. */
   isUsing(connection: ClientConnection): boolean {
     for (const pending of this.#sent.values()) if (pending.connection === connection) return true;
     return false;
   }
 
-  /** Sends a request, and resolves with its answer. Only a read can be aborted. */
+  /** Sends a request, and resolves with its response. Only a read can be aborted. */
   request(body: ClientBody, kind: RequestKind, signal?: AbortSignal): Promise<ServerBody> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) {
@@ -112,7 +112,7 @@ export class ClientRequests {
     for (const pending of waiting) this.#send(pending);
   }
 
-  /** An answer arrived; those to requests that have ended are dropped. */
+  /** Handles a response. One for a request that has already ended is dropped. */
   answer(connection: ClientConnection, id: number, body: ServerBody): void {
     const pending = this.#sent.get(id);
     if (pending?.connection !== connection) return;
@@ -174,7 +174,7 @@ export class ClientRequests {
     this.#host.settle(connection);
   }
 
-  /** Ends everything. */
+  /** Fails all pending requests, and rejects new ones. */
   close(): void {
     this.#isClosed = true;
     this.#cancelSweep?.();
@@ -187,7 +187,7 @@ export class ClientRequests {
     this.#waiting.clear();
   }
 
-  /** Looks for passed deadlines from now on, until nothing has one. */
+  /** Sweeps for expired deadlines periodically, while anything has one. */
   sweepLater(): void {
     if (this.#cancelSweep !== undefined || this.#isClosed) return;
     this.#cancelSweep = this.#host.clock.after(SWEEP_INTERVAL_MS, () => {
@@ -240,7 +240,7 @@ export class ClientRequests {
     return true;
   }
 
-  /** Not at once: a replica that refuses quickly would be asked in a tight loop. */
+  /** Delayed, so that a replica that rejects quickly is not retried in a tight loop. */
   #retryLater(): void {
     const { clock, random } = this.#host;
     this.#cancelRetry ??= clock.after(RETRY_DELAY_MS * (0.5 + random.unit() / 2), () => {

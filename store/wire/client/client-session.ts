@@ -1,10 +1,10 @@
 /**
- * Which replica a client talks to. It stays with one that lives; dials the next when that one
- * dies, stops, falls silent, cannot serve or has no leader; and backs off with full jitter when a
- * whole round of endpoints was of no use.
+ * Selects the replica that a client uses. It stays with a healthy one, and dials the next when that
+ * one dies, stops, stops responding, cannot serve or has no leader. After a full round of failed
+ * endpoints it backs off with full jitter.
  *
  *   none --want--> dialling --hello--> current --gone--> none (and dials on while needed)
- *                                      current --leave--> draining (answers still come) --> gone
+ *                                      current --leave--> draining (responses still come) --> gone
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -15,28 +15,27 @@ import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
 import type { ServerMessage } from '../messages';
 
-/** Times of a session, in milliseconds. */
+/** A session's timeouts and intervals, in milliseconds. */
 export const SESSION_TIMES = {
   /**
-   * From dialling to the replica's introduction; twice as long after each round in which nobody
-   * was of use. Between busy processes a handshake takes seconds, and those that are given up too
-   * early keep them busy.
+   * The timeout from dial to hello, doubled after each round in which all endpoints failed. A
+   * handshake between busy processes takes seconds, and abandoning it early adds to their load.
    */
   connectTimeoutMs: 2_000,
   connectMaxMs: 16_000,
   backoffBaseMs: 50,
-  /** Somebody may be waiting for a cluster that starts in a second. */
+  /** Short, because a caller may be waiting for a cluster that is about to start. */
   backoffMaxMs: 250,
-  /** Between two looks at a silent connection. */
+  /** Interval between liveness checks of an idle connection. */
   pingIntervalMs: 1_000,
-  /** Looks without any frame until the connection counts as dead. */
+  /** Checks without any frame before the connection counts as dead. */
   silentLooksMax: 4,
 } as const;
 
 /** Stall checks without a frame, after which a draining connection's requests go elsewhere. */
 const DRAINING_SILENT_CHECKS = 4;
 
-/** What a session is made of. */
+/** The endpoints and dependencies of a {@link ClientSession}. */
 export interface SessionOptions {
   readonly network: Network;
   readonly clock: Clock;
@@ -51,7 +50,7 @@ export interface SessionOwner {
   onCurrent(connection: ClientConnection): void;
   onMessage(connection: ClientConnection, message: ServerMessage): void;
   beforeFlush(connection: ClientConnection): void;
-  /** What was under way on it will not be answered. */
+  /** The connection has closed, so its requests in flight will get no response. */
   onLost(connection: ClientConnection, reason: string): void;
   /** It is still open, but its requests should be repeated on the current connection. */
   onAbandoned(connection: ClientConnection): void;
@@ -59,11 +58,11 @@ export interface SessionOwner {
   onPing(): void;
   /** Whether something waits for a connection. */
   isWaiting(): boolean;
-  /** Whether something waits for an answer on it. */
+  /** Whether a response is awaited on this connection. */
   isUsing(connection: ClientConnection): boolean;
 }
 
-/** Keeps one good connection. */
+/** Maintains one working connection to the cluster. */
 export class ClientSession implements ClientConnectionOwner {
   readonly #options: SessionOptions;
   readonly #owner: SessionOwner;
@@ -74,10 +73,10 @@ export class ClientSession implements ClientConnectionOwner {
   #dialling: ClientConnection | undefined;
   #isDiallingStandby = false;
   #next: number;
-  /** Endpoints that were of no use since one lasted. */
+  /** Endpoints that have failed since the last stable connection. */
   #failures = 0;
   #clusterId: string | undefined;
-  /** Why each endpoint was of no use when it was last tried. */
+  /** Why each endpoint failed at its last attempt. */
   readonly #reasons = new Map<string, string>();
   #cancelDial: Cancel | undefined;
   #cancelPing: Cancel | undefined;
@@ -87,7 +86,7 @@ export class ClientSession implements ClientConnectionOwner {
     this.#options = options;
     this.#owner = owner;
     this.#endpoints = options.endpoints;
-    // Clients spread over the replicas by where they begin.
+    // A random first endpoint spreads clients over the replicas.
     this.#next = options.random.below(Math.max(1, options.endpoints.length));
     this.#search = new FailoverSearch({
       clock: options.clock,
@@ -110,18 +109,18 @@ export class ClientSession implements ClientConnectionOwner {
     return reasons.length === 0 ? 'no connection attempted yet' : reasons.join('; ');
   }
 
-  /** Where to go from now on; nobody is no answer. */
+  /** Replaces the endpoints to dial. An empty list is ignored. */
   setMembers(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#endpoints = addresses;
   }
 
-  /** Sees to it that there will be a connection. */
+  /** Starts dialling, unless a connection exists or is being established. */
   want(): void {
     if (this.#current !== undefined || this.#isClosed) return;
     if (this.#dialling === undefined && this.#cancelDial === undefined) this.#dial();
   }
 
-  /** The replica cannot serve now: the next one may, or none until there is a leader. */
+  /** Drains a replica that cannot serve now, and dials the next if requests are waiting. */
   leave(connection: ClientConnection, reason: string): void {
     if (this.#current !== connection) return;
     this.#reasons.set(connection.address, reason);
@@ -136,7 +135,7 @@ export class ClientSession implements ClientConnectionOwner {
     if (this.#dialling === undefined && this.#cancelDial === undefined) this.#dial(address);
   }
 
-  /** A draining connection may have nothing left to answer. */
+  /** Closes a draining connection once it has no requests in flight. */
   settle(connection: ClientConnection): void {
     if (this.#draining.has(connection) && !this.#owner.isUsing(connection)) {
       connection.close('failed over to another replica');
@@ -226,7 +225,7 @@ export class ClientSession implements ClientConnectionOwner {
     }
   }
 
-  /** All that is new goes elsewhere; what is under way is still answered. */
+  /** Sends new requests elsewhere. Those in flight can still complete. */
   #drain(connection: ClientConnection): void {
     this.#current = undefined;
     this.#draining.add(connection);
@@ -257,14 +256,14 @@ export class ClientSession implements ClientConnectionOwner {
     const { clock, random } = this.#options;
     const endpoints = this.#endpoints;
     if (this.#isClosed || this.#current !== undefined) return;
-    // A search for a leader may be under way, with a time limit of its own.
+    // A search for a leader may already be dialling, with its own timeout.
     if (this.#dialling !== undefined || !this.#owner.isWaiting()) return;
     const rounds = Math.floor(this.#failures / endpoints.length);
     if (this.#failures % endpoints.length !== 0) {
       this.#dial();
       return;
     }
-    // None of the members that were learnt is there: what was given may know better ones.
+    // No discovered member is reachable, so fall back on the configured endpoints too.
     this.#endpoints = [...new Set([...endpoints, ...this.#options.endpoints])];
     const { backoffBaseMs, backoffMaxMs } = SESSION_TIMES;
     const limit = Math.min(backoffMaxMs, backoffBaseMs * 2 ** Math.min(rounds, 10));

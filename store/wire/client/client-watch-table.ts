@@ -1,6 +1,6 @@
 /**
- * All watches of a client, on whatever connection is current. A frame may ask for progress on any
- * number of them in one message; the answer names those that are up to date, as they become so.
+ * A client's watches, which follow the current connection. One message can request progress for any
+ * number of them, and responses name the watches as they become up to date.
  */
 import { storeError, type StoreError } from '../../errors';
 import type { KeyRange, KvWatch, Revision, WatchOptions } from '../../kv';
@@ -15,7 +15,7 @@ export interface WatchTableHost {
   current(): ClientConnection | undefined;
   nextId(): number;
   want(): void;
-  /** When somebody who begins to wait now gives up. */
+  /** The deadline for a wait that starts now. */
   deadlineMs(): number;
   /** A watch without a start revision has learnt it, or has ended. */
   onStarted(): void;
@@ -31,16 +31,16 @@ export class WatchTable implements WatchClient {
   readonly #host: WatchTableHost;
   readonly #watches = new Set<ClientWatch>();
   readonly #byWireId = new Map<number, ClientWatch>();
-  /** Watches that somebody waits on, and that no question on its way names yet. */
+  /** Watches with a progress request that has not been sent yet. */
   readonly #due = new Set<ClientWatch>();
-  /** Questions under way, with the watches they name. */
+  /** Progress requests in flight, with the watches that they name. */
   readonly #asked = new Map<number, ClientWatch[]>();
   /** Watches that do not know their start revision yet, with how many were opened before each. */
   readonly #unstarted = new Map<ClientWatch, number>();
   /** Removes a watch's listener from its signal, which may outlive it. */
   readonly #unlisten = new Map<ClientWatch, () => void>();
   #opened = 0;
-  /** Where the watches are; may be draining already. */
+  /** The connection that carries the watches. It may already be draining. */
   #home: ClientConnection | undefined;
   #isClosed = false;
 
@@ -112,7 +112,7 @@ export class WatchTable implements WatchClient {
     return watch;
   }
 
-  /** All watches go on at `connection`, each exactly where it is. */
+  /** Resumes all watches on `connection`, each from its own next revision. */
   moveTo(connection: ClientConnection): void {
     const before = this.#home;
     this.#home = connection;
@@ -153,14 +153,14 @@ export class WatchTable implements WatchClient {
     } else if (body.failure !== undefined) this.#ended(watch, fromWireFailure(body.failure));
   }
 
-  /** A question about progress failed. Whoever still waits has it asked again, until too late. */
+  /** Resends a failed progress request for the callers that are still waiting. */
   unanswered(requestId: number): void {
     const watches = this.#asked.get(requestId);
     this.#asked.delete(requestId);
     for (const watch of watches ?? []) watch.askAgain(requestId);
   }
 
-  /** Adds the question about progress to the frame that is about to leave. */
+  /** Adds the pending progress request to the frame that is about to leave. */
   writeDue(connection: ClientConnection): void {
     if (this.#due.size === 0 || connection !== this.#home) return;
     const requestId = this.#host.nextId();
@@ -177,7 +177,7 @@ export class WatchTable implements WatchClient {
     });
   }
 
-  /** Ends the wait of whoever waited too long; true while others wait. */
+  /** Fails progress requests past their deadline. Returns whether any remain. */
   expire(nowMs: number): boolean {
     let isWaiting = false;
     for (const watch of this.#watches) if (watch.expire(nowMs)) isWaiting = true;

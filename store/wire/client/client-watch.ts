@@ -1,7 +1,7 @@
 /**
- * A watch of a client, longer-lived than any connection: it knows the first revision that its
- * consumer does not have yet, and starts exactly there on the next replica. What its consumer has
- * not taken counts against a window, so a slow one cannot fill the memory of either end.
+ * A client's watch, which outlives connections: it tracks the first revision not yet received, and
+ * resumes there on the next replica. Unconsumed events count against a flow control window, so a
+ * slow consumer cannot exhaust the memory of either end.
  */
 import { BoundedQueue } from '../../../base/async/bounded-queue';
 import { storeError, type StoreError } from '../../errors';
@@ -13,13 +13,13 @@ import { FragmentCursor } from '../fragment-cursor';
 export interface WatchClient {
   /** The consumer took this much. */
   sendCredit(watch: ClientWatch, bytes: number): void;
-  /** Ask for word about this watch with the frame of this turn. */
+  /** Requests progress for this watch in the current turn's frame. */
   askProgress(watch: ClientWatch): void;
   /** The watch is over on this side. */
   onWatchClosed(watch: ClientWatch): void;
 }
 
-/** Somebody who waits for word that a watch is up to date. */
+/** A pending call of `requestProgress`. */
 export interface ProgressWaiter {
   readonly deadlineMs: number;
   readonly resolve: (revision: Revision) => void;
@@ -41,11 +41,13 @@ export class ClientWatch implements KvWatch {
   #parts: WatchEvent[] = [];
   /** Set for a consumer that gets each part as it arrives. */
   readonly #fragments: FragmentCursor | undefined;
-  /** Taken by the consumer and not yet told; below 0 by what an earlier connection brought. */
+  /**
+   * Bytes consumed but not yet credited. Negative while an earlier connection's events are queued.
+   */
   #takenBytes = 0;
   #queuedBytes = 0;
   #isClosed = false;
-  /** Waiters whose question is not under way, and those whose question is. */
+  /** Waiters whose progress request is not sent yet, and those whose request is in flight. */
   #due: ProgressWaiter[] = [];
   readonly #asked = new Map<number, ProgressWaiter[]>();
 
@@ -117,7 +119,7 @@ export class ClientWatch implements KvWatch {
     if (this.#finish(undefined)) this.#client.onWatchClosed(this);
   }
 
-  /** The replica, or nobody, serves it any more. */
+  /** Ends the watch with an error. */
   fail(error: StoreError): void {
     if (this.#finish(error)) this.#client.onWatchClosed(this);
   }
@@ -146,7 +148,9 @@ export class ClientWatch implements KvWatch {
     this.#push({ kind: 'events', revision, events: whole });
   }
 
-  /** Word that all events up to `revision` have arrived, in answer to question `requestId`. */
+  /**
+   * Handles the response to progress request `requestId`: all events up to `revision` have arrived.
+   */
   progress(requestId: number, revision: Revision): void {
     if (revision >= this.#nextRevision) this.#nextRevision = (revision + 1) as Revision;
     const delivered = (this.#nextRevision - 1) as Revision;
@@ -155,17 +159,19 @@ export class ClientWatch implements KvWatch {
     this.#asked.delete(requestId);
   }
 
-  /** Whether somebody waits whose question is not under way. */
+  /** Whether a progress request needs to be sent. */
   get hasDue(): boolean {
     return this.#due.length > 0;
   }
 
-  /** Whether question `requestId` is still of interest. */
+  /** Whether any caller still waits for progress request `requestId`. */
   isAsking(requestId: number): boolean {
     return this.#asked.has(requestId);
   }
 
-  /** Moves the waiters whose question is not under way to question `requestId`. */
+  /**
+   * Assigns the unsent waiters to progress request `requestId`. Returns false if there are none.
+   */
   takeDue(requestId: number): boolean {
     if (this.#due.length === 0) return false;
     this.#asked.set(requestId, this.#due);
@@ -173,7 +179,7 @@ export class ClientWatch implements KvWatch {
     return true;
   }
 
-  /** Question `requestId` got no answer: its waiters want another. */
+  /** Requeues the waiters of a progress request that failed. */
   askAgain(requestId: number): void {
     const waiters = this.#asked.get(requestId);
     if (waiters === undefined) return;
@@ -182,7 +188,7 @@ export class ClientWatch implements KvWatch {
     this.#client.askProgress(this);
   }
 
-  /** The connection is gone: what was under way on it has to start again. */
+  /** Resets what was in flight on a lost connection, so that it restarts on the next. */
   detach(): void {
     this.wireId = 0;
     this.#parts = [];
@@ -192,7 +198,7 @@ export class ClientWatch implements KvWatch {
     this.#asked.clear();
   }
 
-  /** Ends the wait of those whose deadline has passed; true while others wait. */
+  /** Fails progress waiters past their deadline. Returns whether any remain. */
   expire(nowMs: number): boolean {
     const isLate = (waiter: ProgressWaiter): boolean => waiter.deadlineMs <= nowMs;
     const late = [this.#due, ...this.#asked.values()].flat().filter(isLate);

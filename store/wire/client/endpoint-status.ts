@@ -6,13 +6,13 @@ import type { MemberList } from '../../membership';
 import { ClientConnection } from './client-connection';
 import type { ClientBody, ServerBody } from '../messages';
 
-/** What one endpoint said, or why it did not. */
+/** One endpoint's status, or why it is unreachable. */
 export type EndpointStatus = { readonly address: string } & (
   | { readonly reachable: true; readonly status: MemberStatus }
   | { readonly reachable: false; readonly reason: string }
 );
 
-/** Connects to `address`, asks, and hangs up; a failure is a value. */
+/** Fetches the status of `address` on a new connection. A failure is returned, not thrown. */
 export async function askEndpoint(
   edges: AskEdges,
   address: string,
@@ -35,7 +35,7 @@ export async function askMembers(
   return body?.kind === 'members' ? body.list : undefined;
 }
 
-/** What is asked over. */
+/** The I/O dependencies of a one-off request. */
 interface AskEdges {
   readonly network: Network;
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-/** A client that goes from one replica to another: what it keeps, and what it must not take along. */
+/** Client failover: which state carries over to the next replica, and which must not. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
@@ -55,7 +55,7 @@ t.test('a repeat that meets corruption leaves the outcome unknown', async (t) =>
   await t.rejects(world.run(write), { code: 'STORE_TIMEOUT', outcome: 'unknown' });
 });
 
-t.test('a connection outlives the time that its dial had', async (t) => {
+t.test('an established connection outlives its dial timeout', async (t) => {
   const simulator = new Simulator('dial');
   const { clock } = simulator.process('client');
   const dials: { readonly address: string; readonly handler: LinkHandler; isClosed: boolean }[] =
@@ -88,7 +88,7 @@ t.test('a connection outlives the time that its dial had', async (t) => {
   );
   session.want();
   hello(0, false);
-  // It has no leader: the other one is asked, twice, and its second handshake takes a while.
+  // Without a leader there, the other replica is dialled twice. The second handshake is slow.
   await simulator.runUntil('the other is dialled', () => dials.length === 2);
   dials[1]?.handler.onClose({ code: 1006, message: 'refused' });
   await simulator.runUntil('it is dialled again', () => dials.length === 3);

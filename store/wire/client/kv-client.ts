@@ -1,8 +1,7 @@
 /**
- * `TxnKv` over the network (Raft §6.2): any replica may be asked, requests and watches move on to
- * another one when theirs dies or falls silent, and a write is applied once however often it is
- * sent (S54). Reads that ask for a real past state never see one older than what this client has
- * already seen (S50), whichever replica answers.
+ * `TxnKv` over the network (Raft §6.2). Any replica can be used, and requests and watches fail over
+ * when theirs dies or stops responding. A write is applied once however often it is sent (S54). A
+ * serializable read is never older than what this client has already seen, on any replica (S50).
  */
 import { assert } from '../../../base/assert';
 import { NO_ID } from '../../../base/encoding/hex-id';
@@ -37,23 +36,23 @@ import { LeaderAffinity } from './leader-affinity';
 import { WireLeases } from '../lease-calls';
 import type { ClientBody, ServerBody, WireRead } from '../messages';
 
-/** What a client is made of. */
+/** The endpoints, dependencies and routing preferences of a client. */
 export interface KvClientOptions extends ChannelOptions {
   /**
-   * Asks each replica that it connects to for the members, hears from it when they change, and goes
-   * to those from then on: a client that lives long must not depend on where the first members
-   * were. Default false.
+   * Fetches the member list from each replica that it connects to, receives its updates, and uses
+   * it as the endpoints. A long-lived client then survives the replacement of its first members.
+   * Default false.
    */
   readonly followsMembers?: boolean;
   /** Moves to the leader under sustained writes. Default false. */
   readonly prefersLeader?: boolean;
 }
 
-/** A client: `TxnKv`, and what only somebody with several endpoints can do. */
+/** `TxnKv` and membership calls, plus operations on specific endpoints. */
 export interface KvClient extends TxnKv, Membership {
-  /** The clocks of the replica at hand, which refuses unless it leads. Between members. */
+  /** Lease calls on the connected replica, which rejects them unless it leads. For members. */
   readonly atLeader: LeaseClocks;
-  /** Asks the replica at hand, which has to lead, to hand over. Tried once. */
+  /** Asks the connected replica, which must be the leader, to hand over. Tried once. */
   transferLeadership(targetId?: string): Promise<TransferResult>;
   /** The list as the replica at `address` has it; undefined if it cannot be asked. */
   memberListAt(address: string, timeoutMs?: number): Promise<MemberList | undefined>;
@@ -221,18 +220,18 @@ class WireClient implements KvClient {
     this.#channel.close();
   }
 
-  /** Twice is as good as once, so what became of a lost one is found out by asking again. */
+  /** Membership changes are idempotent, so they are retried like reads. */
   async #changeMembers(body: ClientBody): Promise<MemberList> {
     return (await this.#ask(body, 'members', undefined)).list;
   }
 
-  /** From now on the members are where this client goes; what it was given is the last resort. */
+  /** Fetches the member list. The configured endpoints then serve only as a fallback. */
   #learnMembers(): void {
     if (this.#options.followsMembers !== true || this.#isLearning) return;
     this.#isLearning = true;
-    // What it says is followed as it comes in, like what a replica says unasked.
+    // `#follow` handles the response, as it does unprompted updates.
     const asked = this.memberList().catch((error: unknown) => {
-      // Not now, then: the next connection brings the next opportunity.
+      // The next connection tries again.
       if (!isStoreError(error)) throw error;
     });
     void asked.finally(() => (this.#isLearning = false));
@@ -246,7 +245,7 @@ class WireClient implements KvClient {
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {
     if (!serializable) return { revision, serializable, seenRevision: 0 as Revision };
-    // As of when it is sent: it may wait, or go to another replica after all.
+    // Evaluated when the request is sent, because it may wait or move to another replica.
     const seen = (): Revision => this.#channel.seenRevision;
     return {
       revision,
@@ -277,7 +276,7 @@ class WireClient implements KvClient {
 
 type Answer<Kind extends ServerBody['kind']> = Extract<ServerBody, { readonly kind: Kind }>;
 
-/** A replica that answers something else than was asked is a bug of ours, not a condition. */
+/** A response of the wrong kind is a bug, not a run-time condition. */
 function expectAnswer<Kind extends ServerBody['kind']>(body: ServerBody, kind: Kind): Answer<Kind> {
   assert(body.kind === kind, 'an answer is of the kind asked for', { kind, received: body.kind });
   return body as Answer<Kind>;

@@ -1,7 +1,7 @@
 /**
- * Reads the state of a replica over the wire: for backups, and for a member that builds its own
- * anew. It has a connection of its own, and ends with it: another replica's snapshot is of another
- * moment, so there is nothing to go on with elsewhere.
+ * Downloads a replica's state, for backups and for a member that rebuilds its own. It uses a
+ * dedicated connection and does not fail over, because another replica's snapshot would be at a
+ * different revision.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Network } from '../../../base/ports/network';
@@ -12,7 +12,7 @@ import type { ClientBody, ServerBody } from '../messages';
 import type { SnapshotReading } from '../server/served-snapshot';
 import { fromWireFailure } from '../wire-failure';
 
-/** Where a snapshot comes from, and how. */
+/** The source and settings of a snapshot download. */
 export interface RemoteSnapshotOptions {
   readonly network: Network;
   readonly clock: Clock;
@@ -20,11 +20,11 @@ export interface RemoteSnapshotOptions {
   /** See `SnapshotSource`. */
   readonly serializable: boolean;
   readonly withSessions?: boolean;
-  /** How long the replica may take for an answer. */
+  /** The timeout for each response. */
   readonly silenceMs: number;
 }
 
-/** Begins to read; fails with what the replica said, or with `STORE_UNREACHABLE`. */
+/** Starts a download. Fails with the replica's error, or with `STORE_UNREACHABLE`. */
 export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promise<SnapshotReading> {
   const questions = new Questions(options);
   const { serializable, withSessions = false } = options;
@@ -63,7 +63,7 @@ interface Question {
   readonly reject: (error: StoreError) => void;
 }
 
-/** One question after the other on one connection; a failure ends both. */
+/** Sequential requests on one connection. A failure closes the connection. */
 class Questions {
   readonly #options: RemoteSnapshotOptions;
   readonly #connection: ClientConnection;

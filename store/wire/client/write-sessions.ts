@@ -52,7 +52,7 @@ export interface WriteSessionsHost {
   readonly clock: Clock;
   /** Resolves with undefined if the cluster has no sessions yet. */
   open(): Promise<Session | undefined>;
-  /** Writes that waited for a session may go on. */
+  /** Writes that waited for a session may proceed. */
   onOpened(): void;
 }
 

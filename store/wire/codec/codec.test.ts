@@ -1,6 +1,6 @@
 /**
  * The wire's codec against protobufjs on `kv-wire.proto`: the same bytes both ways, and nothing but
- * a `RangeError` for bytes that are no frame (R93).
+ * a `RangeError` for malformed frames (R93).
  */
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
@@ -17,7 +17,7 @@ const root = loadProto('store/wire/codec/kv-wire.proto');
 const CLIENT_FRAME = root.lookupType('keelson.store.wire.ClientFrame');
 const SERVER_FRAME = root.lookupType('keelson.store.wire.ServerFrame');
 
-/** Through protobufjs and back: it keeps what it knows, so equal bytes mean an equal description. */
+/** Round-trips through protobufjs, which drops unknown fields, so equal bytes prove the schema. */
 function throughProtobuf(type: protobuf.Type, frame: Uint8Array): Buffer {
   const message = type.decode(frame);
   return Buffer.from(type.encode(message).finish());
@@ -64,7 +64,7 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
   t.end();
 });
 
-t.test('bytes that are no frame give a RangeError and nothing else (R93)', (t) => {
+t.test('a malformed frame throws only a RangeError (R93)', (t) => {
   let [read, refused] = [0, 0];
   const attempt = (run: () => void): void => {
     try {
@@ -99,7 +99,7 @@ t.test('bytes that are no frame give a RangeError and nothing else (R93)', (t) =
 });
 
 t.test(
-  'a counter above 2^53-1 is refused on both sides, a transaction nested too deep is not read',
+  'a counter above 2^53-1 is rejected on both sides, and a too deep transaction on read',
   (t) => {
     const writer = new MessageBuffer();
     for (const bytes of [2 ** 53, -1, 0.5, NaN]) {

@@ -1,4 +1,4 @@
-/** Why leadership did not move, as it travels: by name. */
+/** The reasons for a failed leadership transfer, which are sent by name. */
 import type { TransferReason } from '../../kv';
 
 const TRANSFER_REASONS: Readonly<Record<TransferReason, true>> = {

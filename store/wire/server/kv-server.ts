@@ -6,10 +6,10 @@ import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
 import type { ServedStore } from './watch-source';
 
-/** Whether a replica is of use: it follows a leader, or is one. */
+/** Whether a replica can serve clients: it follows a leader, or is one. */
 export interface LeaderHealth {
   hasLeader(): boolean;
-  /** Tells changes; returns the way to stop. */
+  /** Subscribes to changes, and returns the function that unsubscribes. */
   onChange(tell: (hasLeader: boolean) => void): () => void;
 }
 
@@ -17,11 +17,11 @@ export interface LeaderHealth {
 export interface Elections {
   readonly timeoutMs: number;
   view(): LeaderView;
-  /** Tells each change of term or leader; returns the way to stop. */
+  /** Subscribes to changes of term or leader, and returns the function that unsubscribes. */
   onChange(tell: () => void): () => void;
 }
 
-/** What a server is made of. */
+/** The store, identity and health sources of a {@link KvServer}. */
 export interface KvServerOptions {
   readonly store: ServedStore;
   readonly clusterId: string;
@@ -32,7 +32,7 @@ export interface KvServerOptions {
   readonly logger: Logger;
 }
 
-/** The serving end of the wire. */
+/** The server side of the native protocol. */
 export class KvServer {
   readonly #options: KvServerOptions;
   readonly #connections = new Set<ServerConnection>();
@@ -52,7 +52,7 @@ export class KvServer {
     this.#stopHealth = () => stops.forEach((stop) => stop?.());
   }
 
-  /** The requests that were answered since the start. */
+  /** The requests served since the start, by kind and outcome. */
   get answers(): readonly RequestCount[] {
     return this.#answers.list();
   }
@@ -87,8 +87,8 @@ export class KvServer {
   }
 
   /**
-   * The members changed: clients must know it before the last one that they know is gone, and with
-   * it whom they could ask.
+   * Pushes the member list after a change. A client must learn of new members before the last one
+   * that it knows is gone.
    */
   async tellMembers(): Promise<void> {
     const list = await this.#options.store.membership.memberList();
@@ -96,9 +96,10 @@ export class KvServer {
   }
 
   /**
-   * Tells clients to go elsewhere, refuses what is new, and resolves when all have gone, or when
-   * `grace` is over and what was under way is answered: a request that is on its way to a link that
-   * closes would end with an unknown outcome. The caller bounds the wait and calls {@link close}.
+   * Sends clients elsewhere and rejects new requests. Resolves when all clients have left, or when
+   * `grace` is over and no request is pending. The grace period lets requests in transit arrive,
+   * which would otherwise have an unknown outcome. The caller bounds the wait, then calls {@link
+   * close}.
    */
   drain(grace: Promise<void>): Promise<void> {
     this.#isStopping = true;

@@ -1,6 +1,6 @@
-/** Counts the requests that a replica has answered, for whoever watches it. */
+/** Counts the requests that a replica has served, for metrics. */
 
-/** How often requests of one kind have ended in one way. */
+/** The number of requests of one kind that ended with one outcome. */
 export interface RequestCount {
   readonly kind: string;
   /** `ok`, or the code of the failure. */
@@ -8,7 +8,7 @@ export interface RequestCount {
   readonly count: number;
 }
 
-/** All kinds and outcomes that there were. */
+/** Counters by request kind and outcome. */
 export class RequestCounts {
   readonly #kinds = new Map<string, Map<string, number>>();
 

@@ -1,21 +1,20 @@
 /**
- * The snapshot that a client reads from its connection (spec: store 7): one at a time, one piece
- * for each time that the client asks. So a client that stops reading costs a piece, and how long
- * the state is held for it is up to the store.
+ * Serves a connection's snapshot download: one at a time, and one piece per request. A client that
+ * stops reading therefore costs one piece, and the store decides how long it holds the state.
  */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { ServerBody } from '../messages';
 
-/** The state of one moment, being read out. */
+/** A download of a point-in-time state. */
 export interface SnapshotReading {
   readonly revision: Revision;
   /** What a receiver needs before the first piece. */
   readonly header: Uint8Array;
   /** The next piece; undefined at the end. One call at a time. */
   next(): Promise<Uint8Array | undefined>;
-  /** Lets go of the state. May be called at any time, and twice. */
+  /** Releases the state. Idempotent, and safe at any time. */
   close(): void;
 }
 
@@ -27,14 +26,14 @@ export interface SnapshotRequest {
   readonly withSessions?: boolean;
 }
 
-/** A store that gives its state away. */
+/** A store whose state can be downloaded. */
 export interface SnapshotSource {
   openSnapshot(request: SnapshotRequest): Promise<SnapshotReading>;
 }
 
 type Answer = Extract<ServerBody, { readonly kind: 'snapshot' }>;
 
-/** What one connection reads. */
+/** The snapshot download of one connection. */
 export class ServedSnapshot {
   readonly #source: SnapshotSource;
   #reading: SnapshotReading | undefined;
@@ -45,7 +44,7 @@ export class ServedSnapshot {
     this.#source = source;
   }
 
-  /** Begins, and ends what was read before. */
+  /** Starts a download, and closes the previous one. */
   open(request: SnapshotRequest): Promise<Answer> {
     return this.#alone(async () => {
       this.#reading?.close();

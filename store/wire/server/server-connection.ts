@@ -1,7 +1,7 @@
 /**
- * One client's connection on a replica: requests by number, watches, and one frame a turn for all
- * their answers. The order on the link carries two promises: the events of a revision go before
- * the answer of the write that made it (store 3.1), and before word that the revision is current.
+ * One client's connection on a replica: its requests, its watches, and one frame per turn for all
+ * their responses. The order on the link guarantees that a revision's events precede both the
+ * response to the write that made it and any progress notification for that revision.
  */
 import { assertNever } from '../../../base/assert';
 import type { Link, LinkHandler } from '../../../base/ports/network';
@@ -32,15 +32,15 @@ export interface ServerContext {
   isStopping(): boolean;
   /** The connection is gone. */
   onGone(connection: ServerConnection): void;
-  /** A request was answered: `ok`, or the code of its failure. */
+  /** Called when a request ends, with `ok` or its error code. */
   onAnswer(kind: string, outcome: string): void;
-  /** A connection has no request left to answer. */
+  /** A connection has no pending request left. */
   onIdle(): void;
   /** A frame was malformed. */
   onMalformed(link: Link, error: RangeError): void;
 }
 
-/** One connection. */
+/** The server side of one client connection. */
 export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #link: Link;
   readonly #context: ServerContext;
@@ -61,7 +61,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.write(0, context.hello());
   }
 
-  /** Requests that wait for their answer. */
+  /** The number of pending requests. */
   get requests(): number {
     return this.#requests;
   }
@@ -95,12 +95,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     for (const watch of [...this.#watches.values()]) watch.unblock();
   }
 
-  /** Tells the client who the members are now. */
+  /** Sends the current member list. */
   tellMembers(list: MemberList): void {
     this.write(0, { kind: 'members', list });
   }
 
-  /** Tells the client to go elsewhere with what is new. */
+  /** Tells the client to send new requests elsewhere. */
   sayGoodbye(): void {
     this.write(0, { kind: 'goodbye' });
   }
@@ -185,7 +185,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       return;
     }
     this.#requests += 1;
-    // The rejection of a bug is passed on by settle(): it must end the process (R95).
+    // A bug is rethrown as an unhandled rejection, which must end the process (R95).
     void this.#call(id, body, attempt).then(
       (answer) => this.#settle(id, body.kind, answer),
       (error: unknown) => this.#settle(id, body.kind, expectStoreError(error)),
@@ -309,7 +309,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     );
   }
 
-  /** Reads from the link only while its answers find room. */
+  /** Applies backpressure: pauses reading while too many requests or bytes are pending. */
   #steer(): void {
     const isFull = this.#requests >= WIRE_LIMITS.requestsPerConnectionMax || this.isCongested();
     if (isFull === this.#isPaused || this.#isClosed) return;
@@ -335,15 +335,15 @@ type MemberBody = Extract<
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
 
 /**
- * Encoded, the answer to a transaction could be many times what its pairs take in memory. Small
- * pairs count for several times what they are: what may fit is encoded and measured.
+ * An encoded transaction response can be many times the size of its pairs in memory. The estimate
+ * overcounts small pairs severalfold, so anything that might fit is encoded and measured.
  */
 function isCertainlyTooLarge(result: TxnResult): boolean {
   const bytes = 8 * WIRE_LIMITS.answerBytesMax;
   return txnAnswerBytes(result, bytes) > bytes;
 }
 
-/** Anything but a failure of the table is a bug, and nobody but `bin` catches those. */
+/** Anything but a store error is a bug, which only `bin` catches. */
 function expectStoreError(error: unknown): StoreError {
   if (isStoreError(error)) return error;
   throw error;

@@ -1,7 +1,7 @@
 /**
- * One watch of a client on a replica. It takes a batch only while its window and the link have
- * room; a refusal leaves its position where it is (S33), and the store feeds it from its history
- * later. So one slow watch holds up neither its neighbours on the link nor the store (S38).
+ * One watch of a client on a replica. It accepts a batch only while its window and the link have
+ * room. Otherwise its position stays (S33), and it catches up from history later. A slow watch
+ * therefore delays neither the other watches on the link nor the store (S38).
  */
 import type { StoreError } from '../../errors';
 import type { Revision, WatchBatch, WatchEvent } from '../../kv';
@@ -17,9 +17,9 @@ export interface WatchOutlet {
   isCongested(): boolean;
   write(id: number, body: ServerBody): void;
   writeEvents(watchId: number, part: WatchEvents): void;
-  /** Word that all up to `revision` was written on a watch, in answer to `requestId` (0: none). */
+  /** Reports that all up to `revision` was written on a watch, for `requestId` (0: unprompted). */
   writeProgress(requestId: number, watchId: number, revision: Revision): void;
-  /** The watch has ended by itself. */
+  /** The store has ended the watch. */
   forget(watchId: number): void;
 }
 
@@ -31,9 +31,9 @@ export class ServerWatch implements WatchSink {
   #handle: WatchHandle | undefined;
   /** May be below 0 by one batch. */
   #windowBytes: number = WIRE_LIMITS.watchWindowBytes;
-  /** A batch was refused. */
+  /** A batch was rejected, so the store waits for `resume`. */
   #isBlocked = false;
-  /** What is still to be written of a large batch that was taken. */
+  /** The unwritten remainder of a large batch that was accepted. */
   #rest: { revision: Revision; events: readonly WatchEvent[]; from: number } | undefined;
   readonly #asked: { readonly requestId: number; readonly revision: Revision }[] = [];
 
@@ -77,7 +77,7 @@ export class ServerWatch implements WatchSink {
     this.#handle?.resume();
   }
 
-  /** Answers `requestId` once everything up to `revision` was written. */
+  /** Responds to `requestId` once everything up to `revision` was written. */
   progressAt(requestId: number, revision: Revision): void {
     this.#asked.push({ requestId, revision });
     this.#handle?.progressAt(revision);
@@ -99,8 +99,8 @@ export class ServerWatch implements WatchSink {
   }
 
   /**
-   * Writes parts as long as the link has room. Only a client that gives them on by themselves can
-   * make room in its window before it has the last.
+   * Writes parts while the link has room. The window applies only to a client that consumes
+   * fragments, because any other cannot return credit before it has the last part.
    */
   #writeRest(): void {
     while (this.#rest !== undefined && !this.#outlet.isCongested()) {

@@ -1,6 +1,6 @@
 /**
- * Serves a member that has no state for now: whoever asks learns how it is, and everybody else is
- * sent to another member.
+ * Serves a member that has no state yet. It responds to status requests and pings, and sends
+ * clients with any other request to another member.
  */
 import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
@@ -12,7 +12,7 @@ import { PROTOCOL_VERSION, type ClientMessage, type ServerBody } from '../messag
 import { writeServerMessage } from '../codec/server-codec';
 import { toWireFailure } from '../wire-failure';
 
-/** A client that knows no other member must not ask again at once. */
+/** Keeps a client that knows no other member from retrying in a tight loop. */
 const REFUSAL_DELAY_MS = 200;
 
 /** Takes over an accepted link of the protocol `kv`. */

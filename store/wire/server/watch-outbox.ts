@@ -1,8 +1,7 @@
 /**
- * What one turn says on the watches of a connection, collected so that one message serves many of
- * them: the store gives all watches of a range the same list of events. A watch hears things in
- * their order: it joins no list that stands before one it has, and events and progress are never
- * collected at the same time.
+ * Collects one turn's watch output on a connection, so that one message serves all watches that
+ * share a list of events. Each watch's order is preserved: it never joins a list that precedes one
+ * it already has, and events and progress are never collected at the same time.
  */
 import type { MessageBuffer } from '../../../base/protobuf';
 import type { Revision } from '../../kv';
@@ -26,10 +25,10 @@ export class WatchOutbox {
   readonly #writer: MessageBuffer;
   /** By the list of events, in the order in which they will be written. */
   readonly #events = new Map<WatchEvents['events'], EventsGroup>();
-  /** Where the newest list stands that a watch has; only those behind the first are noted. */
+  /** The position of each watch's newest list, recorded only if it is not the first. */
   readonly #places = new Map<number, number>();
   #eventsBytes = 0;
-  /** By the request that asked for the word. */
+  /** Progress notifications by request id. */
   readonly #progress = new Map<number, { revision: Revision; watchIds: number[] }>();
 
   constructor(writer: MessageBuffer) {
@@ -39,7 +38,7 @@ export class WatchOutbox {
   addEvents(watchId: number, part: WatchEvents): void {
     if (this.#progress.size > 0) this.flush();
     let group = this.#events.get(part.events);
-    // One that began in the middle of a list has got a list of its own for the rest of that.
+    // A watch that started in the middle of a list already has a later list with the remainder.
     const isLate = group !== undefined && group.place < (this.#places.get(watchId) ?? 0);
     // What is only collected does not count as written, so it must stay small (S38).
     const isFull = group === undefined && this.#eventsBytes > WIRE_LIMITS.frameBytesSoft;

@@ -1,8 +1,8 @@
 /**
- * What the server asks of a store beyond `TxnKv`: watches that push. A stream that is pulled has
- * promise hops between the store and the frame; pushed, the events of a revision are in the
- * outgoing frame before the answer of the write that made it (store 3.1), and a position moves
- * only when its batch was taken (S33). Implemented by `feed/watch-feed.ts`.
+ * What the server needs from a store beyond `TxnKv`, above all watches that push. A pulled stream
+ * has promise hops between the store and the frame. With push, a revision's events are in the
+ * outgoing frame before the response to its write, and a position advances only when its batch was
+ * accepted (S33). `feed/watch-feed.ts` implements the watches.
  */
 import type { Alarm } from '../../alarm';
 import type { AuthChange, AuthTable, Caller } from '../../auth';
@@ -30,9 +30,9 @@ import type { SnapshotSource } from './served-snapshot';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
 export interface WatchSink {
-  /** Takes a batch, or refuses it for want of room: it is offered again after `resume`. */
+  /** Accepts a batch, or returns false if full. It is then offered again after `resume`. */
   offer(batch: WatchBatch): boolean;
-  /** The watch is over and nothing follows: refused, compacted, or the store has stopped. */
+  /** Ends the watch, because it is invalid, its history is compacted, or the store stopped. */
   end(error: StoreError): void;
 }
 
@@ -40,21 +40,21 @@ export interface WatchSink {
 export interface WatchHandle {
   /** The first revision it delivers. */
   readonly startRevision: Revision;
-  /** There is room again after a refused batch. */
+  /** Signals that there is room again after a rejected batch. */
   resume(): void;
-  /** Asks for a progress batch of at least `revision` as soon as all up to there was taken. */
+  /** Requests a progress batch of at least `revision`, once all events up to it are accepted. */
   progressAt(revision: Revision): void;
-  /** Ends the watch; its sink hears nothing more. */
+  /** Ends the watch without any further call to its sink. */
   close(): void;
 }
 
-/** A store that pushes. */
+/** A store that pushes watch batches to sinks. */
 export interface WatchSource {
   /** What this replica has applied; never falls. */
   localRevision(): Revision;
   /**
-   * Opens a watch from `startRevision` on; 0: from what follows {@link localRevision}. One that
-   * cannot be ends at once through its sink.
+   * Opens a watch at `startRevision`; 0 means the one after {@link localRevision}. An invalid watch
+   * ends at once through its sink.
    */
   openWatch(
     range: KeyRange,
@@ -91,15 +91,15 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
     range: KeyRange,
     options?: ListOptions & Pick<WantedPairs, 'onPart'>,
   ): Promise<ListResult & PickedPairs>;
-  /** The clocks of this member, if it leads; `RAFT_NOT_LEADER` otherwise. */
+  /** This member's own lease calls. They fail with `RAFT_NOT_LEADER` unless it leads. */
   readonly atLeader: LeaseClocks;
-  /** Hands leadership over if this member leads: to a member, or to whom it thinks best. */
+  /** If this member leads, transfers leadership to the target, or to a member that it chooses. */
   transferLeadership(targetId: string | undefined): Promise<TransferResult>;
   /** The lowest revision from which this replica can start a watch. */
   compactRevision(): Revision;
-  /** Of what this member has; 0 is the latest revision. Throws what a read there would. */
+  /** The local history hash; 0 is the latest revision. Throws as a read at `revision` would. */
   historyHash(revision: Revision): HistoryHash;
-  /** Whoever is responsible for it raises it again if it must be. */
+  /** Clears an alarm. Its member raises it again if the cause persists. */
   clearAlarm(alarm: Alarm): Promise<void>;
   /** The members, and changes of them. */
   readonly membership: Membership;
@@ -107,8 +107,8 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
   auth(): AuthTable;
   changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }>;
   /**
-   * The same store for somebody else: its commands take effect only if they are within the rights
-   * of that caller (S51). Reads and watches are not looked at.
+   * The same store, with its commands authorized for `caller` (S51). Reads and watches are not
+   * checked.
    */
   as(caller: Caller): ServedStore;
 }
