@@ -42,7 +42,7 @@ export interface TestClusterOptions {
 }
 
 const LOOK_MS = 50;
-/** Exits tolerated during startup: one may be a port collision, several mean a real failure. */
+/** Startup fails after this many exits. A single one may be only a port collision. */
 const START_ENDS_MAX = 3;
 
 /** A running cluster, with the controls that faults use. */

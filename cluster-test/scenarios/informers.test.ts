@@ -1,6 +1,6 @@
 /**
  * Goal: informers of @kubernetes/client-node converge to the stored state whatever ends their
- * watch: a killed API server, compaction of their revision (410), or a leader change (K85).
+ * watch: a killed API server, a resourceVersion that is too old (410), or a leader change (K85).
  * Method: one informer selects by label and one by field, among many other objects. After each
  * fault both must show a later change, and no deleted object.
  */
@@ -84,7 +84,7 @@ t.test('informers recover from a dead server, 410 and a new leader (K85, T9)', a
     t.same(byField.shown(), [`a ${round}`]);
   };
 
-  await t.test("the API server is killed, and the informers' revision is compacted", async (t) => {
+  await t.test('the API server is killed, and their resourceVersion expires', async (t) => {
     for (let i = 0; i < 20; i++) await write('other', String(i));
     const server = cluster.upFile().processes.find(({ role }) => role === 'apiserver');
     process.kill(server?.pid ?? 0, 'SIGKILL');

@@ -1,7 +1,7 @@
 /**
  * A client that caches a selection of objects, as controllers do. It lists once, then watches,
- * resumes from the last revision when its watch ends, and lists again only if that revision was
- * compacted (410). At the end its cache must match the stored state.
+ * resumes from the last revision when its watch ends, and lists again only if that revision is
+ * too old (410). At the end its cache must match the stored state.
  */
 import type { Random } from '../../base/ports/random';
 import type { Found } from '../history/record';

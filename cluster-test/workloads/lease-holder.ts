@@ -25,7 +25,7 @@ export async function holdLease({
   readonly notebook: Notebook;
 }): Promise<LeaseHolder | undefined> {
   let leaseId = '';
-  /** Sends and records a request that returns the remaining TTL; true if the lease may be alive. */
+  /** Sends and records a request that returns the remaining TTL; true if that is positive. */
   const ask = async (
     action: LeaseRecord['action'],
     request: () => Promise<number>,
