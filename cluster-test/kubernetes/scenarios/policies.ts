@@ -9,6 +9,7 @@ import {
   NAMESPACE,
   only,
   OWN_NAMESPACE,
+  patch,
   POD_SPEC,
   PODS,
   post,
@@ -332,8 +333,46 @@ const compilation: Suite = {
   })),
 };
 
+/** Policies want v2 of an object, and the conversion webhook's Service does not exist. */
+function unconvertible(type: PolicyType, spec: JsonObject, denied: RegExp): Suite {
+  const matching = (name: string): JsonObject => ({
+    matchConstraints: {
+      resourceRules: [ruleFor('things', { operations: ['CREATE'], apiVersions: ['v2'] })],
+      namespaceSelector: OWN_NAMESPACE,
+      ...only(name),
+    },
+  });
+  const clientConfig = { service: { namespace: '$NS', name: 'absent' } };
+  const webhook = { conversionReviewVersions: ['v1'], clientConfig };
+  const name = `admission ${type} policy: failed conversion`;
+  const create = (name: string, expected: RegExp): Step =>
+    post(`${things('v1')}?dryRun=All`, thing('v1', name), expected);
+  return {
+    name,
+    setup: [
+      ...THING_CRD,
+      patch('/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.$NS.example.com', {
+        spec: { conversion: { strategy: 'Webhook', webhook } },
+      }),
+      ...bind(type, 'lenient', { ...spec, ...matching('lenient'), ...IGNORE }),
+      ...bind(type, 'strict', { ...spec, ...matching('strict') }),
+    ],
+    cases: [
+      {
+        name,
+        steps: [
+          { ...create('strict', denied), until: 'failed to configure' },
+          create('lenient', /^201/),
+        ],
+      },
+    ],
+  };
+}
+
 export const POLICY_SUITES: readonly Suite[] = [
   suiteOf('mutating', MUTATING, mutations(BROKEN)),
   suiteOf('validating', VALIDATING, validation('false')),
+  unconvertible('mutating', mutations('Object{}'), /^403.*failed to configure policy/),
+  unconvertible('validating', validation('true'), /^422.*failed to convert object version/),
   compilation,
 ];
