@@ -128,11 +128,12 @@ class Checker {
     }
   }
 
-  #selection(node: NodeWith<'.' | '.?'>, names: TypeScope): Type {
+  /** An error is reported at `at`, which for `has()` is the call. */
+  #selection(node: NodeWith<'.' | '.?'>, names: TypeScope, at: Node = node): Type {
     const [object, name] = node.args;
     const operand = this.inference.resolve(this.typeOf(object, names));
     const isOptional = operand.name === 'optional';
-    const field = this.#fieldType(isOptional ? (operand.of[0] ?? dyn) : operand, name, node);
+    const field = this.#fieldType(isOptional ? (operand.of[0] ?? dyn) : operand, name, at);
     return isOptional || node.op === '.?' ? typeNamed('optional', field) : field;
   }
 
@@ -193,7 +194,7 @@ class Checker {
     if (name === 'has' && field !== undefined && args.length === 1) {
       if (field.op !== '.')
         throw new ExpressionError('invalid argument to has() macro', field.start);
-      this.types.set(field, this.#selection(field, names));
+      this.types.set(field, this.#selection(field, names, node));
       return bool;
     }
     if (name === 'jsonpatch.escapeKey' && !this.#hasPatchTypes) {

@@ -110,7 +110,7 @@ export function rewrapped(value: CelValue): CelValue {
   return optionalOf(unwrapped(value.value));
 }
 
-/** cel-go unwraps an optional down to its Go value, which has no schema and may not convert back. */
+/** cel-go unwraps an optional to its Go value, which has no schema and may not convert back. */
 function unwrapped(value: CelValue): CelValue {
   if (isKind(value, 'optional')) return unwrapped(value.value ?? null);
   if (['quantity', 'url', 'ip', 'cidr', 'semver'].includes(kindOf(value))) {

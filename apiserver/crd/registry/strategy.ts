@@ -20,6 +20,9 @@ import { replicasErrors, statusScaleErrors } from './scale-errors';
 
 type Errors = readonly FieldError[];
 
+/** The failed rules that validation excused in an object, kept so that they run only once. */
+const ratchetedRules = new WeakMap<KubernetesObject, Errors>();
+
 /** Builds a version's strategy from its schema and subresources. */
 export function customStrategy(version: DefinitionVersion): Strategy {
   const { schema, hasStatus, scale } = version;
@@ -41,7 +44,8 @@ export function customStrategy(version: DefinitionVersion): Strategy {
         ...newEmbeddedErrors(schema, object, old),
         ...newDuplicates(version, object, old),
       ]),
-    warnings: (object, old) => finalizerWarnings(object, old),
+    warnings: (object, old) => [...ratchetWarnings(object), ...finalizerWarnings(object, old)],
+    statusWarnings: ratchetWarnings,
     validateStatusUpdate: (object, old) =>
       withRules(schema, { object, old }, [
         ...statusErrors(version, object['status'], old['status']),
@@ -68,13 +72,20 @@ function withRules(
 ): Errors {
   const hasName = object.metadata.name !== undefined;
   if (hasName && !errors.some(({ reason }) => blocking.includes(reason))) {
-    return [...errors, ...validateRules(schema, object, old)];
+    const ratcheted: FieldError[] = [];
+    const failures = validateRules(schema, object, old, ratcheted);
+    if (ratcheted.length > 0) ratchetedRules.set(object, ratcheted);
+    return [...errors, ...failures];
   }
   if (!hasRules(schema)) return errors;
   const text =
     'some validation rules were not checked because the object was invalid; ' +
     'correct the existing errors to complete validation';
   return [...errors, invalidField('<nil>', null, text)];
+}
+
+function ratchetWarnings(object: KubernetesObject): readonly string[] {
+  return (ratchetedRules.get(object) ?? []).map(({ field, message }) => `${field}: ${message}`);
 }
 
 function withStatus(object: KubernetesObject, status: Json | undefined): KubernetesObject {

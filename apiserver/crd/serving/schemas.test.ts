@@ -79,6 +79,21 @@ t.test('ratcheting compares map lists by their keys', async (t) => {
   }
 });
 
+t.test('a rule that fails on an unchanged value is a warning', async (t) => {
+  const name = { ...TEXT, 'x-kubernetes-validations': [{ rule: "self != 'bad'" }] };
+  const spec = { type: 'object', properties: { name, note: TEXT } };
+  const api = await start(t, widgetDefinition([versionWithSpec(spec)]));
+  await storeWidget(api, { name: 'bad' });
+  const patched = await api.patch(`${WIDGETS}/a`, 'merge', { spec: { note: 'new' } });
+  t.equal(patched.status, 200);
+  t.match(
+    String(patched.headers['warning']),
+    /spec\.name: Invalid value: .*failed rule: self != 'bad'/,
+  );
+  const repaired = await api.patch(`${WIDGETS}/a`, 'merge', { spec: { name: 'good' } });
+  t.equal(repaired.headers['warning'], undefined);
+});
+
 t.test('the kind, apiVersion and metadata of an embedded resource get defaults', async (t) => {
   const labels = { type: 'object', properties: { tier: { ...TEXT, default: 'web' } } };
   const metadata = {

@@ -13,6 +13,7 @@ import {
   type Scope,
 } from '../../../cel';
 import {
+  appendErrors,
   duplicateField,
   forbiddenField,
   invalidField,
@@ -39,11 +40,20 @@ const CALL_TOO_COSTLY = `${NO_FURTHER_RULES} due to call cost exceeds limit`;
 const OUT_OF_BUDGET = `failed due to running out of cost budget, ${NO_FURTHER_RULES}`;
 const messageLengthMax = 5 * 1024;
 
-/** Runs the rules of a custom resource's schema; `old` is undefined for a new object. */
-export function validateRules(schema: StructuralSchema, value: Json, old?: Json): Errors {
+/**
+ * Runs the rules of a custom resource's schema; `old` is undefined for a new object. A rule that
+ * fails on an unchanged value is no error, and is added to `ratcheted` instead.
+ */
+export function validateRules(
+  schema: StructuralSchema,
+  value: Json,
+  old?: Json,
+  ratcheted: FieldError[] = [],
+): Errors {
   if (!hasRules(schema)) return [];
   return errorsOf('stored', (run) => {
     run.visit(schema, { value, old }, { path: '', isRoot: true, isSame: false });
+    appendErrors(ratcheted, run.ratcheted);
   });
 }
 
@@ -94,6 +104,7 @@ interface Place {
 
 class RuleRun {
   readonly errors: FieldError[] = [];
+  readonly ratcheted: FieldError[] = [];
   readonly #origin: Origin;
   #left = writeBudget;
 
@@ -180,7 +191,7 @@ class RuleRun {
       else fail(`${result.message} evaluating rule: ${name}`);
       return;
     }
-    if (result === true || (isSame && !usesOldSelf)) return;
+    if (result === true) return;
     const below = normalizedPath(schema, rule.fieldPath ?? '') ?? '';
     const field = below === '' ? at : path === '' ? below : `${path}.${below}`;
     const own = message && this.#evaluate(message, scope);
@@ -190,7 +201,8 @@ class RuleRun {
       throw own;
     }
     const text = messageOf(own) ?? (rule.message === undefined ? `failed rule: ${name}` : name);
-    this.errors.push(ruleError(rule, { field, value, text }));
+    const failures = isSame && !usesOldSelf ? this.ratcheted : this.errors;
+    failures.push(ruleError(rule, { field, value, text }));
   }
 
   #evaluate(
