@@ -170,25 +170,20 @@ t.test('application data reaches only the application, or is dropped (T10)', asy
 t.test(
   'a wrong cluster, member, log, incarnation or schema is rejected (T1, T2, R66)',
   async (t) => {
-    const cases: [string, Partial<WalIdentity>, object, number][] = [
-      ['another cluster', { clusterId: '00000000000000c2' }, {}, CLOSE_CODES.cluster],
-      ['another schema', {}, { storeSchema: 2 }, CLOSE_CODES.storeSchema],
-      ['no certificate', {}, { isMutuallyAuthenticated: true }, CLOSE_CODES.certificate],
-      [
-        'another member at the address',
-        { memberId: '0000000000000bad' },
-        {},
-        CLOSE_CODES.otherMember,
-      ],
+    const cases: [string, Partial<WalIdentity>, object, string][] = [
+      ['another cluster', { clusterId: '00000000000000c2' }, {}, 'cluster ID mismatch'],
+      ['another schema', {}, { storeSchema: 2 }, 'store version mismatch'],
+      ['no certificate', {}, { isMutuallyAuthenticated: true }, 'certificate is not valid'],
+      ['another member at the address', { memberId: '0000000000000bad' }, {}, 'wrong recipient'],
     ];
-    for (const [name, identity, options, code] of cases) {
+    for (const [name, identity, options, reason] of cases) {
       const net = new Net(name);
       const a = await net.start(A, B);
       const b = await net.start(B, A, identity, options);
       await net.simulator.runFor(3_000);
       t.notOk(net.isConnected(a) && net.isConnected(b), name);
       const reasons = [a, b].map((node) => node.transport.peers()[0]!.reason).join();
-      t.match(reasons, String(code), `${name}: ${reasons}`);
+      t.match(reasons, reason, `${name}: ${reasons}`);
       a.transport.send([beat(A, B)]);
       await net.simulator.runFor(100);
       t.same(b.received, []);
