@@ -33,7 +33,7 @@ module.exports = tseslint.config(
         'error',
         { allowNumber: true, allowBoolean: true },
       ],
-      // A bounds check that noUncheckedIndexedAccess cannot see is written `as T` (style: types).
+      // A bounds check that noUncheckedIndexedAccess cannot see is written `as T`.
       '@typescript-eslint/no-non-null-assertion': 'error',
       '@typescript-eslint/no-unnecessary-condition': [
         'error',

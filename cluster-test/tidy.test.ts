@@ -10,6 +10,7 @@ import { packageRoot } from '../base/node/package-info';
 import { fileCycles, folderCycles } from './tidy/cycles';
 import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './tidy/layers';
 import { parseSource, readSources, type SourceFile } from './tidy/source-tree';
+import { wordingComplaints } from './tidy/wording';
 
 const root = packageRoot();
 const sources = readSources(root);
@@ -166,6 +167,17 @@ t.test('no long lines, generic file names or leftovers', (t) => {
     }
   }
   none(t, complaints, 'house style');
+  t.end();
+});
+
+t.test('comments and test titles use standard terms', (t) => {
+  none(t, sources.flatMap(wordingComplaints), 'no paraphrase or dead citation');
+  const text = "// Whoever asks.\nconst nobody = 1; // anew\nt.test('for nobody', () => 'nobody');";
+  t.same(wordingComplaints(parseSource('a.ts', text, new Set())), [
+    'a.ts:1 says "Whoever": name the actor',
+    'a.ts:2 says "anew": say "again"',
+    'a.ts:3 says "nobody": name the actor',
+  ]);
   t.end();
 });
 

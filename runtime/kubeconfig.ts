@@ -1,7 +1,7 @@
 /**
  * The kubeconfig of a cluster: the API authority, the admin's certificate, and where the API
  * servers are. With several there is one context each, and the current one goes through the front
- * port. It is never written over somebody else's file, and what kubectl has changed in ours, like
+ * port. It is never written over another program's file, and what kubectl has changed in ours, like
  * the namespace of a context, stays.
  */
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';

@@ -210,7 +210,7 @@ async function limits(withKv: WithKv): Promise<void> {
     t.ok(list.more);
     t.ok(list.keyValues.length < 4);
   };
-  await withKv('an answer is cut at a number of bytes', cutting, 'cuts answers by their size');
+  await withKv('a response is cut at a number of bytes', cutting, 'cuts answers by their size');
 }
 
 async function watches(withKv: WithKv): Promise<void> {
@@ -326,7 +326,7 @@ async function leases(withKv: WithKv): Promise<void> {
     await watch.close();
   });
 
-  await withKv('a lease that nobody renews expires, and not before its time', async (t, kv) => {
+  await withKv('a lease that is not renewed expires, and not before its time', async (t, kv) => {
     const { leaseId } = await kv.grantLease(2);
     await kv.optimisticPut(utf8('a'), utf8(''), LATEST, { leaseId });
     const watch = reader(kv.watch(ALL, { startRevision: 2 as Revision }));

@@ -19,7 +19,7 @@ type Put = Extract<Operation, { kind: 'put' }>;
 export async function rangeConformance(withKv: WithKv): Promise<void> {
   await withKv('a list is sorted and bounded as in etcd, the count is whole', sortedLists);
   const isCut = 'cuts answers by their size';
-  await withKv('a sorted list above the bound of an answer has its first pairs', longLists, isCut);
+  await withKv('a sorted list above the response limit has its first pairs', longLists, isCut);
   const isNamed = 'names revisions in failures';
   await withKv('failures name the current and the compact revision', failures, isNamed);
   await withKv('a put may keep the value or the lease of its key (S20)', keepingPuts);

@@ -42,44 +42,41 @@ export async function leaseConformance(withKv: WithKv): Promise<void> {
     t.same((await kv.leaseList()).leaseIds, [ids[1], ids[2], ids[0]]);
   });
 
-  await withKv(
-    'who has lost a lock is refused by its fence, and by that alone (S47)',
-    async (t, kv) => {
-      const lock = utf8('lock');
-      const take = async (): Promise<{ leaseId: string; fence: Revision }> => {
-        const { leaseId } = await kv.grantLease(60);
-        const { succeeded, revision } = await kv.optimisticPut(lock, utf8(''), NONE, { leaseId });
-        t.ok(succeeded, 'nobody had it');
-        return { leaseId, fence: revision };
-      };
-      const put = {
-        kind: 'put',
-        key: utf8('guarded'),
-        leaseId: NO_ID,
-        withPrevious: false,
+  await withKv('a client that lost a lock is rejected only by its fence (S47)', async (t, kv) => {
+    const lock = utf8('lock');
+    const take = async (): Promise<{ leaseId: string; fence: Revision }> => {
+      const { leaseId } = await kv.grantLease(60);
+      const { succeeded, revision } = await kv.optimisticPut(lock, utf8(''), NONE, { leaseId });
+      t.ok(succeeded, 'nobody had it');
+      return { leaseId, fence: revision };
+    };
+    const put = {
+      kind: 'put',
+      key: utf8('guarded'),
+      leaseId: NO_ID,
+      withPrevious: false,
+    } as const;
+    const write = async (value: string, fence?: Revision): Promise<boolean> => {
+      const isMine = {
+        range: { key: lock },
+        target: 'createRevision',
+        operator: 'equal',
       } as const;
-      const write = async (value: string, fence?: Revision): Promise<boolean> => {
-        const isMine = {
-          range: { key: lock },
-          target: 'createRevision',
-          operator: 'equal',
-        } as const;
-        const compare = fence === undefined ? [] : [{ ...isMine, number: fence }];
-        const success = [{ ...put, value: utf8(value) }];
-        return (await kv.txn({ compare, success, failure: [] })).succeeded;
-      };
-      const first = await take();
-      t.notOk((await kv.optimisticPut(lock, utf8(''), NONE)).succeeded, 'taken');
-      t.ok(await write('of the first', first.fence));
-      // As if the lease expired while its holder was paused.
-      await kv.revokeLease(first.leaseId);
-      const second = await take();
-      t.ok(await write('of the second', second.fence));
-      t.notOk(await write('late', first.fence));
-      t.equal(fromUtf8((await kv.get(put.key)).keyValue!.value), 'of the second');
-      t.ok(await write('late'), 'nothing else holds it up');
-    },
-  );
+      const compare = fence === undefined ? [] : [{ ...isMine, number: fence }];
+      const success = [{ ...put, value: utf8(value) }];
+      return (await kv.txn({ compare, success, failure: [] })).succeeded;
+    };
+    const first = await take();
+    t.notOk((await kv.optimisticPut(lock, utf8(''), NONE)).succeeded, 'taken');
+    t.ok(await write('of the first', first.fence));
+    // As if the lease expired while its holder was paused.
+    await kv.revokeLease(first.leaseId);
+    const second = await take();
+    t.ok(await write('of the second', second.fence));
+    t.notOk(await write('late', first.fence));
+    t.equal(fromUtf8((await kv.get(put.key)).keyValue!.value), 'of the second');
+    t.ok(await write('late'), 'nothing else holds it up');
+  });
 }
 
 async function attach(kv: TxnKv, key: string, leaseId: string): Promise<void> {

@@ -1,4 +1,4 @@
-/** What a cluster costs that nobody uses. */
+/** The cost of an idle cluster. */
 import { startApiCluster } from './cluster';
 import { processUsage } from '../harness/process-usage';
 

@@ -10,7 +10,7 @@ import { processUsage } from '../harness/process-usage';
 const PODS = 10_000;
 const LISTS = 10;
 
-/** Whom to ask for what; `small` is what the other client reads. */
+/** The server and paths to request; `small` is what the other client reads. */
 interface Subject {
   readonly what: string;
   readonly target: ApiTarget;

@@ -83,7 +83,7 @@ export class HttpsConnection implements ApiConnection {
   }
 
   #write(method: string, path: string, body: string): void {
-    // Who applies has to say who it is, and nobody else does here.
+    // Only an apply needs a field manager.
     const patch = path.includes('?fieldManager=') ? 'apply-patch+yaml' : 'merge-patch+json';
     const type = method === 'PATCH' ? `application/${patch}` : 'application/json';
     const length = Buffer.byteLength(body);

@@ -63,7 +63,7 @@ export function etcdFlags(
   ].flat();
 }
 
-/** Resolves if somebody listens on a port of loopback. */
+/** Resolves if a loopback port accepts a connection. */
 function reach(port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1', () => {

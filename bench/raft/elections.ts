@@ -1,4 +1,4 @@
-/** Full load for minutes with the settings of `keelson up`: elections that nobody asked for. */
+/** Full load for minutes with the settings of `keelson up`: counts spurious elections. */
 import { FaultLoad, pause } from './fault-load';
 import { startFaultKeelson } from './fault-keelson';
 import type { RaftBenchOptions } from './options';

@@ -6,7 +6,7 @@ import { REPLICA_ENV } from '../../runtime/cluster/processes';
 export interface FaultMember {
   readonly name: string;
   readonly process: MemberProcess;
-  /** A put through this member, whoever leads. */
+  /** A put through this member, leader or not. */
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
 }
 

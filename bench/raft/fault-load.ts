@@ -62,7 +62,7 @@ export class FaultLoad {
     return this.#puts.length;
   }
 
-  /** Begins to measure anew. */
+  /** Resets the measurement. */
   forget(): void {
     this.#puts = [];
   }

@@ -2,7 +2,7 @@
  * Whether LevelDB can hold up the log (R91). The log has a thread of its own; LevelDB reads on
  * libuv's pool. First one process with both: syncs of the log, quiet and while every thread of the
  * pool reads, next to the same write through the pool. Then three replicas under the same flood:
- * elections that nobody asked for.
+ * spurious elections.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Three servers that speak etcd's API, whoever made them, and one load generator for both. */
+/** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
 import { rmSync } from 'node:fs';
 import { EtcdClient } from '../clients/etcd-client';
 import { restartAll, type MemberProcess } from '../raft/fault-cluster';

@@ -1,4 +1,4 @@
-/** A store under measurement: three servers that somebody started, and a way to ask them. */
+/** A store under measurement: three running servers and a client. */
 
 /** A key and its value. */
 export type Pair = readonly [key: Uint8Array, value: Uint8Array];

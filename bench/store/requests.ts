@@ -8,7 +8,7 @@ import { measureLoad, runLoad, type Request } from '../harness/workload';
 const EXISTING_KEYS = 1000;
 /**
  * Servers live for months, and V8 takes some ten thousand requests to compile what they use: that
- * would be a quarter of a row's CPU. Whoever needs no warm-up has it all the same.
+ * would be a quarter of a row's CPU. etcd gets the same warm-up.
  */
 const WARM_UP_REQUESTS = 60_000;
 /** One at a time: with many in flight, what is done once a batch stays cold. */

@@ -48,7 +48,7 @@ export async function transferLeadership(options: TransferOptions): Promise<Tran
   return { from: leader.name, to, term: result.term, isMoved: true, ms };
 }
 
-/** What to ask of whom. */
+/** The request, and the members to send it to. */
 export type TransferChoice =
   | { readonly kind: 'leadsAlready'; readonly leader: MemberStatus }
   | {

@@ -54,7 +54,7 @@ export async function awaitFormer(
   }
 }
 
-/** A pid alone says little: it may be a zombie's, or somebody else's by now. */
+/** A pid alone says little: it may be a zombie's, or reused by another process. */
 async function holdsPort({ pid, addresses }: SupervisedProcess): Promise<boolean> {
   if (!isRunning(pid)) return false;
   for (const address of addresses) {

@@ -62,7 +62,7 @@ export function apiServerSpec(
   return { ...spec, sharesStdout };
 }
 
-/** What a replica gets besides the environment of whoever starts it; undefined takes away. */
+/** Added to a replica's inherited environment; undefined removes a variable. */
 export const REPLICA_ENV: ChildSpec['env'] = {
   // LevelDB's reads share libuv's pool with everything else that is asynchronous (R91).
   UV_THREADPOOL_SIZE: '16',

@@ -290,7 +290,7 @@ class SupervisedCluster implements Cluster {
     return made.length > 0;
   }
 
-  /** Certificates are renewed while the cluster runs: its processes read them anew. */
+  /** Certificates are renewed while the cluster runs: its processes reload them. */
   #watchCertificates(): void {
     if (this.#isStopping()) return;
     this.#cancelRenewal = this.#clock.after(RENEWAL_CHECK_MS, () => {

@@ -13,7 +13,7 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 
-/** What it is made of. */
+/** The cluster whose members are followed. */
 export interface UpMembersOptions {
   readonly paths: DataPaths;
   readonly clock: Clock;
@@ -90,7 +90,7 @@ export class UpMembers {
     for (const member of after.members) if (!has(before, member)) this.#came(member);
   }
 
-  /** Undefined while it cannot be read: somebody edits it by hand, and will be done soon. */
+  /** Undefined while it cannot be read: it may be in the middle of a manual edit. */
   #read(): ClusterFile | undefined {
     try {
       return readClusterFile(this.#options.paths);

@@ -42,7 +42,7 @@ export function requireMemberFile(directory: string): MemberFile {
   );
 }
 
-/** Takes the directory of a member that must not run while somebody is about to `verb` it. */
+/** Locks the directory of a member that must be stopped. `verb` names the operation in errors. */
 export async function lockMemberDirectory(
   disk: RealDisk,
   directory: string,

@@ -12,7 +12,7 @@ export interface Flow {
 /** More than this is not read until some of it has arrived. */
 const HELD_BYTES_MAX = 1024 * 1024;
 
-/** What is under way: bytes, or the end of the connection. */
+/** Data in transit: bytes, or the end of the connection. */
 interface Parcel {
   readonly content: Buffer | 'end' | 'reset';
   readonly dueMs: number;
@@ -34,7 +34,7 @@ export class Relay {
   readonly #flow: () => Flow;
   #parcels: Parcel[] = [];
   #heldBytes = 0;
-  /** When what is under way will have gone over a slow line. */
+  /** When the data in transit will have gone over a slow line. */
   #lineFreeMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #isForgetting = false;

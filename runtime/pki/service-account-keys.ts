@@ -17,7 +17,7 @@ export function ensureSigningKey(paths: ServiceAccountKeyPaths): void {
   if (readOptionalFile(paths.signingKey) !== undefined) return;
   const key = createSigningKey();
   const before = readOptionalFile(paths.publicKeys) ?? '';
-  // The public half first: a token is never signed with a key that nobody accepts.
+  // The public half first: a token is never signed with a key that no server accepts.
   writePrivateFile(paths.publicKeys, publicKeyOf(key) + before);
   writePrivateFile(paths.signingKey, key);
 }

@@ -1,4 +1,4 @@
-/** Whom each port and client trusts: intermediates as anchors, and CAs removed while connected. */
+/** What each port and client trusts: intermediates as anchors, and CAs removed while connected. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createSecureServer } from 'node:http2';

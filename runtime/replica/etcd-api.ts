@@ -1,6 +1,6 @@
 /**
  * Etcd's API on the port of a replica, beside keelson's own wire. What serves it is loaded when its
- * first client comes: nobody else's start pays for it.
+ * first client comes: it does not slow down the start.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -59,7 +59,7 @@ export class EtcdFace implements WebHandler {
     else server.onRequest(request, response);
   }
 
-  /** Takes no more, and lets what is under way end. */
+  /** Rejects new calls, and lets those in flight finish. */
   async close(): Promise<void> {
     this.#options = undefined;
     await this.#server?.close();

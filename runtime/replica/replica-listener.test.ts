@@ -126,7 +126,7 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
   t.equal(await scrape(), text, 'a second scrape adds nothing to totals');
 });
 
-t.test('clients of etcd wait as all others do for a state that was built anew (R85)', async (t) => {
+t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {
   // Who asks for a page asks nothing of the store.
   const kv = { as: () => kv };
   const replica = { mayServe: false, figures: () => HEALTHY, kv };

@@ -1,7 +1,7 @@
 /**
  * What a replica tells Prometheus: under the names that etcd's users have in their dashboards and
  * alerts where the meaning is the same, and under keelson's own otherwise. Two durations are
- * observed as they happen, once for each batch; all else is read when somebody scrapes.
+ * observed as they happen, once for each batch; all else is read at each scrape.
  */
 import type { Clock } from '../../base/ports/clock';
 import { MetricsRegistry, type Histogram } from '../../base/metrics';

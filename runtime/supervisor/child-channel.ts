@@ -36,7 +36,7 @@ export type SupervisorMessage =
   | { readonly kind: 'renewCertificates' }
   | { readonly kind: 'backupStatus'; readonly status: BackupStatus };
 
-/** A child's view of whoever started it. */
+/** A child's view of its parent. */
 export interface ChildChannel {
   readonly isSupervised: boolean;
   /** Aborted when this process has to stop. */
@@ -46,7 +46,7 @@ export interface ChildChannel {
   onBackupStatus(run: (status: BackupStatus) => void): void;
 }
 
-/** Runs something when whoever started this process with a channel is gone. */
+/** Runs something when the parent that opened this process's IPC channel has exited. */
 export function onParentGone(run: () => void): void {
   if (process.send === undefined) return;
   process.on('disconnect', run);
@@ -55,7 +55,7 @@ export function onParentGone(run: () => void): void {
 
 /**
  * Runs something when the terminal is gone. A process that has none, as behind GNU's `nohup`, goes
- * on: Node has undone the "ignore" that it inherited, and would end at SIGHUP if nobody listened.
+ * on: Node has undone the "ignore" that it inherited, and would end at SIGHUP without a listener.
  */
 export function onTerminalGone(run: () => void): void {
   const hasTerminal = [0, 1, 2].some((fd) => isatty(fd));

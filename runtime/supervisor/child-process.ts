@@ -140,7 +140,7 @@ function lastLine(path: string, start: number): string | undefined {
   try {
     text = readTail(path, start);
   } catch {
-    // Somebody removed the log: then there are no last words.
+    // The log was removed, so there are no last lines to show.
     return undefined;
   }
   const lines = text.split('\n').map((line) => line.trim());

@@ -1,6 +1,6 @@
 /**
  * The supervisor with small children of its own: what it says, when it restarts, that it leaves
- * nobody behind. The last tests run it in a process of its own and kill that.
+ * no process behind. The last tests run it in a process of its own and kill that.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -304,7 +304,7 @@ t.test('children read renewed certificates when told', async (t) => {
   await watched.supervisor.stop('replica', 30_000);
 });
 
-/** A supervisor in a process of its own with two children; resolves with everybody's ids. */
+/** A supervisor in a process of its own with two children; resolves with all process ids. */
 async function supervisorProcess(
   t: Test,
   body = READY,

@@ -1,6 +1,6 @@
 /**
  * `keelson lease`: leases of the store, below Kubernetes. Keys that are put with a lease go when
- * nobody renews it. `-o json` says everything; text is one fact a line.
+ * it is not renewed. `-o json` says everything; text is one fact a line.
  */
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';

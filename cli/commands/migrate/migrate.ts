@@ -70,7 +70,7 @@ function openStore(
   }
 }
 
-/** The replicas have to run, and nobody may write to them. */
+/** The replicas must be running, without other writers. */
 function checkRunsAlone(dataDir: string): void {
   const paths = dataPaths(dataDir);
   const processes = readUpFile(paths.up)?.processes;

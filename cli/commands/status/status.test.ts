@@ -49,7 +49,7 @@ t.test('each alarm is one sentence, by the name of its member', (t) => {
   t.end();
 });
 
-t.test('the store is served if a member knows a leader, whoever else answers', (t) => {
+t.test('the store is served if a member knows a leader, whatever the others report', (t) => {
   const lost = { address: 'c:1', reachable: false, reason: 'gone' } as const;
   const leaderId = '000000000000000a';
   const voter = (leader?: string): EndpointStatus => {

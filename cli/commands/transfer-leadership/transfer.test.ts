@@ -1,4 +1,4 @@
-/** What `keelson transfer-leadership` asks of whom, and what it says when nothing moves (R12). */
+/** The requests of `keelson transfer-leadership`, and its output when the transfer fails (R12). */
 import t from 'tap';
 import { chooseTransfer, describeRefusal } from '../../../runtime/admin/transfer';
 import type { MemberStatus, TransferReason } from '../../../store';

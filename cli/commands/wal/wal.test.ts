@@ -1,4 +1,4 @@
-/** `keelson wal` on the files of members that do not run (R63, R66; spec: raft 4.5 step 7). */
+/** `keelson wal` on the files of members that do not run (R63, R66). */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

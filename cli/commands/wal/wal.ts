@@ -1,6 +1,6 @@
 /**
  * `keelson wal`: looks into the log of a member that does not run, and goes on without what is
- * damaged where nobody else has it.
+ * damaged and no other member has it.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';

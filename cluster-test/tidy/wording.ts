@@ -1,0 +1,46 @@
+/** Finds paraphrases and dead citations in comments and test titles, but not in identifiers. */
+import * as ts from 'typescript';
+import type { SourceFile } from './source-tree';
+
+/** Each pattern, with what to write instead. */
+const REJECTED: readonly (readonly [pattern: RegExp, advice: string])[] = [
+  [/\b(?:(?:no|some|any|every)body|whoever|whom)\b/i, 'name the actor'],
+  [/\banew\b/i, 'say "again"'],
+  [/\bmended\b/i, 'say "fixed"'],
+  [/\bunder way\b/i, 'say "in flight" or "in progress"'],
+  [/\bstands still\b/i, 'say "is paused" or "does not change"'],
+  [/\b(?:is|are) made of\b/i, 'say what it is for'],
+  [/\b(?:spec: (?:raft|store|testing|\d)|style: (?:types|async|errors))/, 'state the fact'],
+];
+
+/** One complaint for each rejected wording in a file. */
+export function wordingComplaints({ path, ast }: SourceFile): readonly string[] {
+  // Most files have no match at all, and need no walk.
+  if (!REJECTED.some(([pattern]) => pattern.test(ast.text))) return [];
+  return [...proseOf(ast)].flatMap(([position, text]) =>
+    REJECTED.flatMap(([pattern, advice]) => {
+      const found = pattern.exec(text)?.[0];
+      const line = ast.getLineAndCharacterOfPosition(position).line + 1;
+      return found === undefined ? [] : [`${path}:${line} says "${found}": ${advice}`];
+    }),
+  );
+}
+
+/** Comments and test titles, by position. */
+function proseOf(ast: ts.SourceFile): ReadonlyMap<number, string> {
+  const prose = new Map<number, string>();
+  const add = (start: number, end: number): void => {
+    prose.set(start, ast.text.slice(start, end));
+  };
+  const visit = (node: ts.Node): void => {
+    ts.forEachLeadingCommentRange(ast.text, node.pos, add);
+    ts.forEachTrailingCommentRange(ast.text, node.end, add);
+    if (ts.isCallExpression(node) && node.expression.getText() === 't.test') {
+      const [title] = node.arguments;
+      if (title !== undefined) add(title.getStart(), title.end);
+    }
+    ts.forEachChild(node, visit);
+  };
+  visit(ast);
+  return prose;
+}
