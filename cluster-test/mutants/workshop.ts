@@ -11,7 +11,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import * as ts from 'typescript';
 import { patched, type Mutant } from './mutant';
 
@@ -43,6 +43,11 @@ export class Workshop {
     // With its own package.json, the copy spawns its own scripts rather than the project's.
     for (const name of ['dist', 'package.json']) {
       cpSync(join(this.#root, name), join(place, name), { recursive: true });
+    }
+    // Some tests compare the generated codecs with their `.proto` files.
+    for (const folder of ['base', 'raft', 'store']) {
+      const filter = (path: string): boolean => ['', '.proto'].includes(extname(path));
+      cpSync(join(this.#root, folder), join(place, folder), { recursive: true, filter });
     }
     // Bypass the bundle, which would not contain the patches.
     writeFileSync(join(place, 'dist', 'bin', 'main.js'), `require('../cli/main');`);
