@@ -13,7 +13,7 @@ import type { Subject } from './subject';
 const PATH = '/api/v1/namespaces/default/configmaps';
 const WRITERS = 8;
 /** Keeps the machine from saturating, so that a stall is the failover's alone. */
-const PAUSE_MS = 10;
+const PAUSE_MS = 25;
 
 interface Counter {
   readonly metadata: { readonly name: string; readonly resourceVersion?: string };

@@ -18,7 +18,7 @@ export const FAILOVER_PARTS: Readonly<Record<FaultName, string>> = {
 };
 
 /** A fault ends when each writer has made this many writes, or after `FAULT_MS_MAX`. */
-const WRITES_PER_PHASE = 20;
+const WRITES_PER_PHASE = 10;
 /** A subject that waits for the member to return is not charged for longer than this. */
 const FAULT_MS_MAX = 4_000;
 const RECOVERY_MS_MAX = 90_000;
