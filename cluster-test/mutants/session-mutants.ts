@@ -103,7 +103,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
       `if (!this.#isInDoubt || error.outcome === 'unknown') {`,
       `if (code.length > 0) {`,
     ),
-    killers: [FAILOVER, sim()],
+    killers: [test('store/wire/client/fail-over'), sim()],
   },
   {
     name: 'session: the client acknowledges writes that it still waits for',
