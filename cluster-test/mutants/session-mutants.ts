@@ -123,7 +123,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
       `if (here !== undefined && there`,
       `if (patience === 0 && here !== undefined && there`,
     ),
-    killers: [FAILOVER],
+    killers: [test('store/wire/client/failover-rule')],
   },
   {
     name: 'failover: the client never becomes more patient',

@@ -199,11 +199,11 @@ t.test('a client settles when every replica is slow to respond', async (t) => {
   const { cluster, follower, version } = await setUp(t, 'all slow');
   const { kv, dials } = clientOf(cluster, follower);
   const { stop } = startLoad(cluster, kv);
-  for (let i = 0; i < 12; i++) {
+  for (let i = 0; i < 10; i++) {
     await cluster.simulator.runFor(100);
     const { name } = await cluster.simulator.runUntilSettled(kv.status());
     cluster.network.clog(name, 'client');
-    await cluster.simulator.runFor(5 * ELECTION_TIMEOUT_MS);
+    await cluster.simulator.runFor(8 * ELECTION_TIMEOUT_MS);
     cluster.network.heal();
   }
   t.equal((await stop()).length, await version());

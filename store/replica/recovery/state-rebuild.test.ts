@@ -140,7 +140,8 @@ t.test('a peer behind the start of the local log is not used as a source (R44)',
   const cluster = await withKeys('lagging', 3, 60, { retention, walSegmentBytes: 16 * 1024 });
   const leader = await cluster.leader();
   const [lagging, member] = cluster.members.filter((each) => each !== leader);
-  cluster.kill(lagging!);
+  // A clean stop keeps its state, so that it is behind and not empty.
+  await cluster.stop(lagging!);
   await write(cluster, 'later', 120);
   for (const each of cluster.members) cluster.kill(each);
   rot(member!);

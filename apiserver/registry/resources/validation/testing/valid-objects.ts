@@ -274,7 +274,12 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
       spec: {
         matchConstraints: constraints,
         reinvocationPolicy: 'Never',
-        mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression: '[]' } }],
+        mutations: [
+          {
+            patchType: 'JSONPatch',
+            jsonPatch: { expression: "[JSONPatch{op: 'remove', path: '/a'}]" },
+          },
+        ],
       },
     },
   ],
