@@ -145,12 +145,12 @@ t.test('a peer behind the start of the local log is not used as a source (R44)',
   await write(cluster, 'later', 120);
   for (const each of cluster.members) cluster.kill(each);
   rot(member!);
-  cluster.start(member!).catch(() => undefined);
-  cluster.start(lagging!).catch(() => undefined);
-  await cluster.simulator.runFor(10_000);
-  t.equal(member!.replica, undefined, 'it waits for another one');
+  await cluster.start(lagging!);
+  const starting = cluster.start(member!);
+  await t.rejects(starting, /not within 60000 virtual ms/, 'it waits for another one');
+  cluster.kill(member!);
   await cluster.start(leader);
-  await cluster.simulator.runUntil('it is well again', () => member!.replica !== undefined);
+  await cluster.start(member!);
   t.ok(await areEqual(cluster));
 });
 
