@@ -76,7 +76,7 @@ t.test('a flood is accounted for, and does not hide an old deletion', async (t) 
   const put = (name: string) => {
     const object = { kind: 'ConfigMap', apiVersion: 'v1', metadata: { name, namespace: 'flood' } };
     const key = utf8(`/registry/configmaps/flood/${name}`);
-    return store.optimisticPut(key, utf8(JSON.stringify(object)), 0 as Revision);
+    return store.optimisticPut(key, utf8(JSON.stringify(object)), 0);
   };
   for (let first = 0; first < total; first += 500) {
     await Promise.all(Array.from({ length: 500 }, (_, i) => put(`m${first + i}`)));

@@ -199,7 +199,7 @@ function storeOf(count: number): ReplicatedStore {
 function busyStore(gap: number): ReplicatedStore {
   const options: Partial<ReplicatedStoreOptions> = {
     commitApplyGap: () => gap,
-    restart: { pending: undefined } as ReplicatedStoreOptions['restart'],
+    restart: { pending: undefined } as unknown as ReplicatedStoreOptions['restart'],
     state: {
       ranges: { get: () => Promise.resolve({ revision: NONE, keyValue: undefined }) },
     } as unknown as ReplicatedStoreOptions['state'],
