@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { connectStore } from '../../runtime/connect-store';
-import type { Revision } from '../../store';
 import { startCluster } from '../../testing';
 import { pageClient } from '../../testing/control/testing';
 import { CONFIG_MAPS, send } from '../../testing/testing';

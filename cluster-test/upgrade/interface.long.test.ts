@@ -1,4 +1,5 @@
 /** Every export, command and flag of the last release still exists. */
+import { realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
 import t from 'tap';
@@ -26,7 +27,7 @@ function exportedValues(root: string, entry: string) {
 /** The exported types with their properties. */
 function exportedTypes(root: string, entry: string) {
   const built = createRequire(join(root, 'package.json')).resolve(entry);
-  const index = join(root, relative(join(root, 'dist'), built)).replace(/js$/, 'ts');
+  const index = join(root, relative(realpathSync(join(root, 'dist')), built)).replace(/js$/, 'ts');
   const program = ts.createProgram([index], { module: ts.ModuleKind.NodeNext, types: [] });
   const checker = program.getTypeChecker();
   const source = checker.getSymbolAtLocation(program.getSourceFile(index)!)!;

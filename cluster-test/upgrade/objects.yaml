@@ -1,4 +1,4 @@
-# What the release stores for the upgrade tests. The last three are invalid or not canonical today.
+# What a release stores for the upgrade tests. The last one is not canonical today.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: settings }
@@ -48,12 +48,3 @@ spec:
   template:
     metadata: { labels: { app: web } }
     spec: { hostNetwork: false, containers: [{ name: main, image: nginx }] }
----
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata: { name: three-digits }
-spec: { holderIdentity: a, renewTime: '2026-01-01T00:00:00.123Z' }
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: { name: no-spec }

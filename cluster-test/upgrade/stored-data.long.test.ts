@@ -14,12 +14,13 @@ import { eventually, KEELSON, ProcessCluster } from '../process/process-cluster'
 import { outputOf } from './command';
 import { ALL_RELEASES, releasedCommand } from './release';
 
-const OBJECTS = ['-f', join(__dirname, 'objects.yaml')];
+const VALID = ['-f', join(__dirname, 'objects.yaml')];
+const INVALID = ['-f', join(__dirname, 'invalid-objects.yaml')];
 const WIDGET = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}';
 const FIELDS = '{.kind} {.metadata.uid} {.metadata.generation} {.data} {.binaryData} {.spec.ports}';
 
-function readObjects(cluster: ProcessCluster) {
-  return cluster.kubectl().ok(['get', ...OBJECTS, `-ojsonpath={range .items[*]}${FIELDS};{end}`]);
+function readObjects(cluster: ProcessCluster, files: string[]) {
+  return cluster.kubectl().ok(['get', ...files, `-ojsonpath={range .items[*]}${FIELDS};{end}`]);
 }
 
 /** Every key with its value, revisions, version and lease. */
@@ -28,23 +29,27 @@ async function readKeys(command: string, dataDir: string, ...flags: string[]) {
   return (JSON.parse(list) as { keyValues: unknown[] }).keyValues;
 }
 
-async function checkObjects(t: Test, cluster: ProcessCluster, expected: string) {
+async function checkObjects(t: Test, cluster: ProcessCluster, files: string[], expected: string) {
   const kubectl = cluster.kubectl();
-  t.equal(await readObjects(cluster), expected, 'the objects are served');
+  t.equal(await readObjects(cluster, files), expected, 'the objects are served');
   t.equal(await kubectl.ok(['get', 'widget/w', '-ojsonpath={.size}']), '3');
-  await kubectl.ok(['label', ...OBJECTS, 'upgraded=true']);
-  t.equal(await readObjects(cluster), expected, 'a label changes no generation');
-  await kubectl.ok(['delete', ...OBJECTS]);
-  t.equal(await kubectl.ok(['get', ...OBJECTS, '--ignore-not-found']), '', 'they can be deleted');
+  await kubectl.ok(['label', ...files, 'upgraded=true']);
+  t.equal(await readObjects(cluster, files), expected, 'a label changes no generation');
+  await kubectl.ok(['delete', ...files]);
+  t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
 }
 
 for (const release of ALL_RELEASES) {
   t.test(`what ${release} stored opens with the current code`, (t) =>
-    openStoredData(t, releasedCommand(release)),
+    openStoredData(
+      t,
+      releasedCommand(release),
+      release === '0.1.0' ? [...VALID, ...INVALID] : VALID,
+    ),
   );
 }
 
-async function openStoredData(t: Test, released: string): Promise<void> {
+async function openStoredData(t: Test, released: string, files: string[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'keelson-upgrade-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const dataDir = join(folder, 'data');
@@ -53,14 +58,14 @@ async function openStoredData(t: Test, released: string): Promise<void> {
 
   const old = await ProcessCluster.start(['--no-restart'], { dataDir, command: released });
   t.teardown(() => old.destroy());
-  await old.kubectl().ok(['apply', ...OBJECTS]);
+  await old.kubectl().ok(['apply', ...files]);
   await old.kubectl().ok(['wait', 'crd/widgets.example.com', '--for=condition=Established']);
   await old.kubectl().ok(['create', '-f', '-'], WIDGET);
   const [lease] = /[0-9a-f]{16}/.exec(
     await outputOf(released, 'lease', 'grant', '3600', inDataDir),
   )!;
   await outputOf(released, 'kv', 'put', '/leased', 'value', `--lease=${lease}`, inDataDir);
-  const objects = await readObjects(old);
+  const objects = await readObjects(old, files);
 
   const load = new KvLoad({ dataDir, writers: 4, readers: 1, random: new SeededRandom('stored') });
   t.teardown(() => load.close());
@@ -81,7 +86,7 @@ async function openStoredData(t: Test, released: string): Promise<void> {
     t.strictSame(judgeRevisionOrder(await load.stop()), [], 'no acknowledged write is lost');
     t.strictSame(await readKeys(KEELSON, dataDir, atSnapshot), keys, 'the history is there');
     t.match(await outputOf(KEELSON, 'lease', 'list', inDataDir), lease);
-    await checkObjects(t, cluster, objects);
+    await checkObjects(t, cluster, files, objects);
   });
 
   await t.test('the snapshot', async (t) => {
@@ -94,6 +99,6 @@ async function openStoredData(t: Test, released: string): Promise<void> {
     t.match(await outputOf(KEELSON, 'lease', 'list', `--data-dir=${restored}`), lease);
     await cluster.stop();
     await cluster.up();
-    await checkObjects(t, cluster, objects);
+    await checkObjects(t, cluster, files, objects);
   });
 }
