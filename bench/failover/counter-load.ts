@@ -92,10 +92,13 @@ export class CounterLoad {
       lines.on('error', () => undefined);
       lines.on('line', (line) => {
         const { type, object } = JSON.parse(line) as { type?: string; object: Counter };
-        if (type !== 'MODIFIED' || !object.metadata.name.startsWith('counter-')) return;
+        // After a 410 the watch starts again from the current objects, which arrive as ADDED.
+        if (type === 'ERROR') version = '';
+        const isChange = type === 'MODIFIED';
+        if (!(isChange || type === 'ADDED') || !object.metadata.name.startsWith('counter-')) return;
         const { name, resourceVersion = version } = object.metadata;
         const count = Number(object.data.count);
-        if (count !== (this.#watched.get(name) ?? 0) + 1) this.wrongCounts += 1;
+        if (isChange && count !== (this.#watched.get(name) ?? 0) + 1) this.wrongCounts += 1;
         this.#watched.set(name, count);
         version = resourceVersion;
       });
