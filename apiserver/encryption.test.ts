@@ -142,7 +142,7 @@ t.test('a value that cannot be decrypted fails with its key, and is reported (K8
   t.match((await other.get('/readyz')).text, '[-]informer-sync failed');
   t.equal((await other.get('/api/v1/namespaces/default/configmaps')).status, 200);
   encryption.use(parseEncryptionConfig(config('new', 'old')));
-  t.equal((await other.get(`${SECRETS}/s`)).status, 200, 'one object is read anew at once');
+  t.equal((await other.get(`${SECRETS}/s`)).status, 200, 'one object is read again at once');
   await other.until(async () => (await other.get('/readyz')).status === 200);
   const names = (await other.get(SECRETS)).json.items.map(({ metadata }) => metadata.name);
   t.same(names, ['s'], 'with the key back, all is as before');

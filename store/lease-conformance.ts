@@ -47,7 +47,7 @@ export async function leaseConformance(withKv: WithKv): Promise<void> {
     const take = async (): Promise<{ leaseId: string; fence: Revision }> => {
       const { leaseId } = await kv.grantLease(60);
       const { succeeded, revision } = await kv.optimisticPut(lock, utf8(''), NONE, { leaseId });
-      t.ok(succeeded, 'nobody had it');
+      t.ok(succeeded, 'the key did not exist');
       return { leaseId, fence: revision };
     };
     const put = {

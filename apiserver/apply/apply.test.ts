@@ -245,7 +245,7 @@ t.test('entries: subresources, before-first-apply, and merging of the oldest (K5
   await story.update('writer', { metadata: { managedFields: [] } });
   t.same(story.entries, [], 'an empty list forgets all owners');
   await story.update('writer', { a: 3 });
-  t.same(story.entries, [], 'until somebody applies');
+  t.same(story.entries, [], 'no managed fields before the first apply');
   t.match(await story.apply('m', { a: 4 }), /"before-first-apply" using v1: \.a/);
   await story.apply('m', { a: 3 });
   for (let i = 0; i < 12; i++)

@@ -62,7 +62,7 @@ t.test(
     const second = requester.current();
     const third = requester.current();
     await settled();
-    t.equal(answers.length, 1, 'one under way');
+    t.equal(answers.length, 1, 'one request in flight');
     answers[0]?.(5 as Revision);
     t.equal(await first, 5);
     await settled();

@@ -118,7 +118,7 @@ t.test(
       ['orphan', {}, [], 'Orphan', 'orphan'],
       ['the object says it itself', jobs, ['foregroundDeletion'], undefined, 'foregroundDeletion'],
       ['jobs leave their pods', jobs, [], undefined, 'orphan'],
-      ['nobody looks after events', { resource: 'events' }, [], 'Foreground', 'remove'],
+      ['the collector skips events', { resource: 'events' }, [], 'Foreground', 'remove'],
     ];
     for (const [name, names, finalizers, propagationPolicy, expected] of table) {
       const wish = { requestedSeconds: undefined, propagationPolicy, nowMs: 0 };
