@@ -51,7 +51,7 @@ module.exports = tseslint.config(
   {
     files: [
       'base/node/**',
-      'base/testing/**',
+      'base/test-support/**',
       'bin/**',
       'cli/**',
       'runtime/**',

@@ -1,8 +1,8 @@
 /** The admission plugins of a whole server, and the exact responses that clients get (K74). */
 import t from 'tap';
-import { MASTERS_REQUEST, pemRequest, STAFF_REQUEST } from './testing/certificate-requests';
-import { allPlugins } from './testing/guarded-api';
-import { startTestApi, type TestAnswer, type TestApi } from './testing/test-api';
+import { MASTERS_REQUEST, pemRequest, STAFF_REQUEST } from './test-support/certificate-requests';
+import { allPlugins } from './test-support/guarded-api';
+import { startTestApi, type TestAnswer, type TestApi } from './test-support/test-api';
 
 const NS = '/api/v1/namespaces/default';
 const PODS = `${NS}/pods`;

@@ -4,10 +4,10 @@
  */
 import fc from 'fast-check';
 import t from 'tap';
-import { isLongRun } from '../base/testing/run-size';
+import { isLongRun } from '../base/test-support/run-size';
 import { CONTROLLER_NAMES } from './controllers';
 import { encodeContinueToken } from './storage/continue-token';
-import { startTestApi, type TestApi, type TestRequest } from './testing/test-api';
+import { startTestApi, type TestApi, type TestRequest } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const JSON_PATCH = 'application/json-patch+json';

@@ -1,6 +1,6 @@
 /** Request bodies through `handle`: malformed ones, protobuf, and field validation. */
 import t from 'tap';
-import { startTestApi, type TestAnswer } from './testing/test-api';
+import { startTestApi, type TestAnswer } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 

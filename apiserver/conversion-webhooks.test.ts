@@ -2,14 +2,18 @@
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
 import { objectAt, objectsAt, textAt } from './machinery/fields';
-import { BROKEN_CONVERTERS, withObjects } from './testing/broken-converters';
+import { BROKEN_CONVERTERS, withObjects } from './test-support/broken-converters';
 import {
   convertedWidgetCrd,
   convertWidgets,
   type WidgetOptions,
-} from './testing/converted-widgets';
-import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
-import { confinedHttpsClient, WebhookServer, type WebhookHandler } from './testing/webhook-server';
+} from './test-support/converted-widgets';
+import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
+import {
+  confinedHttpsClient,
+  WebhookServer,
+  type WebhookHandler,
+} from './test-support/webhook-server';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const MAPS = '/api/v1/namespaces/default/configmaps';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { CONTROLLER_NAMES } from './controllers';
-import { startTestApi, TestApi, type TestBody, type TestDocument } from './testing/test-api';
+import { startTestApi, TestApi, type TestBody, type TestDocument } from './test-support/test-api';
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const DEFINITION = `${DEFINITIONS}/widgets.example.com`;

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { storeError } from '../store/errors';
 import { CONTROLLER_NAMES } from './controllers';
-import { startTestApi, type TestBody } from './testing/test-api';
+import { startTestApi, type TestBody } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const PODS = '/api/v1/namespaces/default/pods';

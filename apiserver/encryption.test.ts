@@ -5,7 +5,7 @@ import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { ciphers } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
 import { Encryption, parseEncryptionConfig } from './storage';
-import { startTestApi, TestApi } from './testing/test-api';
+import { startTestApi, TestApi } from './test-support/test-api';
 
 const SECRETS = '/api/v1/namespaces/default/secrets';
 const KEYS = { old: Buffer.alloc(32, 1), new: Buffer.alloc(16, 2) };

@@ -10,8 +10,8 @@ import { valueAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import { stringifyYaml } from './machinery/yaml';
 import { encodeProtobuf, PROTOBUF_TYPE } from './schema';
-import { builtTypes } from './schema/testing/built-types';
-import { startTestApi, type TestAnswer } from './testing/test-api';
+import { builtTypes } from './schema/test-support/built-types';
+import { startTestApi, type TestAnswer } from './test-support/test-api';
 
 const started = startTestApi(t);
 
@@ -242,7 +242,7 @@ t.test('what 0.1.0 stored is listed, watched, labelled and deleted (K78)', async
     HorizontalPodAutoscaler: ['spec.behavior.scaleUp.tolerance', undefined],
   };
   // Each line is a key and the value that keelson 0.1.0 wrote there.
-  const dump = readFileSync(join(__dirname, 'testing', 'stored-by-0.1.0.txt'), 'utf8');
+  const dump = readFileSync(join(__dirname, 'test-support', 'stored-by-0.1.0.txt'), 'utf8');
   for (const line of dump.trim().split('\n')) {
     const [key = '', value = ''] = line.split(' ');
     const stored = JSON.parse(value) as JsonObject & { kind: string };

@@ -13,8 +13,8 @@ import {
   make,
   reviewed,
   startGuarded,
-} from './testing/guarded-api';
-import { MASTER, type TestAnswer, type TestApi } from './testing/test-api';
+} from './test-support/guarded-api';
+import { MASTER, type TestAnswer, type TestApi } from './test-support/test-api';
 
 /** Creates a service account and a token for it. */
 async function newToken(

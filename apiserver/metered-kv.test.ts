@@ -4,8 +4,8 @@ import { utf8 } from '../base/encoding/bytes';
 import { MetricsRegistry } from '../base/metrics';
 import type { GetResult } from '../store/index';
 import { MeteredKv } from './metered-kv';
-import { ManualClock } from '../base/testing/manual-clock';
-import { ModelKv } from './storage/testing/model-kv';
+import { ManualClock } from '../base/test-support/manual-clock';
+import { ModelKv } from './storage/test-support/model-kv';
 
 const KEY = utf8('/registry/pods/ns/a');
 

@@ -1,7 +1,7 @@
 /** managedFields and server-side apply through `handle` (K54, K55). */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
-import { startTestApi, type TestBody } from './testing/test-api';
+import { startTestApi, type TestBody } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';

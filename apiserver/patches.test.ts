@@ -1,7 +1,7 @@
 /** PATCH and scale through `handle`, by rule. */
 import t from 'tap';
 import { CONTROLLER_NAMES } from './controllers';
-import { startTestApi, type TestBody } from './testing/test-api';
+import { startTestApi, type TestBody } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';

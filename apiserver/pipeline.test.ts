@@ -4,9 +4,9 @@ import { fromUtf8 } from '../base/encoding/bytes';
 import type { Logger } from '../base/ports/logger';
 import { storeError } from '../store/index';
 import type { Authorizer } from './auth';
-import { ManualClock } from '../base/testing/manual-clock';
-import { ModelKv } from './storage/testing/model-kv';
-import { MASTER, startTestApi, TestApi, type TestDocument } from './testing/test-api';
+import { ManualClock } from '../base/test-support/manual-clock';
+import { ModelKv } from './storage/test-support/model-kv';
+import { MASTER, startTestApi, TestApi, type TestDocument } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 

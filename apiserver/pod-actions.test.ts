@@ -1,6 +1,11 @@
 /** The subresources of pods (K46), through `handle`. */
 import t from 'tap';
-import { startTestApi, type TestAnswer, type TestApi, type TestBody } from './testing/test-api';
+import {
+  startTestApi,
+  type TestAnswer,
+  type TestApi,
+  type TestBody,
+} from './test-support/test-api';
 
 const NAMESPACE = '/api/v1/namespaces/default';
 const PODS = `${NAMESPACE}/pods`;

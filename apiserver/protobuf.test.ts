@@ -6,8 +6,8 @@ import type { JsonObject } from './machinery/object';
 import { stringifyYaml } from './machinery/yaml';
 import { encodeProtobuf, parseProtobuf, PROTOBUF_TYPE } from './schema';
 import { FieldReader } from './schema/protobuf/codec';
-import { builtTypes } from './schema/testing/built-types';
-import { startTestApi } from './testing/test-api';
+import { builtTypes } from './schema/test-support/built-types';
+import { startTestApi } from './test-support/test-api';
 
 const started = startTestApi(t);
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';

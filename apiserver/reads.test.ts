@@ -1,7 +1,7 @@
 /** Reads through `handle`, by rule: lists, pages, tables, watches, paths. */
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
-import { startTestApi, type TestAnswer, type TestBody } from './testing/test-api';
+import { startTestApi, type TestAnswer, type TestBody } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';

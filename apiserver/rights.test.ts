@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { createAuthority } from '../base/node';
-import { pemRequest, STAFF_REQUEST } from './testing/certificate-requests';
+import { pemRequest, STAFF_REQUEST } from './test-support/certificate-requests';
 import {
   as,
   AUTHORIZATION,
@@ -15,8 +15,8 @@ import {
   reviewed,
   startGuarded,
   type Reviewed,
-} from './testing/guarded-api';
-import { MASTER, startTestApi, type TestAnswer } from './testing/test-api';
+} from './test-support/guarded-api';
+import { MASTER, startTestApi, type TestAnswer } from './test-support/test-api';
 
 t.test('access reviews return the decision that the request itself would get (K70)', async (t) => {
   const api = await startGuarded(t);

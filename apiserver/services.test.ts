@@ -1,7 +1,7 @@
 /** Allocation and release of the cluster IPs and node ports of Services. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
-import { startTestApi, TestApi, type TestAnswer } from './testing/test-api';
+import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
 
 const path = '/api/v1/namespaces/default/services';
 const addresses = '/apis/networking.k8s.io/v1/ipaddresses';

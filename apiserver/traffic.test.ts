@@ -5,8 +5,8 @@ import { parseAuditPolicy } from './audit';
 import type { AuthorizationAttributes, Authorizer } from './auth';
 import type { AuditLog } from './http';
 import { FairSeats, type Seating } from './http/filters/fair-seats';
-import { ManualClock } from '../base/testing/manual-clock';
-import { startTestApi, type TestAnswer } from './testing/test-api';
+import { ManualClock } from '../base/test-support/manual-clock';
+import { startTestApi, type TestAnswer } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const NEVER = new AbortController().signal;

@@ -5,7 +5,7 @@ import {
   type TestAnswer,
   type TestBody,
   type TestDocument,
-} from './testing/test-api';
+} from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';

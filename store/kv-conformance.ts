@@ -11,8 +11,8 @@ import type { KeyValue, Operation, Revision, TxnKv } from './kv';
 import { rangeConformance } from './kv-range-conformance';
 import { leaseConformance } from './lease-conformance';
 import { STORE_LIMITS } from './limits';
-import { readWatch as reader } from './testing/watch-reader';
-import type { Ability, WithKv } from './testing/with-kv';
+import { readWatch as reader } from './test-support/watch-reader';
+import type { Ability, WithKv } from './test-support/with-kv';
 import { watchFilterConformance } from './watch-filter-conformance';
 
 /** A store for one subtest. Its clock must advance on its own. */

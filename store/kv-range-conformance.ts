@@ -9,7 +9,7 @@ import { KeelsonError } from '../base/error';
 import { NO_ID } from '../base/encoding/hex-id';
 import type { KeyValue, Operation, Revision, Selection, Txn, TxnKv } from './kv';
 import { STORE_LIMITS } from './limits';
-import type { WithKv } from './testing/with-kv';
+import type { WithKv } from './test-support/with-kv';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const LATEST = 0 as Revision;

@@ -2,7 +2,7 @@
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { NO_ID } from '../base/encoding/hex-id';
 import type { Revision, TxnKv } from './kv';
-import type { WithKv } from './testing/with-kv';
+import type { WithKv } from './test-support/with-kv';
 
 const MINE = '00000000000000aa';
 const NONE = 0 as Revision;

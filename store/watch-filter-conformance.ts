@@ -1,8 +1,8 @@
 /** The conformance tests for watch filters and invalid watches (S32, S37). */
 import { utf8 } from '../base/encoding/bytes';
 import type { Revision, TxnKv, WatchOptions } from './kv';
-import { readWatch } from './testing/watch-reader';
-import type { WithKv } from './testing/with-kv';
+import { readWatch } from './test-support/watch-reader';
+import type { WithKv } from './test-support/with-kv';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 

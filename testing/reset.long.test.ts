@@ -19,7 +19,7 @@ import {
   widget,
   widgetCrd,
   WIDGETS,
-} from './testing';
+} from './test-support';
 
 setFlagsFromString('--expose-gc');
 const gc = runInNewContext('gc') as () => void;

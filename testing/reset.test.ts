@@ -19,7 +19,7 @@ import {
   widget,
   widgetCrd,
   WIDGETS,
-} from './testing';
+} from './test-support';
 
 const WEBHOOKS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const finalizers = ['example.com/hold'];

@@ -21,7 +21,7 @@ import {
   widget,
   widgetCrd,
   WIDGETS,
-} from './testing';
+} from './test-support';
 
 const CONFIG_MAP = 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n';
 const POD =

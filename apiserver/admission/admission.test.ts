@@ -1,7 +1,7 @@
 /** The admission chain and NamespaceLifecycle (K42, K66, K74). */
 import t from 'tap';
 import { MetricsRegistry } from '../../base/metrics';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import type { StoredObject } from '../storage/storage';

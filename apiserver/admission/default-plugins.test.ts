@@ -5,8 +5,8 @@ import { mastersAuthorizer, rbacAuthorizer, unionAuthorizer } from '../auth';
 import { selectControllers } from '../controllers';
 import { numberAt, objectsAt, textAt, valueAt } from '../machinery/fields';
 import type { JsonObject } from '../machinery/object';
-import { as, grant } from '../testing/guarded-api';
-import { MASTER, startTestApi, type TestApi } from '../testing/test-api';
+import { as, grant } from '../test-support/guarded-api';
+import { MASTER, startTestApi, type TestApi } from '../test-support/test-api';
 import { selectPlugins, standardPlugins } from '.';
 
 const NS = '/api/v1/namespaces/default';

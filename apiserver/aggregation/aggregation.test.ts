@@ -6,8 +6,8 @@ import { createAuthority, issueCertificate, RealClock } from '../../base/node';
 import { aggregatedContentType } from '../http';
 import { objectsAt, textAt } from '../machinery/fields';
 import type { JsonObject } from '../machinery/object';
-import { startTestApi, type TestApi } from '../testing/test-api';
-import { confinedHttpsClient, WebhookServer } from '../testing/webhook-server';
+import { startTestApi, type TestApi } from '../test-support/test-api';
+import { confinedHttpsClient, WebhookServer } from '../test-support/webhook-server';
 
 const API_SERVICES = '/apis/apiregistration.k8s.io/v1/apiservices';
 const API_SERVICE = `${API_SERVICES}/v1.birds.io`;

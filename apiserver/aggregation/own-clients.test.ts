@@ -1,9 +1,9 @@
 /** How the API server's controllers and control routes treat APIServices. */
 import t from 'tap';
 import { CONTROLLER_NAMES } from '../controllers';
-import { widgetDefinition } from '../crd/schema/testing/definitions';
-import { startTestApi, type TestApi } from '../testing/test-api';
-import { confinedHttpsClient, WebhookServer } from '../testing/webhook-server';
+import { widgetDefinition } from '../crd/schema/test-support/definitions';
+import { startTestApi, type TestApi } from '../test-support/test-api';
+import { confinedHttpsClient, WebhookServer } from '../test-support/webhook-server';
 
 const API_SERVICES = '/apis/apiregistration.k8s.io/v1/apiservices';
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';

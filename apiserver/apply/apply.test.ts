@@ -7,7 +7,7 @@ import t from 'tap';
 import { sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { configurationProblem } from './index';
-import { isThere, Story, storyType, timeless, unordered } from './testing/story';
+import { isThere, Story, storyType, timeless, unordered } from './test-support/story';
 
 t.test(
   'applied fields are owned, and applying them again changes nothing (K55, T16)',

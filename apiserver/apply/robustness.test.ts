@@ -4,7 +4,7 @@ import t from 'tap';
 import { sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
-import { Story } from './testing/story';
+import { Story } from './test-support/story';
 
 const name = fc.constantFrom(
   ...['f:a', 'f:struct', 'f:x', 'f:items', 'f:set', 'f:list', 'f:labels', 'f:gone', 'f:__proto__'],

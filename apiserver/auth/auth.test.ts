@@ -4,7 +4,7 @@ import t from 'tap';
 import { createSigningKey, publicKeyOf } from '../../base/node';
 import type { ApiRequest, VerifiedCertificate } from '../machinery/api-handler';
 import type { KubernetesObject } from '../machinery/object';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import {
   authenticate,
   BOOTSTRAP_CLUSTER_ROLE_BINDINGS,

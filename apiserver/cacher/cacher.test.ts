@@ -1,7 +1,7 @@
 /** Runs the `Storage` conformance suite against the watch cache, on a model of the store. */
 import t from 'tap';
 import { conformReads, conformWatches, conformWrites } from '../storage/conformance/index';
-import { makeSubject } from './testing/cached-subject';
+import { makeSubject } from './test-support/cached-subject';
 
 t.test('writes', (t) => {
   conformWrites(t, makeSubject);

@@ -16,7 +16,7 @@ import {
   WatchReader,
 } from '../storage/conformance/harness';
 import type { ListRequest } from '../storage/index';
-import { makeCached, type CachedSubject } from './testing/cached-subject';
+import { makeCached, type CachedSubject } from './test-support/cached-subject';
 
 const OTHER_KEY = utf8('/registry/configmaps/ns/c');
 

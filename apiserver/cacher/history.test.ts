@@ -20,8 +20,8 @@ import {
   WatchReader,
 } from '../storage/conformance/harness';
 import { allPages } from '../storage/conformance/reads';
-import { makeCached } from './testing/cached-subject';
-import { changeAt, entryOf, replacementAt } from './testing/entries';
+import { makeCached } from './test-support/cached-subject';
+import { changeAt, entryOf, replacementAt } from './test-support/entries';
 import { WatchHistory } from './watch-history';
 
 const LIMITS = {

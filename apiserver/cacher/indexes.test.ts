@@ -15,8 +15,8 @@ import {
 } from '../storage/conformance/harness';
 import type { Scope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
-import { makeCached } from './testing/cached-subject';
-import { entryOf } from './testing/entries';
+import { makeCached } from './test-support/cached-subject';
+import { entryOf } from './test-support/entries';
 import { WatchStore } from './watch-store';
 
 const EVERYWHERE: Scope = { namespace: undefined, name: undefined };

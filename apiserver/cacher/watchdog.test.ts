@@ -2,7 +2,7 @@
 import t from 'tap';
 import { storeError } from '../../store/index';
 import { createPods, listing, pathsOf, settled } from '../storage/conformance/harness';
-import { makeCached, type CachedSubject } from './testing/cached-subject';
+import { makeCached, type CachedSubject } from './test-support/cached-subject';
 
 const CACHED = listing({ freshness: { kind: 'any' } });
 

@@ -1,12 +1,12 @@
 /** The route table and the request log, on a server without fault injection. */
 import t from 'tap';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { allowAllAuthorizer, ANONYMOUS } from '../auth';
 import { requestInfoOf, type RequestContext } from '../http';
 import { newRequestRecord } from '../http/filters/request-record';
 import { ApiError } from '../machinery/status';
-import { as, grant, startGuarded } from '../testing/guarded-api';
-import { MASTER, type TestApi } from '../testing/test-api';
+import { as, grant, startGuarded } from '../test-support/guarded-api';
+import { MASTER, type TestApi } from '../test-support/test-api';
 import type { RequestPage } from './inspection/contract';
 import { PermissionUsage } from './observation/permission-usage';
 import { REQUEST_LOG_ENTRIES_MAX, RequestLog } from './observation/request-log';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import type { LoopbackRequest } from '../loopback';
 import type { KubernetesObject } from '../machinery/object';
 import { internalError, notFound, objectModified } from '../machinery/status';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { AdmissionPlugin } from '../admission';
 import { badRequest } from '../machinery/status';
-import { startTestApi, type TestBody } from '../testing/test-api';
+import { startTestApi, type TestBody } from '../test-support/test-api';
 import { CONTROLLER_NAMES } from './controllers';
 
 const NAMESPACES = '/api/v1/namespaces';

@@ -4,7 +4,7 @@ import { nullLogger } from '../../base/ports/logger';
 import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
 import { loadBuiltinTypes } from '../schema';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { readObject } from './encoding/body';
 import { compressed } from './filters/compress';
 import { RequestMeter } from './filters/measure';

@@ -1,10 +1,10 @@
 /** When the registry calls admission and with what. The order and counts are kube-apiserver's. */
 import t from 'tap';
 import type { AdmissionAttributes, AdmissionPlugin } from '../admission';
-import { versionWithSpec, widgetDefinition } from '../crd/schema/testing/definitions';
+import { versionWithSpec, widgetDefinition } from '../crd/schema/test-support/definitions';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { badRequest } from '../machinery/status';
-import { startTestApi, type TestApi } from '../testing/test-api';
+import { startTestApi, type TestApi } from '../test-support/test-api';
 
 const CORE = '/api/v1/namespaces/default';
 const MAPS = `${CORE}/configmaps`;

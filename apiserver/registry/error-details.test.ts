@@ -1,7 +1,7 @@
 /** The kind and group in the details of errors. The expected values are kube-apiserver's. */
 import t from 'tap';
 import type { Status } from '../machinery/status';
-import { startTestApi } from '../testing/test-api';
+import { startTestApi } from '../test-support/test-api';
 
 t.test('an error names the kind or resource that Kubernetes names (K39)', async (t) => {
   const api = await startTestApi(t);

@@ -1,7 +1,7 @@
 /** Objects that an earlier release stored, and that today's rules reject, stay manageable. */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { startTestApi } from '../testing/test-api';
+import { startTestApi } from '../test-support/test-api';
 
 const template = {
   metadata: { labels: { app: 'a' } },

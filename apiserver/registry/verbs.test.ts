@@ -1,7 +1,7 @@
 /** Responses of the generic verbs where a kind has a rule of its own. */
 import t from 'tap';
-import { startTestApi } from '../testing/test-api';
-import { testPki } from '../testing/test-server';
+import { startTestApi } from '../test-support/test-api';
+import { testPki } from '../test-support/test-server';
 
 const CORE = '/api/v1/namespaces/default';
 const metadata = { name: 'a' };

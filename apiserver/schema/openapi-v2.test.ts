@@ -6,7 +6,7 @@ import t from 'tap';
 import type { ApiResponse } from '../machinery/api-handler';
 import type { JsonObject } from '../machinery/object';
 import { CONTROLLER_NAMES } from '../controllers';
-import { startTestApi, type TestApi } from '../testing/test-api';
+import { startTestApi, type TestApi } from '../test-support/test-api';
 import { openapiV2Document } from './openapi-v2';
 
 const { root } = protobuf.parse(readFileSync(join(__dirname, 'openapi-v2.proto'), 'utf8'));

@@ -5,7 +5,7 @@ import { canonicalJson, parseJsonText, stringifyJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { decodeTyped } from './decode';
 import { applyStrategicMergePatch } from './strategic-merge-patch';
-import { builtTypes as types } from './testing/built-types';
+import { builtTypes as types } from './test-support/built-types';
 
 const kinds = {
   Pod: { group: '', version: 'v1', kind: 'Pod' },

@@ -7,8 +7,8 @@ import { KvStorage } from './kv-storage';
 import { decodeStored } from './object-codec';
 import { ObjectLeases } from './object-lease';
 import { joinBytes, SharedParts } from './shared-bytes';
-import { ManualClock } from '../../base/testing/manual-clock';
-import { ModelKv } from './testing/model-kv';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { ModelKv } from './test-support/model-kv';
 
 function make(): Promise<Subject> {
   const clock = new ManualClock();

@@ -5,10 +5,10 @@ import { Readable } from 'node:stream';
 import t from 'tap';
 import { createAuthority, issueCertificate, NodeHttpsClient } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import type { JsonObject } from '../machinery/object';
 import type { StoredList, StoredObject } from '../storage';
-import { WebhookServer, type WebhookHandler } from '../testing/webhook-server';
+import { WebhookServer, type WebhookHandler } from '../test-support/webhook-server';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from '.';
 
 function resolver(addresses: string[], spec?: JsonObject, slices: JsonObject[] = []) {

@@ -13,7 +13,7 @@ import {
   frameParser,
   PREFACE,
   requestFields,
-} from '../testing/http2-frames';
+} from '../test-support/http2-frames';
 import { SendQueue } from './send-queue';
 import { Http2Connection, StreamDuplex, withMaskedAuthority, type Http2Headers } from '.';
 

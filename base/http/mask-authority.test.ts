@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { field, FLAG, frame, FRAME, PREFACE } from '../testing/http2-frames';
+import { field, FLAG, frame, FRAME, PREFACE } from '../test-support/http2-frames';
 import { AuthorityMasker } from './mask-authority';
 
 function masked(bytes: Buffer, chunkBytes: number): Buffer {

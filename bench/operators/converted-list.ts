@@ -1,7 +1,7 @@
 /** A list of objects that are stored in v1 and requested in v2, through a conversion webhook. */
 import { objectAt, objectsAt } from '../../apiserver/machinery/fields';
-import { convertedWidgetCrd, convertWidgets } from '../../apiserver/testing/converted-widgets';
-import { WebhookServer } from '../../apiserver/testing/webhook-server';
+import { convertedWidgetCrd, convertWidgets } from '../../apiserver/test-support/converted-widgets';
+import { WebhookServer } from '../../apiserver/test-support/webhook-server';
 import { waitFor } from '../../cluster-test/harness/processes';
 import { HttpsConnection } from '../clients/https-connection';
 import type { ControlPlane } from '../harness/control-plane';

@@ -1,6 +1,10 @@
 /** Creates that pass through one mutating admission webhook on loopback. */
-import { adding, ADMISSION_API, webhookSpec } from '../../apiserver/testing/admission-webhooks';
-import { WebhookServer } from '../../apiserver/testing/webhook-server';
+import {
+  adding,
+  ADMISSION_API,
+  webhookSpec,
+} from '../../apiserver/test-support/admission-webhooks';
+import { WebhookServer } from '../../apiserver/test-support/webhook-server';
 import { waitFor } from '../../cluster-test/harness/processes';
 import { HttpsConnection } from '../clients/https-connection';
 import { sampleOf, type OperatorRow } from './row';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import t from 'tap';
 import { startKeelson } from '../../testing';
-import { CONFIG_MAPS } from '../../testing/testing';
+import { CONFIG_MAPS } from '../../testing/test-support';
 import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
 
 const OBJECTS = 100_000;

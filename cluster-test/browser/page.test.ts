@@ -1,7 +1,7 @@
 /** The inspection page in Chromium, on a replicated cluster. */
 import t from 'tap';
 import { startCluster } from '../../testing';
-import { CONFIG_MAPS, send, watch } from '../../testing/testing';
+import { CONFIG_MAPS, send, watch } from '../../testing/test-support';
 import { Kubectl } from '../process/kubectl';
 import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
 

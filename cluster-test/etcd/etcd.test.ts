@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { installNativeCrc32 } from '../../base/node';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
 import { runSteps } from './run';

@@ -7,7 +7,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
 import type { Revision } from '../../store';
 import * as api from '../../store/etcd/proto';
-import { EtcdCaller, idOf } from '../../store/testing/etcd-member';
+import { EtcdCaller, idOf } from '../../store/test-support/etcd-member';
 import { freePorts, waitFor } from '../harness/processes';
 import { startEtcdFollower, startKeelsonFollower, type Follower } from './follower';
 

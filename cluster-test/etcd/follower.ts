@@ -7,7 +7,7 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import { startReplica } from '../../runtime/replica/start-replica';
 import { KV, Maintenance } from '../../store/etcd/proto';
-import { ALL_KEYS, EtcdCaller } from '../../store/testing/etcd-member';
+import { ALL_KEYS, EtcdCaller } from '../../store/test-support/etcd-member';
 import { freePorts, waitFor } from '../harness/processes';
 import { startEtcdCluster } from './etcd-process';
 

@@ -20,7 +20,7 @@ import {
   type Method,
   type Of,
 } from '../../store/etcd/proto';
-import { EtcdCaller } from '../../store/testing/etcd-member';
+import { EtcdCaller } from '../../store/test-support/etcd-member';
 import { passwordOf } from './auth-steps';
 import { CollectedEvents } from './collected-events';
 import {

@@ -22,7 +22,7 @@ import { isStoreError } from '../../store';
 import { openLevelEngine } from '../../store/engine/level-engine';
 import { openLocalStore } from '../../store/replica';
 import { createKvClient, KvServer, type KvClient } from '../../store/wire';
-import { startEtcdMember } from '../../store/testing/etcd-member';
+import { startEtcdMember } from '../../store/test-support/etcd-member';
 import { CollectedEvents } from './collected-events';
 import { GrpcSubject } from './grpc-subject';
 import type { Answered, LeaseLeft, Subject, SubjectWatch } from './subject';

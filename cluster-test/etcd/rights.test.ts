@@ -19,7 +19,7 @@ import {
   type Method,
   type MethodKind,
 } from '../../store/etcd/proto';
-import { EtcdCaller, idOf } from '../../store/testing/etcd-member';
+import { EtcdCaller, idOf } from '../../store/test-support/etcd-member';
 import { startOracle, whyUnusable } from './etcd-oracle';
 import { startServedStore } from './keelson-store';
 

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import t from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { findHelm, kubectlReleases, newestKubectl, run } from '../process/kubectl';
 import { ProcessCluster } from '../process/process-cluster';
 import { writeChart } from './helm-chart';

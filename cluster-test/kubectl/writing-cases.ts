@@ -1,5 +1,5 @@
 /** Test cases for kubectl commands that write. */
-import { pemRequest, STAFF_REQUEST } from '../../apiserver/testing/certificate-requests';
+import { pemRequest, STAFF_REQUEST } from '../../apiserver/test-support/certificate-requests';
 import type { KubectlCase, KubectlGroup } from './kubectl-case';
 
 const configMap = (name: string, data: Readonly<Record<string, string>>, more = {}): string =>

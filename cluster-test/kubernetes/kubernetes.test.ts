@@ -1,6 +1,6 @@
 /** A short sweep with a fixed seed against the real server, and tests of the comparison itself. */
 import t from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { whyUnusable } from '../etcd/etcd-oracle';
 import { allowanceFor } from './allowed-differences';
 import { loadSamples } from './cases/samples';

@@ -1,6 +1,6 @@
 /** The webhook server of one suite on one API server, and the placeholders that stand for it. */
 import { stringifyJson } from '../../apiserver/machinery/json';
-import { WebhookServer } from '../../apiserver/testing/webhook-server';
+import { WebhookServer } from '../../apiserver/test-support/webhook-server';
 import type { Suite } from './cases/case';
 import { parseBody } from './normalise';
 import { frontProxyPki } from './servers/front-proxy';

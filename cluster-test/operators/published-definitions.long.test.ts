@@ -8,7 +8,7 @@ import t from 'tap';
 import { parseAllDocuments } from 'yaml';
 import { fixturePackage } from '../fixtures/install';
 import { CONTROLLER_NAMES } from '../../apiserver/controllers';
-import { startTestApi } from '../../apiserver/testing/test-api';
+import { startTestApi } from '../../apiserver/test-support/test-api';
 import { MODEL_PACKAGES, modelDefinitions, type Definition } from './model-definitions';
 
 t.setTimeout(180_000);

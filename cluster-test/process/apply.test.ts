@@ -4,7 +4,7 @@
  * T16).
  */
 import t from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import type { Kubectl } from './kubectl';
 import { ProcessCluster } from './process-cluster';
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { freePorts } from '../harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from './process-cluster';

@@ -7,7 +7,7 @@ import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createSigningKey } from '../../base/node';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { writeAssets } from '../../runtime/envtest/assets';
 import { runKeelson } from '../harness/command';
 import { freePorts, waitFor } from '../harness/processes';

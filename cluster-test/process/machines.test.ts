@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { dataPaths, requireClusterFile } from '../../runtime/data-dir/data-directory';
 import { freePorts } from '../harness/processes';
 import { ManualHosts } from './manual-hosts';

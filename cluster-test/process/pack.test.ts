@@ -9,7 +9,7 @@ import { npm } from '../fixtures/cache';
 /** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
 const SHIPPED = 'check|demo|faults|harness|history|report|run|workloads';
 const NOT_SHIPPED = new RegExp(
-  `^dist/.+(testing|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
+  `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
 );
 /** `ws` works without these. */
 const OPTIONAL_PACKAGES = ['bufferutil', 'utf-8-validate'];

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../base/node/package-info';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { run } from '../process/kubectl';
 import { watchDemo } from '../process/demo';
 import { KEELSON } from '../process/process-cluster';

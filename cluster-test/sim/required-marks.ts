@@ -11,7 +11,7 @@ const NO_SUCH_LOAD = 'needs a load that the simulator does not make; tests of th
 const SAME_IDS = 'simulated members do not exchange their directories; raft/transport tests do';
 const ONE_WRITE = 'the log writes one batch at a time; raft/core/scripts.test.ts reaches it';
 const TABLE_FIRST = 'the transport drops them before; raft/node/member-filter.test.ts reaches it';
-const NOT_FORWARDED = 'the operator asks the leader; raft/testing forwards changes';
+const NOT_FORWARDED = 'the operator asks the leader; raft/test-support forwards changes';
 const RARE_WATCH = 'tests of the store reach it; no long run has been seen to';
 const OLD_LEADER =
   'what it says rarely gets into a later term; store/replica/leases/lease-checkpoints.test.ts reaches it';

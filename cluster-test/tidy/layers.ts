@@ -11,7 +11,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/tls/', 2],
   ['base/', 0],
   ['raft/core/', 1],
-  ['raft/testing/', 1],
+  ['raft/test-support/', 1],
   ['raft/errors.ts', 1],
   ['raft/limits.ts', 1],
   ['raft/', 2],

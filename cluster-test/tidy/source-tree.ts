@@ -56,7 +56,7 @@ export function parseSource(path: string, text: string, known: Set<string>): Sou
 function isTestPath(path: string): boolean {
   return (
     path.endsWith('.test.ts') ||
-    /\/testing(\/|\.ts$)/.test(path) ||
+    /\/test-support(\/|\.ts$)/.test(path) ||
     /(^|[/-])conformance(\.ts$|\/)/.test(path)
   );
 }

@@ -1,7 +1,7 @@
 /** Membership changes as pure functions, and their encoding (R51, R53). */
 import t from 'tap';
-import { loadProto } from '../../base/testing/load-proto';
-import { change, memberId, memberIds } from '../testing';
+import { loadProto } from '../../base/test-support/load-proto';
+import { change, memberId, memberIds } from '../test-support';
 import { isJoint, LEAVE_JOINT, membersOf, nextConfState, type ConfChange } from './conf-change';
 import { decodeConfChange, encodeConfChange } from './conf-change-codec';
 import { simpleConfState, type ConfState, type MemberId } from './types';

@@ -3,7 +3,7 @@
  * liveness hazards of changes that take effect when applied (R52).
  */
 import t, { type Test } from 'tap';
-import { change, CoreNetwork, memberIds, ofKind } from '../testing';
+import { change, CoreNetwork, memberIds, ofKind } from '../test-support';
 import { LEAVE_JOINT } from './conf-change';
 import { simpleConfState, type ConfState, type MemberId, type RaftSettings } from './index';
 

@@ -8,7 +8,7 @@ import {
   ofKind,
   withLearner,
   type CoreNetwork,
-} from '../testing';
+} from '../test-support';
 import { simpleConfState, type ConfState, type MemberId } from './index';
 
 const [S1, S2, S3, S4, S5] = memberIds(5) as [MemberId, MemberId, MemberId, MemberId, MemberId];

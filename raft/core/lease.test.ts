@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import type { Random } from '../../base/ports/random';
-import { CoreNetwork, marksOf, memberIds, ofKind, testRandom } from '../testing';
+import { CoreNetwork, marksOf, memberIds, ofKind, testRandom } from '../test-support';
 import { leaseTicks } from './config';
 import type { Message, RequestVote } from './message';
 import type { Index, MemberId, Term } from './types';

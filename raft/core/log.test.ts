@@ -1,7 +1,7 @@
 /** The log of one member: stable, unstable, and both together, against a plain array. */
 import t from 'tap';
 import { observeMarks } from '../../base/mark';
-import { entriesByTerm, entry, memberIds, testRandom } from '../testing';
+import { entriesByTerm, entry, memberIds, testRandom } from '../test-support';
 import { MemoryLog } from './memory-log';
 import { RaftLog } from './raft-log';
 import type { StorageAppendAck } from './ready';

@@ -9,7 +9,7 @@ import {
   memberIds,
   ofKind,
   withLearner,
-} from '../testing';
+} from '../test-support';
 import { encodeConfChange } from './conf-change-codec';
 import { LEAVE_JOINT } from './conf-change';
 import { simpleConfState, type ConfState, type MemberId } from './index';

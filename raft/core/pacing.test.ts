@@ -1,7 +1,7 @@
 /** Quiet heartbeats, and campaigns after a closed connection. */
 import t from 'tap';
-import { memberId, type CoreNetwork } from '../testing';
-import { elected, ELECTION_TICKS } from '../testing/clusters';
+import { memberId, type CoreNetwork } from '../test-support';
+import { elected, ELECTION_TICKS } from '../test-support/clusters';
 
 const [ONE, TWO, THREE] = [memberId(1), memberId(2), memberId(3)];
 const PACED = { quietHeartbeatTicks: 25 };

@@ -1,6 +1,6 @@
 /** Elections and terms: tests for rules R1 to R13 of docs/raft-rules.md, on in-memory clusters. */
 import t from 'tap';
-import { change, CoreNetwork, entry, memberId, memberIds, memberWithLog } from '../testing';
+import { change, CoreNetwork, entry, memberId, memberIds, memberWithLog } from '../test-support';
 import { RAFT_DEFAULTS, RAFT_UP } from './config';
 import type { Message, PreVoteResponse, RequestVoteResponse } from './message';
 import { simpleConfState, type Index, type MemberId, type Term } from './types';

@@ -3,7 +3,7 @@ import t from 'tap';
 import { hasCode } from '../../base/error';
 import { isRaftError, RAFT_ERRORS, raftError, type RaftErrorCode } from '../errors';
 import { RAFT_LIMITS } from '../limits';
-import { memberId, memberIds, testRandom } from '../testing';
+import { memberId, memberIds, testRandom } from '../test-support';
 import {
   checkConfig,
   RAFT_DEFAULTS,

@@ -15,7 +15,7 @@ import {
   memberIds,
   ofKind,
   testRandom,
-} from '../testing';
+} from '../test-support';
 import { MESSAGE_KINDS, type Message, type MessageKind } from './message';
 import { isPlausible } from './plausible';
 import { simpleConfState, type ConfState, type Index, type MemberId } from './types';

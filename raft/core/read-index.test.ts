@@ -1,6 +1,6 @@
 /** Linearizable reads: one test per rule R80 to R83 and R86, on clusters in memory. */
 import t from 'tap';
-import { CoreNetwork, memberIds, ofKind } from '../testing';
+import { CoreNetwork, memberIds, ofKind } from '../test-support';
 import type { HeartbeatResponse, Message, ReadIndexResponse } from './message';
 import type { Index, MemberId, Term } from './types';
 

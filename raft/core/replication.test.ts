@@ -1,6 +1,13 @@
 /** The log and its commitment: one test per rule R20 to R34, on clusters in memory. */
 import t from 'tap';
-import { CoreNetwork, entriesByTerm, entry, memberIds, memberWithLog, ofKind } from '../testing';
+import {
+  CoreNetwork,
+  entriesByTerm,
+  entry,
+  memberIds,
+  memberWithLog,
+  ofKind,
+} from '../test-support';
 import type { AppendEntries, Message } from './message';
 import type { Index, MemberId, Term } from './types';
 

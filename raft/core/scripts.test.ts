@@ -1,6 +1,6 @@
 /** Known Raft scenarios, scripted step by step. Figure numbers are those of the Raft paper. */
 import t from 'tap';
-import { CoreNetwork, memberId, memberIds, memberWithLog, ofKind } from '../testing';
+import { CoreNetwork, memberId, memberIds, memberWithLog, ofKind } from '../test-support';
 import type { AppendEntries, AppendEntriesResponse } from './message';
 import type { Index, MemberId, Term } from './types';
 

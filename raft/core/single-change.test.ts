@@ -6,7 +6,7 @@
  * harm is shown with logs that R50 and R51 make impossible.
  */
 import t, { type Test } from 'tap';
-import { change, CoreNetwork, entry, memberIds, memberWithLog, ofKind } from '../testing';
+import { change, CoreNetwork, entry, memberIds, memberWithLog, ofKind } from '../test-support';
 import { encodeConfChange } from './conf-change-codec';
 import { simpleConfState, type ConfChange, type Entry, type MemberId } from './index';
 

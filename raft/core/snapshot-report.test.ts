@@ -15,7 +15,7 @@ import {
   progressOf,
   withLaggard,
   withSnapshotUnderWay,
-} from '../testing';
+} from '../test-support';
 import type { InstallSnapshotResponse } from './message';
 import { simpleConfState, type Index, type MemberId, type Term } from './types';
 

@@ -18,7 +18,7 @@ import {
   testRandom,
   withLaggard,
   withSnapshotUnderWay,
-} from '../testing';
+} from '../test-support';
 import { RAFT_DEFAULTS } from './config';
 import { MemoryLog } from './memory-log';
 import type { InstallSnapshot, InstallSnapshotResponse, Message } from './message';

@@ -1,6 +1,6 @@
 /** The first election after startup, which does not wait for an election timeout. */
 import t from 'tap';
-import { CoreNetwork, memberIds } from '../testing';
+import { CoreNetwork, memberIds } from '../test-support';
 import { RAFT_UP } from './config';
 import type { MemberId } from './types';
 

@@ -1,6 +1,6 @@
 /** Leadership transfer (Raft §3.10, R12): its exemption from R6, and eligible targets (R10). */
 import t, { type Test } from 'tap';
-import { change, CoreNetwork, memberId, memberIds, ofKind } from '../testing';
+import { change, CoreNetwork, memberId, memberIds, ofKind } from '../test-support';
 import { simpleConfState, type Index, type MemberId, type Term } from './types';
 
 const [S1, S2, S3] = memberIds(3) as [MemberId, MemberId, MemberId];

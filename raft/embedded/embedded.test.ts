@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { nullLogger } from '../../base/ports/logger';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { SimDisk } from '../../cluster-test/sim/devices/sim-disk';
 import { SimNetwork } from '../../cluster-test/sim/devices/sim-network';
 import { Simulator, type SimProcess } from '../../cluster-test/sim/engine/simulator';

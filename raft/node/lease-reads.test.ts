@@ -1,7 +1,7 @@
 /** Lease reads against the clock: a leader that is paused between request and response (R84). */
 import t from 'tap';
 import type { Cancel, Clock } from '../../base/ports/clock';
-import { CoreNetwork, marksOf, memberIds } from '../testing';
+import { CoreNetwork, marksOf, memberIds } from '../test-support';
 import { RAFT_DEFAULTS, type MemberId } from '../core';
 import { LeaseReads } from './lease-reads';
 import { PendingReads } from './reads';

@@ -1,7 +1,7 @@
 /** The codec against protobufjs on raft.proto, and against damage (R90, R93). */
 import { deepStrictEqual, ok } from 'node:assert';
 import t from 'tap';
-import { loadProto } from '../../base/testing/load-proto';
+import { loadProto } from '../../base/test-support/load-proto';
 import { copyBytes } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { SeededRandom, type Random } from '../../base/ports/random';

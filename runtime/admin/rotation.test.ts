@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { get1, open1, session2, type Http1Request } from '../../apiserver/testing/tls-client';
+import { get1, open1, session2, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { certificatesIn } from '../../base/tls';

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { apiFileArguments } from '../cluster/arguments';
 import { openEtcd } from '../etcd/client';
 import { etcdServersOf, type StorageOptions } from '../etcd/servers';

@@ -1,7 +1,7 @@
 /** Repeated warnings are bounded and counted. */
 import t from 'tap';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { throttleWarnings } from './throttled-logger';
 
 t.test('a flood across child loggers hides no other warning', (t) => {

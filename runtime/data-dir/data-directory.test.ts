@@ -10,7 +10,7 @@ import { parse, stringify } from 'yaml';
 import { certificateFault, parseAddress, publicKeyOf, type HostPort } from '../../base/node';
 import { tryLockFile } from '../../base/node/file-lock';
 import { SeededRandom } from '../../base/ports/random';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { addMember } from '../admin/members';
 import { readUpFile, UpFileWriter } from '../cluster/up-file';
 import { UpMembers } from '../cluster/up-members';

@@ -7,7 +7,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import type { Revision } from '../../store';
 import { IMAGE_FILE, loadBootstrapImage } from './bootstrap-image';
 import { MemoryStore } from './memory-store';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createAuthority, issueCertificate } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
-import { ManualClock } from '../../base/testing/manual-clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { CertificateReloader, loadOnce } from './certificate-reloader';
 import { servingProfile } from './profiles';
 import type { TlsSet } from './tls-files';

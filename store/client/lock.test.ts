@@ -1,9 +1,9 @@
 /** Leases, locks and elections of the store client, against three replicas on virtual time. */
 import t from 'tap';
 import { delay } from '../../base/ports/clock';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { isStoreError, storeError } from '../errors';
-import { SimReplicas } from '../testing/sim-replicas';
+import { SimReplicas } from '../test-support/sim-replicas';
 import type { Ownership } from './lock';
 import { StoreClient } from './store-client';
 

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import t, { type Test } from 'tap';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, Revision } from '../kv';
-import { World } from '../testing/wire-world';
+import { World } from '../test-support/wire-world';
 import { StoreClient } from './store-client';
 
 /** A test with a client of an empty store. */

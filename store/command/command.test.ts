@@ -3,7 +3,7 @@
  */
 import protobuf from 'protobufjs';
 import t from 'tap';
-import { loadProto } from '../../base/testing/load-proto';
+import { loadProto } from '../../base/test-support/load-proto';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { NOBODY, type AuthChange } from '../auth';

@@ -8,8 +8,8 @@ import { createAuthority, issueCertificate, realCredentials, RealClock } from '.
 import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
-import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../testing/etcd-member';
-import { double } from '../testing/wire-world';
+import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../test-support/etcd-member';
+import { double } from '../test-support/wire-world';
 import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;

@@ -11,7 +11,7 @@ import { storeError } from '../errors';
 import type { LeaseRenewal, Revision } from '../kv';
 import type { MemberList, Membership } from '../membership';
 import { openLocalStore } from '../replica';
-import { ALL_KEYS, idOf, SERVED, withEtcd } from '../testing/etcd-member';
+import { ALL_KEYS, idOf, SERVED, withEtcd } from '../test-support/etcd-member';
 import {
   Auth,
   Cluster,

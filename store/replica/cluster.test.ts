@@ -12,8 +12,8 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import { currentKey } from '../mvcc';
 import type { KeyValue, KvWatch, Revision, TransferResult, TxnKv, WatchEvent } from '../kv';
-import { SimReplicas, type SimMember } from '../testing/sim-replicas';
-import { readWatch } from '../testing/watch-reader';
+import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+import { readWatch } from '../test-support/watch-reader';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 

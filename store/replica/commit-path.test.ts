@@ -3,7 +3,7 @@ import t from 'tap';
 import { RAFT_UP } from '../../raft';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../kv';
-import { SimReplicas } from '../testing/sim-replicas';
+import { SimReplicas } from '../test-support/sim-replicas';
 import type { KvClient } from '../wire';
 
 async function start() {

@@ -9,7 +9,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Network } from '../../base/ports/network';
 import type { Txn } from '../kv';
-import { SimReplicas, type SimMember } from '../testing/sim-replicas';
+import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { createKvClient, type KvClient } from '../wire';
 import type { ReplicaConfig } from '.';
 

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../kv';
-import { SimReplicas } from '../testing/sim-replicas';
+import { SimReplicas } from '../test-support/sim-replicas';
 import type { ReplicaFigures } from './replica-figures';
 
 t.test('figures follow leaders, watches, compaction and writes that fail', async (t) => {

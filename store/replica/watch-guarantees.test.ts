@@ -14,8 +14,8 @@ import { KeelsonError } from '../../base/error';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Operation, Revision, TxnKv, WatchFilter } from '../kv';
 import type { ReplicaConfig } from '../replica';
-import { SimReplicas, type SimMember } from '../testing/sim-replicas';
-import { TrueHistory, WATCH_GUARANTEES, type Reading } from '../testing/watch-guarantees';
+import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+import { TrueHistory, WATCH_GUARANTEES, type Reading } from '../test-support/watch-guarantees';
 
 t.setTimeout(300_000);
 

@@ -7,7 +7,7 @@ import type { CommandBody, CommandResult } from '../command';
 import { openLevelEngine } from '../engine/level-engine';
 import type { Txn } from '../kv';
 import { StateStore } from './state-store';
-import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './testing';
+import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './test-support';
 
 const [A, B] = ['000000000000000a', '000000000000000b'] as const;
 

@@ -7,7 +7,7 @@ import { MemoryEngine } from '../engine';
 import type { Configuration } from '../mvcc';
 import type { StateEntry } from './apply/apply-outcome';
 import { StateStore } from './state-store';
-import { Bench, CLUSTER } from './testing';
+import { Bench, CLUSTER } from './test-support';
 
 const [A, B, C, D] = ['0a', '0b', '0c', '0d'].map((id) => id.padStart(16, '0')) as [
   string,

@@ -8,7 +8,7 @@ import type { CommandBody } from '../command';
 import { MemoryEngine, readAll, type EngineGate } from '../engine';
 import { journalKey, META_KEYS, NAMESPACE, namespaceBounds } from '../mvcc';
 import { StateStore } from '.';
-import { ALL, at, Bench, CONF, LEASE, put, remove, seeded } from './testing';
+import { ALL, at, Bench, CONF, LEASE, put, remove, seeded } from './test-support';
 
 t.test('two members with different local conditions have equal hashes (S2)', async (t) => {
   const tiny = { cacheBytes: 0, flushEntries: 2 };

@@ -6,7 +6,7 @@ import { MemoryEngine, readAll } from '../engine';
 import { decodeMetaCounter, META_KEYS, NAMESPACE, namespaceBounds, SESSION_LIMITS } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 import { StateImport, StateRestore, StateStore, type ExportContent } from '.';
-import { at, Bench, CLUSTER, put } from './testing';
+import { at, Bench, CLUSTER, put } from './test-support';
 
 const { establishedWrites, outcomesMax, outcomesPerSessionMax } = SESSION_LIMITS;
 

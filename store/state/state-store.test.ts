@@ -6,7 +6,7 @@ import { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from '../comm
 import type { CommandBody, CommandResult } from '../command';
 import type { Compare, KeyValue, Operation, Txn, TxnResult } from '../kv';
 import { checkTxn } from '../mvcc';
-import { ALL, at, Bench, LEASE, put, remove, seeded } from './testing';
+import { ALL, at, Bench, LEASE, put, remove, seeded } from './test-support';
 
 const read = (key: string, revision = 0): Operation => ({
   kind: 'range',

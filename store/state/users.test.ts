@@ -4,7 +4,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import type { AuthChange, Caller } from '../auth';
 import type { CommandBody } from '../command';
 import type { Operation, Txn } from '../kv';
-import { at, Bench, CONF, LEASE, put, remove } from './testing';
+import { at, Bench, CONF, LEASE, put, remove } from './test-support';
 
 const OTHER_LEASE = '00000000000000bb';
 const range = (start: string, end: string): { start: Uint8Array; end: Uint8Array } => ({

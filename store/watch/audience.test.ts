@@ -2,7 +2,7 @@
 import t from 'tap';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import type { WatchFilter } from '../kv';
-import { all, Bench, prefix, TestSink } from '../testing/watch-bench';
+import { all, Bench, prefix, TestSink } from '../test-support/watch-bench';
 
 t.test('Filter: puts, deletes and previous values are omitted per watcher', (t) => {
   const bench = new Bench();

@@ -4,7 +4,7 @@ import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { SeededRandom } from '../../base/ports/random';
 import type { Revision, KeyRange } from '../kv';
-import { all, Bench, one, prefix, TestSink } from '../testing/watch-bench';
+import { all, Bench, one, prefix, TestSink } from '../test-support/watch-bench';
 import { checkWatch, type RevisionEvents } from '.';
 
 const at = (revision: number): Revision => revision as Revision;

@@ -15,7 +15,7 @@ import type {
   Revision,
   WatchEvent,
 } from '../kv';
-import { double, World } from '../testing/wire-world';
+import { double, World } from '../test-support/wire-world';
 import { writeClientMessage } from './codec/client-codec';
 import { eventBytes, WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';

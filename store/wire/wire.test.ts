@@ -9,8 +9,8 @@ import { KeelsonError } from '../../base/error';
 import type { SimProcess } from '../../cluster-test/sim';
 import { storeError } from '../errors';
 import type { KvWatch, OptimisticResult, Revision, WatchBatch } from '../kv';
-import { readWatch } from '../testing/watch-reader';
-import { double, tap, World } from '../testing/wire-world';
+import { readWatch } from '../test-support/watch-reader';
+import { double, tap, World } from '../test-support/wire-world';
 import { WIRE_LIMITS } from './flow-control';
 import { readServerFrame } from './codec/server-codec';
 

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { isLongRun } from '../../base/testing/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import { connectStore } from '../../runtime/store-entry';
 import { startCluster, type Cluster } from '../index';
 

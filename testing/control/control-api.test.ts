@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { startKeelson, type ApiAccess, type Keelson } from '..';
-import { CRDS, widget, widgetCrd, WIDGETS } from '../testing';
+import { CRDS, widget, widgetCrd, WIDGETS } from '../test-support';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const RBAC = '/apis/rbac.authorization.k8s.io/v1';

@@ -6,8 +6,8 @@ import t from 'tap';
 import { startKeelson, type ApiAccess, type Change, type Keelson, type ObjectHistory } from '..';
 import { builtPath } from '../../base/node/package-info';
 import { startUiServer } from '../../runtime/ui/ui-server';
-import { CONFIG_MAPS, CRDS, NAMESPACES, send, widget, widgetCrd, WIDGETS } from '../testing';
-import { pageClient, type PageClient } from './testing';
+import { CONFIG_MAPS, CRDS, NAMESPACES, send, widget, widgetCrd, WIDGETS } from '../test-support';
+import { pageClient, type PageClient } from './test-support';
 
 const SECRETS = `${NAMESPACES}/default/secrets`;
 

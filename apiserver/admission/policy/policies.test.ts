@@ -1,8 +1,8 @@
 /** What responses do not show of policies: reads, audit annotations and metrics. */
 import t from 'tap';
-import { ADMISSION_API, ruleFor } from '../../testing/admission-webhooks';
-import { allPlugins } from '../../testing/guarded-api';
-import { startTestApi, type TestApi } from '../../testing/test-api';
+import { ADMISSION_API, ruleFor } from '../../test-support/admission-webhooks';
+import { allPlugins } from '../../test-support/guarded-api';
+import { startTestApi, type TestApi } from '../../test-support/test-api';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const SECRETS = '/api/v1/namespaces/default/secrets';

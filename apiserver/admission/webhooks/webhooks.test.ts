@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
-import { ManualClock } from '../../../base/testing/manual-clock';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { ApiServerOptions } from '../../api-server';
 import { parseAuditPolicy } from '../../audit';
 import type { JsonObject } from '../../machinery/object';
@@ -14,10 +14,10 @@ import {
   responding,
   ruleFor,
   webhookSpec,
-} from '../../testing/admission-webhooks';
-import { allPlugins } from '../../testing/guarded-api';
-import { startTestApi, TestApi } from '../../testing/test-api';
-import { confinedHttpsClient, WebhookServer } from '../../testing/webhook-server';
+} from '../../test-support/admission-webhooks';
+import { allPlugins } from '../../test-support/guarded-api';
+import { startTestApi, TestApi } from '../../test-support/test-api';
+import { confinedHttpsClient, WebhookServer } from '../../test-support/webhook-server';
 import { SlowCalls } from '../../webhook/slow-calls';
 import { ConfigurationCache } from '../dynamic/configurations';
 

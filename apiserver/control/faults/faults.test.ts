@@ -1,7 +1,7 @@
 /** Every matcher and action, on a manual clock. testing/control covers them over sockets. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
-import { startTestApi, type TestApi } from '../../testing/test-api';
+import { startTestApi, type TestApi } from '../../test-support/test-api';
 import type { FaultSpec, FaultStatus } from '..';
 
 const FAULTS = '/keelson/v1/faults';

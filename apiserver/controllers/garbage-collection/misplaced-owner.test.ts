@@ -1,5 +1,5 @@
 import t from 'tap';
-import { startTestApi } from '../../testing/test-api';
+import { startTestApi } from '../../test-support/test-api';
 
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const ROLES = '/apis/rbac.authorization.k8s.io/v1/clusterroles';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { ADMISSION_API } from '../../testing/admission-webhooks';
-import { startTestApi } from '../../testing/test-api';
+import { ADMISSION_API } from '../../test-support/admission-webhooks';
+import { startTestApi } from '../../test-support/test-api';
 
 const POLICIES = `${ADMISSION_API}/validatingadmissionpolicies`;
 

@@ -11,7 +11,7 @@ import {
   type ResourceNames,
 } from './index';
 import { parseJsonPath } from './json-path';
-import { widgetDefinition } from './testing/definitions';
+import { widgetDefinition } from './test-support/definitions';
 import { compareVersions } from './version-order';
 
 function conditionsOf(definition: KubernetesObject): readonly string[] {

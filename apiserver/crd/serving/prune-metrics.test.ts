@@ -1,6 +1,6 @@
 import t from 'tap';
 import { CONTROLLER_NAMES } from '../../controllers';
-import { startTestApi, type TestApi } from '../../testing/test-api';
+import { startTestApi, type TestApi } from '../../test-support/test-api';
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const DEFINITION = `${DEFINITIONS}/widgets.example.com`;

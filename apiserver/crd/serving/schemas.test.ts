@@ -4,8 +4,8 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { CONTROLLER_NAMES } from '../../controllers';
 import { objectsAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
-import { startTestApi, type TestApi } from '../../testing/test-api';
-import { versionWithSpec, widgetDefinition } from '../schema/testing/definitions';
+import { startTestApi, type TestApi } from '../../test-support/test-api';
+import { versionWithSpec, widgetDefinition } from '../schema/test-support/definitions';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const CRD = `${CRDS}/widgets.example.com`;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { startTestApi } from '../../testing/test-api';
+import { startTestApi } from '../../test-support/test-api';
 
 t.test('/statusz and /flagz are text, or an object if its kind is requested', async (t) => {
   const api = await startTestApi(t, { flags: { listen: '127.0.0.1:6443' } });

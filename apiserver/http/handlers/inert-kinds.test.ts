@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
-import { startTestApi, type TestBody } from '../../testing/test-api';
+import { startTestApi, type TestBody } from '../../test-support/test-api';
 import { INERT_KINDS } from './inert-kinds';
 
 const FLOW = 'flowcontrol.apiserver.k8s.io';

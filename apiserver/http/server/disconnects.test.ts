@@ -4,9 +4,15 @@ import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import t from 'tap';
-import { FLAG, frame, FRAME, PREFACE, requestFields } from '../../../base/testing/http2-frames';
-import { startServer } from '../../testing/test-server';
-import { get1, open2, session2, textOf } from '../../testing/tls-client';
+import {
+  FLAG,
+  frame,
+  FRAME,
+  PREFACE,
+  requestFields,
+} from '../../../base/test-support/http2-frames';
+import { startServer } from '../../test-support/test-server';
+import { get1, open2, session2, textOf } from '../../test-support/tls-client';
 
 t.test('a disconnect at any moment ends the HTTP/2 watches', { timeout: 20_000 }, async (t) => {
   const watches: Promise<unknown>[] = [];

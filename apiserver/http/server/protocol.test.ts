@@ -5,9 +5,15 @@ import { constants } from 'node:http2';
 import { Readable } from 'node:stream';
 import { connect } from 'node:tls';
 import t from 'tap';
-import { FLAG, frame, FRAME, PREFACE, requestFields } from '../../../base/testing/http2-frames';
-import { echo, startServer, Stream } from '../../testing/test-server';
-import { get1, open1, open2, session2, textOf } from '../../testing/tls-client';
+import {
+  FLAG,
+  frame,
+  FRAME,
+  PREFACE,
+  requestFields,
+} from '../../../base/test-support/http2-frames';
+import { echo, startServer, Stream } from '../../test-support/test-server';
+import { get1, open1, open2, session2, textOf } from '../../test-support/tls-client';
 
 const curlVersion = spawnSync('curl', ['--version'], { encoding: 'utf8' });
 const hasCurl = curlVersion.status === 0 && curlVersion.stdout.includes('HTTP2');

@@ -6,8 +6,8 @@ import { WebSocket } from 'ws';
 import { issueCertificate, RealClock, sendMessages } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { DEFAULT_API_SERVER_LIMITS } from '../../limits';
-import { echo, startServer, Stream, testPki, type TestPki } from '../../testing/test-server';
-import { get1, open1, open2, session2, textOf } from '../../testing/tls-client';
+import { echo, startServer, Stream, testPki, type TestPki } from '../../test-support/test-server';
+import { get1, open1, open2, session2, textOf } from '../../test-support/tls-client';
 import { ApiHttpServer } from './server';
 
 let pki: TestPki;

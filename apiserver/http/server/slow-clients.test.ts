@@ -11,9 +11,9 @@ import {
   frameParser,
   PREFACE,
   requestFields,
-} from '../../../base/testing/http2-frames';
-import { echo, startServer, Stream } from '../../testing/test-server';
-import { open1, open2, session2, textOf, type Target } from '../../testing/tls-client';
+} from '../../../base/test-support/http2-frames';
+import { echo, startServer, Stream } from '../../test-support/test-server';
+import { open1, open2, session2, textOf, type Target } from '../../test-support/tls-client';
 
 /** Talks to the server over a raw TLS socket. Resolves with its output once it closes. */
 async function talk(

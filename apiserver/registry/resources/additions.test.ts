@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { JsonObject } from '../../machinery/object';
 import { listAt, objectAt, textAt } from './fields';
-import { complete, find } from './validation/testing/judge';
+import { complete, find } from './validation/test-support/judge';
 
 const added = (name: string, body: JsonObject): JsonObject => complete(find(name), body);
 const container = { name: 'c', image: 'busybox' };

@@ -14,7 +14,7 @@ import {
 } from '../../machinery/object';
 import { decodeTyped } from '../decode';
 import type { GoType, StructType } from '../go-types';
-import { builtTypes as types } from '../testing/built-types';
+import { builtTypes as types } from '../test-support/built-types';
 import { encodeProtobuf, parseProtobuf } from './envelope';
 
 const kinds = {

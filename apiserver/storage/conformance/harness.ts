@@ -1,7 +1,7 @@
 /** Helpers of the `Storage` conformance suite: its subject, requests, objects and watch readers. */
 import type { KubernetesObject } from '../../machinery/object';
-import type { ModelKv } from '../testing/model-kv';
-import type { ManualClock } from '../../../base/testing/manual-clock';
+import type { ModelKv } from '../test-support/model-kv';
+import type { ManualClock } from '../../../base/test-support/manual-clock';
 import {
   everything,
   parseSelection,

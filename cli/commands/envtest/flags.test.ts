@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
-import { isLongRun } from '../../../base/testing/run-size';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { standInOptionsOf } from './apiserver-options';
 import { APISERVER_FLAGS } from './flags/apiserver-flags';
 import { ETCD_FLAGS } from './flags/etcd-flags';

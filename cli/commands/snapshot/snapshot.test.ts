@@ -14,7 +14,7 @@ import { LevelHome } from '../../../store/engine/level-home';
 import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';
-import { Bench, CLUSTER, CONF, put } from '../../../store/state/testing';
+import { Bench, CLUSTER, CONF, put } from '../../../store/state/test-support';
 import {
   readClusterFile,
   dataPaths,

@@ -1,6 +1,6 @@
 /** The requests that both servers get. A line of a cases file is one `Case` as JSON. */
 import type { Json } from '../../../apiserver/machinery/object';
-import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
+import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import type { Mutation } from './mutations';
 
 /**

@@ -1,6 +1,6 @@
 /** Options and edge cases of the generic verbs, which no sample's fields reach. */
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
-import { pemRequest, STAFF_REQUEST } from '../../../apiserver/testing/certificate-requests';
+import { pemRequest, STAFF_REQUEST } from '../../../apiserver/test-support/certificate-requests';
 import { isolated, PATCH_HEADERS, type Step, type Suite } from './case';
 
 const MAPS = '/api/v1/namespaces/$NS/configmaps';

@@ -1,7 +1,7 @@
 /** Tests of the generator and the comparison, and in a long run a fixed seed against the real server. */
 import t from 'tap';
 import { functionNames } from '../../../apiserver/cel';
-import { isLongRun } from '../../../base/testing/run-size';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { whyUnusable } from '../../etcd/etcd-oracle';
 import { featureGatesFor } from '../allowed-differences';
 import { startKeelson } from '../servers/keelson';

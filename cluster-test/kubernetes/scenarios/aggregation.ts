@@ -1,7 +1,7 @@
 /** An APIService from its creation to its deletion. The backend echoes what it receives. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import { aggregatedContentType } from '../../../apiserver/http';
-import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
+import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import type { Step, Suite } from '../cases/case';
 import { casesOf, NAMESPACE, patch, post, webhookService } from './steps';
 

@@ -5,13 +5,13 @@
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import { canonicalJson } from '../../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
-import { BROKEN_CONVERTERS } from '../../../apiserver/testing/broken-converters';
+import { BROKEN_CONVERTERS } from '../../../apiserver/test-support/broken-converters';
 import {
   convertedWidgetCrd,
   convertWidgets,
   type WidgetOptions,
-} from '../../../apiserver/testing/converted-widgets';
-import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
+} from '../../../apiserver/test-support/converted-widgets';
+import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
 import { casesOf, patch, post } from './steps';
 

@@ -1,6 +1,6 @@
 /** Mutating and validating admission policies. Each case has a policy of its own. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
-import { ADMISSION_API, ruleFor } from '../../../apiserver/testing/admission-webhooks';
+import { ADMISSION_API, ruleFor } from '../../../apiserver/test-support/admission-webhooks';
 import type { Step, Suite } from '../cases/case';
 import { EXPENSIVE, repeated } from './policy-limits';
 import {

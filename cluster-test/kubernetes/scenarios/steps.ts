@@ -1,6 +1,10 @@
 /** Steps and objects that scenarios share. */
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
-import { ADMISSION_API, ruleFor, webhookSpec } from '../../../apiserver/testing/admission-webhooks';
+import {
+  ADMISSION_API,
+  ruleFor,
+  webhookSpec,
+} from '../../../apiserver/test-support/admission-webhooks';
 import type { Case, Step } from '../cases/case';
 
 export const NAMESPACE = '/api/v1/namespaces/$NS';

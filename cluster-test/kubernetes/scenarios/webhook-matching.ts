@@ -1,6 +1,10 @@
 /** Which writes reach an admission webhook, and how its Service is found. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
-import { ADMISSION_API, responding, ruleFor } from '../../../apiserver/testing/admission-webhooks';
+import {
+  ADMISSION_API,
+  responding,
+  ruleFor,
+} from '../../../apiserver/test-support/admission-webhooks';
 import type { Suite } from '../cases/case';
 import {
   casesOf,

@@ -1,8 +1,12 @@
 /** What a webhook can respond with, well-formed or not, under both failure policies. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import { forbidden } from '../../../apiserver/machinery/status';
-import { adding, patchFields, responding } from '../../../apiserver/testing/admission-webhooks';
-import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
+import {
+  adding,
+  patchFields,
+  responding,
+} from '../../../apiserver/test-support/admission-webhooks';
+import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import type { Suite } from '../cases/case';
 import { CONFIG_MAPS, install, labelled, only, post, webhook } from './steps';
 

@@ -5,8 +5,8 @@ import {
   patchFields,
   responding,
   ruleFor,
-} from '../../../apiserver/testing/admission-webhooks';
-import type { WebhookHandler } from '../../../apiserver/testing/webhook-server';
+} from '../../../apiserver/test-support/admission-webhooks';
+import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
 import {
   casesOf,

@@ -10,9 +10,9 @@ import {
 } from '../../../apiserver/auth';
 import type { ApiHandler } from '../../../apiserver/machinery/api-handler';
 import { requestEntityTooLarge } from '../../../apiserver/machinery/status';
-import { ModelKv } from '../../../apiserver/storage/testing/model-kv';
-import { allPlugins } from '../../../apiserver/testing/guarded-api';
-import { confinedHttpsClient } from '../../../apiserver/testing/webhook-server';
+import { ModelKv } from '../../../apiserver/storage/test-support/model-kv';
+import { allPlugins } from '../../../apiserver/test-support/guarded-api';
+import { confinedHttpsClient } from '../../../apiserver/test-support/webhook-server';
 import { createSigningKey, readApiFile, RealClock } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { ManualClock } from '../../../base/testing/manual-clock';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Http2Client } from '../../../base/ports/http2-client';
 import { nullLogger } from '../../../base/ports/logger';
@@ -15,7 +15,7 @@ import { MemoryEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import { kvConformance, type KvUnderTest } from '../../kv-conformance';
 import { openLocalStore } from '../../replica';
-import { readWatch } from '../../testing/watch-reader';
+import { readWatch } from '../../test-support/watch-reader';
 import { EtcdCompactor, EtcdKv } from '.';
 
 t.setTimeout(600_000);

@@ -5,7 +5,7 @@ import { http2Client } from '../../../base/node';
 import type { Http2Client } from '../../../base/ports/http2-client';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
-import { ManualClock } from '../../../base/testing/manual-clock';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { whyUnusable } from '../../../cluster-test/etcd/etcd-oracle';
 import { startEtcd } from '../../../cluster-test/etcd/etcd-process';
 import type { Revision } from '../../kv';

@@ -5,7 +5,7 @@ import { RealClock } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine } from '../../engine';
 import { openLocalStore } from '../../replica';
-import { ALL_KEYS, withEtcd } from '../../testing/etcd-member';
+import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
 

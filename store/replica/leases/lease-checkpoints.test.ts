@@ -9,9 +9,9 @@ import type { ConfState, Term } from '../../../raft';
 import type { CommandBody } from '../../command';
 import { MemoryHome } from '../../engine';
 import type { Revision } from '../../kv';
-import { SimReplicas } from '../../testing/sim-replicas';
-import { entries, SnapshotMember } from '../../testing/snapshot-member';
-import { readWatch } from '../../testing/watch-reader';
+import { SimReplicas } from '../../test-support/sim-replicas';
+import { entries, SnapshotMember } from '../../test-support/snapshot-member';
+import { readWatch } from '../../test-support/watch-reader';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const TTL_SECONDS = 20;

@@ -10,7 +10,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { MemoryHome, readAll } from '../../engine';
 import type { Revision } from '../../kv';
 import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
-import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
 const HASH = '00112233445566778899aabbccddeeff';

@@ -11,8 +11,8 @@ import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';
 import type { ReplicaConfig } from '../replica-options';
 import { RestFlush } from './rest-flush';
 import { Scrubber } from './scrubber';
-import { SimReplicas } from '../../testing/sim-replicas';
-import { readWatch } from '../../testing/watch-reader';
+import { SimReplicas } from '../../test-support/sim-replicas';
+import { readWatch } from '../../test-support/watch-reader';
 
 /** Fills a store until it rejects writes, and returns helpers to write to it. */
 async function filled(t: Test, name: string, config: Partial<ReplicaConfig>) {

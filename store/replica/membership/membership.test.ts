@@ -7,7 +7,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
 import type { MemberList } from '../../membership';
 import type { Revision } from '../../kv';
-import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { createKvClient, type KvClient } from '../../wire';
 
 const JOINER = 4;

@@ -5,7 +5,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import type { StoreError } from '../../errors';
 import type { Compare, Operation, Revision, Txn } from '../../kv';
-import { World } from '../../testing/wire-world';
+import { World } from '../../test-support/wire-world';
 import type { WriteAttempt } from '../../write-id';
 
 const LEASE = '00000000000000aa';

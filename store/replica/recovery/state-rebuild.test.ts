@@ -10,7 +10,7 @@ import { isStoreError } from '../../errors';
 import type { MemberStatus, Revision } from '../../kv';
 import { corrupt } from '../../mvcc';
 import type { ReplicaConfig } from '../replica-options';
-import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 
 t.setTimeout(180_000);
 

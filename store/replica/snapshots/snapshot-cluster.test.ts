@@ -8,7 +8,7 @@ import { hash128ToHex } from '../../../base/encoding/hash128';
 import { observeMarks } from '../../../base/mark';
 import type { Revision, TxnKv, WatchEvent } from '../../kv';
 import { decodeApplied, META_KEYS } from '../../mvcc';
-import { SimReplicas, type SimMember } from '../../testing/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryHome } from '../../engine';
-import { hashOf, put, SnapshotMember, snapshotWorld } from '../../testing/snapshot-member';
+import { hashOf, put, SnapshotMember, snapshotWorld } from '../../test-support/snapshot-member';
 
 /** Counts the steps at which a process may end, and ends it at one of them. */
 class Ends {

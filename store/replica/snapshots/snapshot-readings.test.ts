@@ -6,7 +6,7 @@ import { Simulator } from '../../../cluster-test/sim';
 import { MemoryEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import { StateImport, StateStore } from '../../state';
-import { World } from '../../testing/wire-world';
+import { World } from '../../test-support/wire-world';
 import { openRemoteSnapshot, type SnapshotReading } from '../../wire';
 import { ServedSnapshot } from '../../wire/server/served-snapshot';
 import { READING_LIMITS, SnapshotReadings, type StateSource } from './snapshot-readings';

@@ -24,7 +24,7 @@ import {
   put,
   SnapshotMember,
   snapshotWorld as world,
-} from '../../testing/snapshot-member';
+} from '../../test-support/snapshot-member';
 import type { WatchSink } from '../../wire';
 
 const LEASE = '00000000000000aa';

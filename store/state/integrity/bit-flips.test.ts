@@ -14,14 +14,14 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
-import { isLongRun } from '../../../base/testing/run-size';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { MemoryEngine, type EngineHome } from '../../engine';
 import { LevelHome } from '../../engine/level-home';
 import { isStoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { StateImport } from '../snapshot/state-import';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../testing';
+import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../test-support';
 
 const FLIPS = isLongRun ? 1_000 : 100;
 const SEED = 'bit flips';

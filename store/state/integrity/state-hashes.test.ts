@@ -1,7 +1,7 @@
 /** The state hashes that members compare, and the marker that a corrupt member leaves. */
 import t from 'tap';
 import { corrupt } from '../../mvcc';
-import { Bench, put, remove } from '../testing';
+import { Bench, put, remove } from '../test-support';
 
 t.test('members keep the same hashes, however they batch the log', async (t) => {
   const bodies = Array.from({ length: 700 }, (_, i) =>

@@ -13,7 +13,7 @@ import type { KeyRange, Operation } from '../../kv';
 import { currentKey } from '../../mvcc';
 import { StateImport } from '../snapshot/state-import';
 import type { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, put, remove } from '../testing';
+import { ALL, at, Bench, CLUSTER, put, remove } from '../test-support';
 
 /** Keys are four digits, so that their order is that of the numbers. */
 const KEYS = 3000;

@@ -17,7 +17,7 @@ import {
 import type { CommandBody } from '../../command';
 import { StateImport } from './state-import';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, CONF, put, remove } from '../testing';
+import { ALL, at, Bench, CLUSTER, CONF, put, remove } from '../test-support';
 
 const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
 const MEMBERS = ['1', '2'].map((n) => ({

@@ -5,7 +5,7 @@ import { MemoryEngine } from '../../engine';
 import { StateImport } from './state-import';
 import { StateRestore } from './state-restore';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, LEASE, put, remove } from '../testing';
+import { ALL, at, Bench, LEASE, put, remove } from '../test-support';
 
 const MEMBERS = ['a', 'b', 'c'].map((n) => ({
   memberId: `00000000000000${n}${n}`,

@@ -8,7 +8,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { Simulator } from '../../../cluster-test/sim';
 import { storeError } from '../../errors';
 import type { GetResult, Revision } from '../../kv';
-import { double, World } from '../../testing/wire-world';
+import { double, World } from '../../test-support/wire-world';
 import { ClientSession, SESSION_TIMES } from './client-session';
 import { writeServerMessage } from '../codec/server-codec';
 

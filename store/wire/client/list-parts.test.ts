@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { ListResult, Revision } from '../../kv';
-import { double, tap, World } from '../../testing/wire-world';
+import { double, tap, World } from '../../test-support/wire-world';
 import { readServerFrame } from '../codec/server-codec';
 import { ListParts } from './list-parts';
 

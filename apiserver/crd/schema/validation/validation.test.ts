@@ -2,7 +2,7 @@
 import t from 'tap';
 import { objectAt } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
-import { versionWithSpec, widgetDefinition, type VersionParts } from '../testing/definitions';
+import { versionWithSpec, widgetDefinition, type VersionParts } from '../test-support/definitions';
 import { definitionErrors } from './index';
 
 /** The definition after defaults, which the registry fills in first. */

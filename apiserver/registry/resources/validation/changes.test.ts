@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
 import { objectAt } from '../fields';
-import { changeRefusal, find, refusal } from './testing/judge';
+import { changeRefusal, find, refusal } from './test-support/judge';
 
 const container = { name: 'c', image: 'busybox' };
 const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [container] } };

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
-import { changeRefusal, refusal, storedResources, types } from './testing/judge';
+import { changeRefusal, refusal, storedResources, types } from './test-support/judge';
 
 /** Strings that get past a validator's first format check. */
 const words = ['', 'a', 'None', '1', '-1', '10.0.0.1', '::1', 'a/b', '1Gi', '50%', '* * * * *'];

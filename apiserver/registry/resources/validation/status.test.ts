@@ -1,7 +1,7 @@
 /** Validation of writes through /status, and of pod-level resources (K39, K46). */
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
-import { find, refusal, statusRefusal } from './testing/judge';
+import { find, refusal, statusRefusal } from './test-support/judge';
 
 t.test('an inconsistent status is rejected', (t) => {
   const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [] } };

@@ -2,8 +2,8 @@
 import t from 'tap';
 import type { JsonObject } from '../../../machinery/object';
 import type { ResourceDefinition } from '../../resource';
-import { find, refusal, storedResources } from './testing/judge';
-import { validObjects } from './testing/valid-objects';
+import { find, refusal, storedResources } from './test-support/judge';
+import { validObjects } from './test-support/valid-objects';
 
 t.test('well-known objects of every built-in kind are accepted', (t) => {
   for (const definition of storedResources) {

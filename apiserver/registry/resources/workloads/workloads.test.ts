@@ -3,9 +3,9 @@ import t from 'tap';
 import { utf8 } from '../../../../base/encoding/bytes';
 import { listAt, textAt } from '../../../machinery/fields';
 import type { Json } from '../../../machinery/object';
-import { allPlugins } from '../../../testing/guarded-api';
-import { startTestApi, type TestAnswer, type TestApi } from '../../../testing/test-api';
-import { readCases, requestsOf, type WorkloadCase } from './testing/cases';
+import { allPlugins } from '../../../test-support/guarded-api';
+import { startTestApi, type TestAnswer, type TestApi } from '../../../test-support/test-api';
+import { readCases, requestsOf, type WorkloadCase } from './test-support/cases';
 
 async function play(api: TestApi, one: WorkloadCase, name: string): Promise<TestAnswer> {
   let response: TestAnswer | undefined;

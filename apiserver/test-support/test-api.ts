@@ -24,8 +24,8 @@ import {
 } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { requestEntityTooLarge } from '../machinery/status';
-import { ManualClock } from '../../base/testing/manual-clock';
-import { ModelKv, type ModelWrite } from '../storage/testing/model-kv';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { ModelKv, type ModelWrite } from '../storage/test-support/model-kv';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 
 /** The optional parts of a test request. */

@@ -21,7 +21,7 @@ import type {
   WatchBatch,
   WatchEvent,
 } from '../../store/index';
-import type { ModelKv, ModelWrite } from '../storage/testing/model-kv';
+import type { ModelKv, ModelWrite } from '../storage/test-support/model-kv';
 
 type Calls = ModelKv['calls'];
 type CallName = keyof Calls;

@@ -3,8 +3,8 @@ import type { FaultPoint } from '../../../base/ports/fault-point';
 import { MetricsRegistry } from '../../../base/metrics';
 import { POD_FIELDS, type Subject } from '../../storage/conformance/harness';
 import { KvStorage, ObjectLeases, storageMetrics, type StorageMetrics } from '../../storage/index';
-import { ManualClock } from '../../../base/testing/manual-clock';
-import { ModelKv } from '../../storage/testing/model-kv';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { ModelKv } from '../../storage/test-support/model-kv';
 import { Cacher } from '../cacher';
 import type { CacherLimits } from '../limits';
 
