@@ -1,5 +1,12 @@
 /** Options shared by replicas, API servers and clusters. Each field is named after its CLI flag. */
+import type { OptionsOf } from '../base/arguments/settings';
 import type { LogFormat, LogLevel } from '../base/node';
+import type {
+  ACCESS_SETTINGS,
+  FEATURE_SETTINGS,
+  FILE_SETTINGS,
+  RETENTION_SETTINGS,
+} from './settings';
 
 /** Log level and format. */
 export interface LogOptions {
@@ -8,18 +15,10 @@ export interface LogOptions {
 }
 
 /** A replica's storage quota and history retention. */
-export interface RetentionOptions {
-  readonly quotaBytes?: number;
-  readonly compactionKeepRevisions?: number;
-  /** In milliseconds. Progress keeps idle watches within the retained history. */
-  readonly watchProgressNotifyInterval?: number;
-}
+export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
 
 /** Authentication and authorization settings of an API server. */
-export interface AccessOptions {
-  readonly authorizationMode: 'RBAC' | 'AlwaysAllow';
-  readonly anonymousAuth: boolean;
-}
+export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS>;
 
 /** The store's endpoints and client credentials, given directly or by a data directory. */
 export interface StoreOptions {
@@ -41,26 +40,7 @@ export interface NamedMember {
 }
 
 /** Files of an API server, and how much is kept of its audit log. */
-export interface ApiFileOptions {
-  readonly encryptionProviderConfig?: string;
-  readonly auditLogPath?: string;
-  readonly auditPolicyFile?: string;
-  readonly auditLogMaxsize: number;
-  readonly auditLogMaxbackup: number;
-}
+export type ApiFileOptions = OptionsOf<typeof FILE_SETTINGS>;
 
 /** Which admission plugins and controllers an API server runs, and the addresses of Services. */
-export interface ApiFeatureOptions {
-  readonly enableAdmissionPlugins?: readonly string[];
-  readonly disableAdmissionPlugins?: readonly string[];
-  /** Each is `*`, `name` or `-name`; `['*']` by default. */
-  readonly controllers?: readonly string[];
-  /** Serves the fault routes of `/keelson/v1/`. An in-memory server always does. */
-  readonly enableFaults?: boolean;
-  /** Starts and is ready although stored objects cannot be decoded. Reads of those fail. */
-  readonly allowUndecodable?: boolean;
-  /** A CIDR, or two with a comma for dual stack. */
-  readonly serviceClusterIpRange?: string;
-  /** Where the Services of webhooks and APIServices run, each as `NAMESPACE/NAME=HOST:PORT`. */
-  readonly serviceAddress?: readonly string[];
-}
+export type ApiFeatureOptions = OptionsOf<typeof FEATURE_SETTINGS>;

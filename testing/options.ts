@@ -6,13 +6,13 @@ import {
   FUNCTION,
   isOptions,
   isRecord,
-  oneOf,
   PORT,
   STRING,
   STRINGS,
-  type Rule,
 } from '../base/arguments/check-fields';
+import { offeredBy, rulesOf, type GivenOptions, type OfferedBy } from '../base/arguments/settings';
 import { isManifestText } from '../runtime/manifests/manifest';
+import { API_SETTINGS } from '../runtime/settings';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {
@@ -22,26 +22,18 @@ export interface WebhookOptions {
   readonly port?: number;
 }
 
-/** Options of `startKeelson`. Most are named after the flags of `keelson up`. */
-export interface KeelsonOptions {
+/** The options that `startKeelson` and `startCluster` share, named after flags of `keelson up`. */
+export interface ApiOptions extends GivenOptions<OfferedBy<typeof API_SETTINGS, 'kit'>> {
+  /** On 127.0.0.1; a free port by default. */
+  readonly port?: number;
+}
+
+/** Options of `startKeelson`. */
+export interface KeelsonOptions extends ApiOptions {
   /** Files, folders, YAML or JSON text and Kubernetes objects to install. A reset keeps them. */
   readonly manifests?: readonly (string | URL | object)[];
   /** Points the manifests' webhooks at a local port, and provides a certificate for it. */
   readonly webhooks?: boolean | WebhookOptions;
-  /** Each is `*`, `name` or `-name`. All run by default; `false` is like envtest. */
-  readonly controllers?: boolean | readonly string[];
-  readonly enableAdmissionPlugins?: readonly string[];
-  readonly disableAdmissionPlugins?: readonly string[];
-  /** `RBAC` by default. */
-  readonly authorizationMode?: 'RBAC' | 'AlwaysAllow';
-  /** True by default. */
-  readonly anonymousAuth?: boolean;
-  /** A CIDR, or two with a comma for dual stack. */
-  readonly serviceClusterIpRange?: string;
-  /** Where the Services of webhooks and APIServices run, each as `NAMESPACE/NAME=HOST:PORT`. */
-  readonly serviceAddress?: readonly string[];
-  /** On 127.0.0.1; a free port by default. */
-  readonly port?: number;
   /** Receives the server's warnings and errors, one line each. They are discarded by default. */
   readonly log?: (line: string) => void;
 }
@@ -52,20 +44,8 @@ export interface UserOptions {
   readonly groups?: readonly string[];
 }
 
-/** The options that `startKeelson` and `startCluster` share. */
-export const API_OPTION_RULES = {
-  controllers: {
-    expected: 'a boolean or an array of names',
-    accepts: (value) => typeof value === 'boolean' || STRINGS.accepts(value),
-  },
-  enableAdmissionPlugins: STRINGS,
-  disableAdmissionPlugins: STRINGS,
-  authorizationMode: oneOf('RBAC', 'AlwaysAllow'),
-  anonymousAuth: oneOf(true, false),
-  serviceClusterIpRange: STRING,
-  serviceAddress: STRINGS,
-  port: PORT,
-} satisfies Record<string, Rule>;
+/** The rules of {@link ApiOptions}. */
+export const API_OPTION_RULES = { ...rulesOf(offeredBy(API_SETTINGS, 'kit')), port: PORT };
 
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(options: KeelsonOptions): string {
@@ -93,14 +73,6 @@ export function encodeOptions(options: KeelsonOptions): string {
 /** Throws a `TypeError` for invalid options. */
 export function checkUser(user: UserOptions): void {
   checkFields('addUser', user, { name: { ...STRING, isRequired: true }, groups: STRINGS });
-}
-
-/** The `controllers` option in the form of the `--controllers` flag. */
-export function controllerTerms({
-  controllers = true,
-}: Pick<KeelsonOptions, 'controllers'>): readonly string[] {
-  if (typeof controllers !== 'boolean') return controllers;
-  return controllers ? ['*'] : [];
 }
 
 function pathOrObject(source: string | URL | object): string | object {

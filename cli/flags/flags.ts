@@ -1,7 +1,9 @@
 /** Flags that several commands share. */
 import { Option } from 'commander';
 import { LOG_LEVELS } from '../../base/node';
-import { addressList, byteSize, intervalMs, trueOrFalse, wholeNumber } from './parsers';
+import { RETENTION_SETTINGS } from '../../runtime/settings';
+import { addressList } from './parsers';
+import { flagsOf } from './setting-flags';
 
 /** Where clusters live if `--data-dir` does not say so. */
 export const DEFAULT_DATA_DIR = '.keelson';
@@ -10,40 +12,7 @@ export const DEFAULT_API_PORT = 6443;
 
 /** What {@link RetentionOptions} are set by. */
 export function retentionOptions(): readonly Option[] {
-  return [
-    new Option(
-      '--quota-bytes <size>',
-      'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
-    ).argParser(byteSize(1024 ** 2)),
-    new Option(
-      '--compaction-keep-revisions <n>',
-      'revisions of history that compaction keeps (default: the last 5 minutes)',
-    ).argParser(wholeNumber(0, Number.MAX_SAFE_INTEGER)),
-    new Option(
-      '--watch-progress-notify-interval <time>',
-      'how often idle watches of the store get a progress notification (default: 5s)',
-    ).argParser(intervalMs),
-  ];
-}
-
-/** What {@link AccessOptions} are set by. */
-export function accessOptions(): readonly Option[] {
-  return [
-    new Option('--authorization-mode <mode>', 'AlwaysAllow disables permission checks')
-      .choices(['RBAC', 'AlwaysAllow'])
-      .default('RBAC'),
-    new Option('--anonymous-auth <bool>', 'serve unauthenticated requests as system:anonymous')
-      .argParser(trueOrFalse)
-      .default(true),
-  ];
-}
-
-/** The file of static tokens. */
-export function tokenFileOption(): Option {
-  return new Option(
-    '--token-file <file>',
-    'static bearer tokens, one per line: token,user,uid[,"group,..."]',
-  );
+  return flagsOf(RETENTION_SETTINGS);
 }
 
 /** The directory of a cluster. */

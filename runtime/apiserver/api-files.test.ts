@@ -7,7 +7,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { apiFileArguments } from '../cluster/arguments';
+import { apiArguments } from '../cluster/arguments';
 import { openEtcd } from '../etcd/client';
 import { etcdServersOf, type StorageOptions } from '../etcd/servers';
 import { openAuditLog } from './audit-log';
@@ -100,8 +100,11 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
 
 t.test('keelson up gives each of several API servers an audit log of its own', (t) => {
   const flags = { auditLogPath: '/x/audit.log', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
-  t.equal(apiFileArguments(flags, 'apiserver-1', true)[1], '/x/audit.log');
-  t.equal(apiFileArguments(flags, 'apiserver-2', false)[1], '/x/audit-apiserver-2.log');
+  t.equal(apiArguments(flags, 'apiserver-1', true)[0], '--audit-log-path=/x/audit.log');
+  t.equal(
+    apiArguments(flags, 'apiserver-2', false)[0],
+    '--audit-log-path=/x/audit-apiserver-2.log',
+  );
   t.end();
 });
 

@@ -1,7 +1,6 @@
 /** Validates an API server's options and files, without starting anything. */
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
-import { selectControllers } from '../../apiserver/controllers';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
@@ -9,12 +8,13 @@ import { CommandError } from '../../base/failure';
 import type { ApiFeatureOptions, ApiFileOptions } from '../options';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
+import { controllersOf } from './selected-controllers';
 
 /** Throws a `CommandError` for an unknown plugin or controller, or an invalid address or range. */
 export function checkApiFeatures(options: ApiFeatureOptions): void {
   try {
     selectPlugins(options);
-    selectControllers(options.controllers ?? []);
+    controllersOf(options);
     parseClusterIpRanges(options.serviceClusterIpRange);
     parseServiceAddresses(options.serviceAddress);
   } catch (error) {

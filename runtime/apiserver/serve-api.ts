@@ -20,10 +20,10 @@ import {
   type Authorizer,
   type ServiceAccountTokens,
 } from '../../apiserver/auth';
-import { selectControllers } from '../../apiserver/controllers';
 import { ApiHttpServer } from '../../apiserver/http';
 import { isDecodeFailure } from '../../apiserver/storage';
 import { UndecodableObjectsError } from '../../apiserver/undecodable';
+import { offeredBy, valuesOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import {
   formatAddress,
@@ -40,11 +40,13 @@ import type { Kv } from '../../store';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
 import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
+import { API_SETTINGS } from '../settings';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
+import { controllersOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
 
 /** The options of an API server that do not depend on its store. */
@@ -54,7 +56,6 @@ export interface ServeApiOptions
   readonly listen: string;
   /** `host:port` for the endpoints of the `kubernetes` Service. Default: from `listen`. */
   readonly advertise?: string;
-  readonly tokenFile?: string;
   readonly cache: boolean;
   readonly apiserverCount?: number;
   /** See {@link ApiServerOptions.emptyNamespaces}. */
@@ -82,7 +83,7 @@ export interface ApiBackend {
   readonly certificates?: CertificateLoader;
   /** Rejects if the store does not accept this server's credentials. */
   readonly checkAccess?: () => Promise<void> | undefined;
-  /** Settings that only this kind of backend has. */
+  /** Settings that only this kind of backend has. Its `control` adds to that of the options. */
   readonly overrides?: Partial<ApiServerOptions>;
   /** Adds to the admission plugins that the options select. */
   readonly wrapAdmission?: (plugins: readonly AdmissionPlugin[]) => readonly AdmissionPlugin[];
@@ -109,6 +110,7 @@ export async function serveApi(
     ...shared,
     admissionPlugins: (parts) => wrapAdmission(shared.admissionPlugins(parts)),
     ...backend.overrides,
+    control: { ...shared.control, ...backend.overrides?.control },
   });
   const http = new ApiHttpServer({
     handle: api.handle,
@@ -154,6 +156,7 @@ function apiServerOptions(
   const https = new NodeHttpsClient();
   defer(() => https.close());
   return {
+    ...valuesOf(offeredBy(API_SETTINGS, 'library'), options),
     name: options.name,
     flags: shownFlags(options),
     authorities: {
@@ -178,11 +181,9 @@ function apiServerOptions(
         { ...server, certificates: { isCertificate, requestedOrganizations } },
         options,
       ),
-    controllers: selectControllers(options.controllers ?? ['*']),
-    serviceClusterIpRange: options.serviceClusterIpRange,
+    controllers: controllersOf(options),
     https,
     apiserverCount: options.apiserverCount,
-    serviceAddress: options.serviceAddress,
     frontProxy: openFrontProxy(options, frontProxy, certificates),
     emptyNamespaces: options.emptyNamespaces,
     control: { faults: options.enableFaults },

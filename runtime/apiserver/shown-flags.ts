@@ -1,13 +1,11 @@
 /** The settings that `/flagz` shows. They are listed by name, because other options hold keys. */
+import { flagName } from '../../base/arguments/settings';
+import { API_SETTINGS } from '../settings';
 
 const SHOWN = [
-  ...['name', 'listen', 'advertise', 'apiserverCount', 'cache'],
-  ...['authorizationMode', 'anonymousAuth', 'tokenFile', 'serviceAccountIssuer'],
-  ...['tlsCert', 'tlsKey', 'clientCa', 'rootCaFile', 'encryptionProviderConfig'],
-  ...['auditLogPath', 'auditPolicyFile', 'auditLogMaxsize', 'auditLogMaxbackup'],
-  ...['enableAdmissionPlugins', 'disableAdmissionPlugins', 'controllers'],
-  ...['enableFaults', 'allowUndecodable', 'serviceClusterIpRange', 'serviceAddress'],
-  ...['storage', 'endpoints'],
+  ...Object.keys(API_SETTINGS),
+  ...['name', 'listen', 'advertise', 'apiserverCount', 'cache', 'serviceAccountIssuer'],
+  ...['tlsCert', 'tlsKey', 'clientCa', 'rootCaFile', 'storage', 'endpoints'],
 ];
 
 /** The options that are set, under the names of their flags. */
@@ -16,7 +14,7 @@ export function shownFlags(options: object): Readonly<Record<string, string>> {
     Object.entries(options)
       .filter(([name, value]) => SHOWN.includes(name) && value !== undefined)
       .map(([name, value]) => [
-        name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
+        flagName(name),
         Array.isArray(value) ? `[${value.join()}]` : String(value),
       ]),
   );

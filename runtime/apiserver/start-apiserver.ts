@@ -49,13 +49,7 @@ async function assemble(
   };
   const backend = {
     kv: storage.kv,
-    overrides: {
-      control: {
-        faults: options.enableFaults,
-        members: storage.members,
-        routes: () => [loadedFiles],
-      },
-    },
+    overrides: { control: { members: storage.members, routes: () => [loadedFiles] } },
     serving: serving.initial,
     tokens: keys.tokens,
     certificates,

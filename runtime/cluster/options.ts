@@ -30,7 +30,6 @@ export interface ClusterOptions
   readonly restart: boolean;
   readonly bindAddress: string;
   readonly tlsSan?: readonly string[];
-  readonly tokenFile?: string;
 }
 
 /** Where replicas listen, and what clients on this machine dial. */

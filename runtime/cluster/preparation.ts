@@ -3,6 +3,7 @@
  * fails here, in one sentence, with nothing started: a directory that is held or holds another
  * cluster, a port in use.
  */
+import { argumentsOf } from '../../base/arguments/settings';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { formatAddress, parseAddress, RealDisk, systemRandom } from '../../base/node';
@@ -17,7 +18,7 @@ import {
 } from '../data-dir/data-directory';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from '../supervisor/supervisor';
-import { apiFeatureArguments } from './arguments';
+import { FEATURE_SETTINGS } from '../settings';
 import { readUpFile } from './up-file';
 import { LOOPBACK, type ClusterOptions } from './options';
 
@@ -148,7 +149,7 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
 export function checkApiOptions(options: ClusterOptions): void {
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
-  if (file === undefined && apiFeatureArguments(options).length === 0) return;
+  if (file === undefined && argumentsOf(FEATURE_SETTINGS, options).length === 0) return;
   // Loaded only when needed: the checks bring in most of the API server.
   const checks =
     require('../apiserver/check-options') as typeof import('../apiserver/check-options');

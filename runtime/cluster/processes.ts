@@ -1,15 +1,9 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { DataPaths } from '../data-dir/data-directory';
 import type { ChildSpec } from '../supervisor/child-process';
-import {
-  accessArguments,
-  apiFeatureArguments,
-  apiFileArguments,
-  etcdArguments,
-  retentionArguments,
-} from './arguments';
+import { apiArguments, etcdArguments, retentionArguments } from './arguments';
 import { apiServerAddress, etcdOf, type ClusterOptions } from './options';
 
 /** What all processes of a cluster share. */
@@ -46,16 +40,13 @@ export function apiServerSpec(
   knownAddress: () => string | undefined,
 ): ChildSpec {
   const { options } = context;
-  const tokens =
-    options.tokenFile === undefined ? [] : ['--token-file', resolve(options.tokenFile)];
-  const files = apiFileArguments(options, name, options.apiservers === 1);
+  const settings = apiArguments(options, name, options.apiservers === 1);
   const etcd = etcdOf(options);
   const storage = etcd === undefined ? [] : etcdArguments(etcd);
   const spec = processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
-    const settings = [...accessArguments(options), ...apiFeatureArguments(options)];
-    settings.push('--apiserver-count', String(context.apiserverCount ?? options.apiservers));
-    return ['--name', name, '--listen', listen, ...storage, ...tokens, ...settings, ...files];
+    const count = `--apiserver-count=${context.apiserverCount ?? options.apiservers}`;
+    return ['--name', name, '--listen', listen, count, ...storage, ...settings];
   });
   // Long lines from several processes would interleave in one pipe.
   const sharesStdout = options.auditLogPath === AUDIT_TO_STDOUT && options.apiservers === 1;

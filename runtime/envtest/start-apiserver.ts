@@ -1,9 +1,9 @@
 /** The kube-apiserver stand-in: in memory beside the etcd placeholder, or on any real store. */
 import type { ServiceAccountTokensOptions } from '../../apiserver/auth';
-import { selectControllers } from '../../apiserver/controllers';
 import type { ApiServerLimits } from '../../apiserver/limits';
 import { CommandError } from '../../base/failure';
 import { checkApiFeatures, checkApiFiles } from '../apiserver/check-options';
+import { controllersOf } from '../apiserver/selected-controllers';
 import { serveApi, type ServeApiOptions, type ServingCertificates } from '../apiserver/serve-api';
 import { checkedServers, type EtcdServers } from '../etcd/servers';
 import { serviceAccountTokens, startMemoryServer } from '../memory/start-memory-server';
@@ -43,7 +43,7 @@ export function startApiServerStandIn(
     checkApiFiles(options);
     const loaded = {
       ...options,
-      emptyNamespaces: !selectControllers(options.controllers ?? []).includes('kept-objects'),
+      emptyNamespaces: !controllersOf(options).includes('kept-objects'),
       serviceAccounts: readServiceAccounts(options),
       serving: await loadServing(options, context.clock.wallMs()),
     };

@@ -6,12 +6,13 @@ import type { ApiServer } from '../../apiserver/api-server';
 import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../apiserver/auth';
 import type { BootstrapStep } from '../../apiserver/bootstrap';
 import type { ControlParts, ControlRoute } from '../../apiserver/control';
-import { selectControllers } from '../../apiserver/controllers';
 import type { ApiServerLimits } from '../../apiserver/limits';
+import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, parseAddress, type HostPort } from '../../base/node';
 import { checkApiFeatures } from '../apiserver/check-options';
+import { controllersOf } from '../apiserver/selected-controllers';
 import {
   serveApi,
   type ApiBackend,
@@ -21,6 +22,7 @@ import {
 import { installManifests } from '../manifests/install-manifests';
 import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import { API_SETTINGS } from '../settings';
 import { loadBootstrapImage } from './bootstrap-image';
 import { createFrontProxyPki, createMemoryPki, type MemoryPki } from './credentials';
 import { MemoryStore } from './memory-store';
@@ -68,10 +70,7 @@ const DEFAULTS: ServeApiOptions = {
   name: 'apiserver',
   listen: '127.0.0.1:0',
   cache: true,
-  authorizationMode: 'RBAC',
-  anonymousAuth: true,
-  auditLogMaxsize: 100,
-  auditLogMaxbackup: 0,
+  ...defaultsOf(API_SETTINGS),
 };
 
 const DEFAULT_ISSUER = 'https://kubernetes.default.svc.cluster.local';
@@ -156,10 +155,7 @@ async function preload(
 ): Promise<readonly BootstrapStep[]> {
   // The image is not encrypted.
   if (options.encryptionProviderConfig !== undefined) return ['defaults', 'keptObjects'];
-  await store.write(
-    [],
-    loadBootstrapImage(selectControllers(options.controllers ?? ['*']), context),
-  );
+  await store.write([], loadBootstrapImage(controllersOf(options), context));
   return ['keptObjects'];
 }
 

@@ -2,6 +2,7 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { RealClock, type CertifiedKey } from '../../base/node';
 import { delay } from '../../base/ports/clock';
@@ -12,9 +13,10 @@ import { Guard } from '../../runtime/faults/guard';
 import { issueUserCertificate } from '../../runtime/memory/credentials';
 import type { CertificatePaths } from '../../runtime/pki/authority';
 import { pkiPaths, readPem } from '../../runtime/pki/pki';
+import { API_SETTINGS } from '../../runtime/settings';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
-import { controllerTerms, type UserOptions } from '../options';
+import type { UserOptions } from '../options';
 import type { ClusterOptions } from './options';
 import { readinessProblem } from './readiness';
 
@@ -35,10 +37,7 @@ const DEFAULTS = {
   apiservers: 1,
   port: 0,
   bindAddress: LOOPBACK,
-  authorizationMode: 'RBAC',
-  anonymousAuth: true,
-  auditLogMaxsize: 100,
-  auditLogMaxbackup: 0,
+  ...defaultsOf(API_SETTINGS),
   logLevel: 'info',
   logFormat: 'human',
 } as const;
@@ -54,8 +53,7 @@ export class ClusterHost {
   async start(optionsJson: string): Promise<ClusterInfo> {
     const options = JSON.parse(optionsJson) as ClusterOptions;
     const dataDir = options.dataDir ?? this.#temporaryFolder();
-    const controllers = controllerTerms(options);
-    const settings = { ...DEFAULTS, ...options, dataDir, controllers };
+    const settings = { ...DEFAULTS, ...options, dataDir };
     this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
     const started = await this.#cluster.start();
     assert(started?.api !== undefined, 'a started cluster has an API server');

@@ -1,17 +1,23 @@
 /** The options of `startCluster`. */
 import { checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
-import { API_OPTION_RULES, type KeelsonOptions } from '../options';
+import {
+  offeredBy,
+  rulesOf,
+  type GivenOptions,
+  type OfferedBy,
+} from '../../base/arguments/settings';
+import { API_SETTINGS } from '../../runtime/settings';
+import { API_OPTION_RULES, type ApiOptions } from '../options';
 
 /** Options of `startCluster`. Those of the API are the same as for `startKeelson`. */
-export interface ClusterOptions extends Pick<KeelsonOptions, keyof typeof API_OPTION_RULES> {
+export interface ClusterOptions
+  extends ApiOptions, GivenOptions<OfferedBy<typeof API_SETTINGS, 'cluster'>> {
   /** 3 by default. */
   readonly replicas?: 1 | 3 | 5 | 7;
   /** 1 by default. With more, `url` is that of a load balancer. */
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
-  /** Allows `faults` and `minimalRoles`. Requires a single API server. */
-  readonly enableFaults?: boolean;
 }
 
 const API_SERVERS_MAX = 16;
@@ -26,7 +32,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
         Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
     },
     dataDir: STRING,
-    enableFaults: oneOf(true, false),
+    ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,
   });
   if (options.enableFaults === true && (options.apiservers ?? 1) > 1) {

@@ -9,7 +9,7 @@ import type { ServiceContext } from '../../runtime/service';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
 import type { Snapshot } from '../keelson';
-import { controllerTerms, type KeelsonOptions, type UserOptions } from '../options';
+import type { KeelsonOptions, UserOptions } from '../options';
 import type { ServerCalls, ServerInfo } from './protocol';
 import { webhookServing } from './webhook-serving';
 
@@ -50,7 +50,6 @@ export class ServerHost implements ServerCalls {
         ...options,
         pki,
         listen: `127.0.0.1:${options.port ?? 0}`,
-        controllers: controllerTerms(options),
         manifests: manifests.map(({ object, locate }) => ({
           object: webhooks === undefined ? object : withLocalWebhooks(object, webhooks),
           locate,

@@ -2,15 +2,9 @@
 import type { Command } from 'commander';
 import type { StartApiServerOptions } from '../../../runtime/apiserver/start-apiserver';
 import type { LogOptions } from '../../../runtime/options';
-import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
+import { apiOptionGroups } from '../../flags/api-flags';
 import { storageOptions } from '../../flags/etcd-flags';
-import {
-  accessOptions,
-  DEFAULT_API_PORT,
-  logOptions,
-  storeOptions,
-  tokenFileOption,
-} from '../../flags/flags';
+import { DEFAULT_API_PORT, logOptions, storeOptions } from '../../flags/flags';
 import { frontProxyOptions } from '../../flags/front-proxy-flags';
 import { address, fileList, issuerUrl, memberName, wholeNumber } from '../../flags/parsers';
 import { addOptionGroups } from '../../output/help';
@@ -67,9 +61,7 @@ export function registerApiServer(program: Command): void {
   addOptionGroups(command, {
     Store: storeOptions(),
     'External etcd': storageOptions(),
-    Access: [tokenFileOption(), ...accessOptions()],
-    'API features': apiFeatureOptions(),
-    'Encryption and audit': apiFileOptions(),
+    ...apiOptionGroups(),
     Aggregation: frontProxyOptions(),
     Logging: logOptions(),
   });

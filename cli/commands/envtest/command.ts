@@ -1,7 +1,9 @@
 /** Flags and help of `keelson envtest`, and the hidden commands that its executables run. */
 import { Option, type Command } from 'commander';
-import { apiFeatureOptions } from '../../flags/api-flags';
+import { offeredBy } from '../../../base/arguments/settings';
+import { API_SETTINGS } from '../../../runtime/settings';
 import { commaList } from '../../flags/parsers';
+import { flagsOf } from '../../flags/setting-flags';
 import type { EnvtestFlags } from './envtest';
 
 /** Without the last two, a scheduled pod or a PVC would block its namespace's deletion. */
@@ -40,7 +42,7 @@ function standInOptions(): readonly Option[] {
     new Option('--controllers [names]', "run controllers, which envtest does not; '*' runs all")
       .preset(CLEANUP_CONTROLLERS)
       .argParser(commaList),
-    ...apiFeatureOptions().filter(({ long }) => long === '--service-address'),
+    ...flagsOf(offeredBy(API_SETTINGS, 'envtest')),
     new Option(
       '--persistent',
       "store data in etcd's --data-dir, for suites that restart a server or connect to etcd",

@@ -1,13 +1,19 @@
 /** `keelson envtest`: writes the stand-ins and prints their folder. */
+import {
+  argumentsOf,
+  offeredBy,
+  type GivenOptions,
+  type OfferedBy,
+} from '../../../base/arguments/settings';
 import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
 import { writeAssets } from '../../../runtime/envtest/assets';
+import { API_SETTINGS } from '../../../runtime/settings';
 import { print } from '../../output/print';
 
 /** The flags of `keelson envtest`. All but `dir` are written into the executables. */
-export interface EnvtestFlags {
+export interface EnvtestFlags extends GivenOptions<OfferedBy<typeof API_SETTINGS, 'envtest'>> {
   readonly dir?: string;
   readonly controllers?: readonly string[];
-  readonly serviceAddress?: readonly string[];
   readonly persistent?: boolean;
 }
 
@@ -16,7 +22,7 @@ export function runEnvtest(flags: EnvtestFlags): void {
   checkApiFeatures(flags);
   const args = [
     ...(flags.controllers ?? []).map((name) => `--controllers=${name}`),
-    ...(flags.serviceAddress ?? []).map((address) => `--service-address=${address}`),
+    ...argumentsOf(offeredBy(API_SETTINGS, 'envtest'), flags),
     ...(flags.persistent === true ? ['--persistent'] : []),
   ];
   print(writeAssets({ directory: flags.dir, args, env: process.env }));

@@ -1,9 +1,9 @@
 /** Flags and help of `keelson serve`. */
 import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/machines/machine-processes';
-import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
+import { apiOptionGroups } from '../../flags/api-flags';
 import { backupOptions } from '../../flags/backup-flags';
-import { accessOptions, logOptions, retentionOptions, tokenFileOption } from '../../flags/flags';
+import { logOptions, retentionOptions } from '../../flags/flags';
 import { replicaNetworkOptions } from '../../flags/machine-flags';
 import { address } from '../../flags/parsers';
 import { addOptionGroups } from '../../output/help';
@@ -34,9 +34,7 @@ export function registerServe(program: Command): void {
     Replica: replicaNetworkOptions(),
     Backups: backupOptions(),
     'Quota and history': retentionOptions(),
-    Access: [tokenFileOption(), ...accessOptions()],
-    'API features': apiFeatureOptions(),
-    'Encryption and audit': apiFileOptions(),
+    ...apiOptionGroups(),
     Logging: logOptions(),
   });
 }

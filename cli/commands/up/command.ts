@@ -1,16 +1,9 @@
 /** Flags and help of `keelson up`. */
 import { Option, type Command } from 'commander';
-import { apiFeatureOptions, apiFileOptions } from '../../flags/api-flags';
+import { apiOptionGroups } from '../../flags/api-flags';
 import { backupOptions } from '../../flags/backup-flags';
 import { storageOptions } from '../../flags/etcd-flags';
-import {
-  accessOptions,
-  dataDirOption,
-  DEFAULT_API_PORT,
-  logOptions,
-  retentionOptions,
-  tokenFileOption,
-} from '../../flags/flags';
+import { dataDirOption, DEFAULT_API_PORT, logOptions, retentionOptions } from '../../flags/flags';
 import { fileList, host, nameList, port, replicaCount, wholeNumber } from '../../flags/parsers';
 import { addOptionGroups } from '../../output/help';
 import type { UpFlags } from './up';
@@ -71,9 +64,7 @@ export function registerUp(program: Command): void {
     'In memory': memoryOptions(),
     Backups: backupOptions(),
     'Quota and history': retentionOptions(),
-    Access: [tokenFileOption(), ...accessOptions()],
-    'API features': apiFeatureOptions(),
-    'Encryption and audit': apiFileOptions(),
+    ...apiOptionGroups(),
     'External etcd': storageOptions(),
     Logging: logOptions(),
   });

@@ -1,0 +1,177 @@
+/**
+ * Describes options as data. One description yields an option's type, its flag, its argument for a
+ * child process, and its check for callers without a type checker.
+ */
+import { resolve } from 'node:path';
+import { BOOLEAN, oneOf, STRING, STRINGS, type Rule } from './check-fields';
+
+/** What each kind of setting holds. */
+interface Values {
+  /** A flag without a value. */
+  readonly switch: boolean;
+  /** A flag that takes `true` or `false`. */
+  readonly boolean: boolean;
+  readonly text: string;
+  /** A path, which a child process gets in absolute form. `-` names a standard stream. */
+  readonly file: string;
+  /** Comma-separated or repeated. */
+  readonly list: readonly string[];
+  /** A list of `*`, `name` and `-name`. True is `['*']`, and false selects nothing. */
+  readonly selection: boolean | readonly string[];
+  readonly integer: number;
+  readonly bytes: number;
+  /** In milliseconds. */
+  readonly interval: number;
+}
+
+/** One option. Its key in a table is its name; its flag is that name in kebab case. */
+export interface Setting {
+  readonly kind: keyof Values;
+  /** Follows the flag in the help: `<name>`, or `[name]` if the value may be left out. */
+  readonly placeholder?: string;
+  readonly help: string;
+  readonly default?: string | number | boolean;
+  /** The allowed values of a text. */
+  readonly choices?: readonly string[];
+  /** The bounds of a number, inclusive. */
+  readonly min?: number;
+  readonly max?: number;
+  /** Another setting, without which this one is an error. */
+  readonly requires?: string;
+  /** The other interfaces that offer it, for {@link offeredBy}. */
+  readonly also?: readonly string[];
+}
+
+/** Settings by name. */
+export type Settings = Readonly<Record<string, Setting>>;
+
+/** One of the setting's choices if it has any, else any value of its kind. */
+type ValueOf<S extends Setting> = S extends { readonly choices: readonly (infer Choice)[] }
+  ? Choice
+  : Values[S['kind']];
+
+/** The options that a caller may give. */
+export type GivenOptions<Table extends Settings> = {
+  readonly [Name in keyof Table]?: ValueOf<Table[Name]>;
+};
+
+/** The options that have a default. */
+type Defaults<Table extends Settings> = {
+  readonly [
+    Name in keyof Table as Table[Name] extends { readonly default: unknown } ? Name : never
+  ]: ValueOf<Table[Name]>;
+};
+
+/** The options after defaults are filled in. */
+export type OptionsOf<Table extends Settings> = GivenOptions<Table> & Defaults<Table>;
+
+/** The part of a table whose `also` names `Place`. */
+export type OfferedBy<Table extends Settings, Place> = {
+  readonly [
+    Name in keyof Table as Table[Name] extends { readonly also: readonly (infer Places)[] }
+      ? Place extends Places
+        ? Name
+        : never
+      : never
+  ]: Table[Name];
+};
+
+/** The settings that another interface offers besides the command line. */
+export function offeredBy<Table extends Settings, Place extends string>(
+  table: Table,
+  place: Place,
+): OfferedBy<Table, Place> {
+  const entries = Object.entries(table).filter(([, { also = [] }]) => also.includes(place));
+  return Object.fromEntries(entries) as OfferedBy<Table, Place>;
+}
+
+/** `tokenFile` as `token-file`. */
+export function flagName(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+/** The default of each setting that has one. */
+export function defaultsOf<Table extends Settings>(table: Table): Defaults<Table> {
+  const entries = Object.entries(table).map(([name, setting]) => [name, setting.default]);
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as Defaults<Table>;
+}
+
+/** Those of `options` that the table describes and that are set. */
+export function valuesOf<Table extends Settings>(
+  table: Table,
+  options: NoInfer<GivenOptions<Table>>,
+): GivenOptions<Table> {
+  const entries = Object.entries(options).filter(
+    ([name, value]) => Object.hasOwn(table, name) && value !== undefined,
+  );
+  return Object.fromEntries(entries) as GivenOptions<Table>;
+}
+
+/** The command-line arguments that give another process the same options. */
+export function argumentsOf<Table extends Settings>(
+  table: Table,
+  options: NoInfer<GivenOptions<Table>>,
+): string[] {
+  const values: Readonly<Record<string, Values[keyof Values] | undefined>> = options as never;
+  return Object.entries(table).flatMap(([name, { kind, placeholder }]) => {
+    const value = values[name];
+    const isOffByDefault = kind === 'switch' || placeholder?.startsWith('[') === true;
+    if (value === undefined || (value === false && isOffByDefault)) return [];
+    return `--${flagName(name)}${kind === 'switch' ? '' : `=${textOf(kind, value)}`}`;
+  });
+}
+
+function textOf(kind: keyof Values, value: Values[keyof Values]): string {
+  if (kind === 'selection' && typeof value === 'boolean') return termsOf(value).join();
+  if (kind === 'file' && value !== '-') return resolve(String(value));
+  return kind === 'interval' ? `${String(value)}ms` : String(value);
+}
+
+/** A selection as a list. */
+export function termsOf(selection: Values['selection']): readonly string[] {
+  if (typeof selection !== 'boolean') return selection;
+  return selection ? ['*'] : [];
+}
+
+/** The first option that is set although the one that it requires is not. */
+export function unmetRequirement(
+  table: Settings,
+  options: object,
+): { readonly name: string; readonly requires: string } | undefined {
+  const isSet = (name: string): boolean => (Reflect.get(options, name) ?? false) !== false;
+  for (const [name, { requires }] of Object.entries(table)) {
+    if (requires !== undefined && isSet(name) && !isSet(requires)) return { name, requires };
+  }
+  return undefined;
+}
+
+/** The rules of a table's options, for `checkFields`. */
+export function rulesOf<Table extends Settings>(table: Table): Record<keyof Table, Rule> {
+  const entries = Object.entries(table).map(([name, setting]) => [name, ruleOf(setting)]);
+  return Object.fromEntries(entries) as Record<keyof Table, Rule>;
+}
+
+function ruleOf({ kind, choices, min = 0, max = Number.MAX_SAFE_INTEGER }: Setting): Rule {
+  switch (kind) {
+    case 'switch':
+    case 'boolean':
+      return BOOLEAN;
+    case 'text':
+    case 'file':
+      return choices === undefined ? STRING : oneOf(...choices);
+    case 'list':
+      return STRINGS;
+    case 'selection':
+      return {
+        expected: 'a boolean or an array of names',
+        accepts: (value) => BOOLEAN.accepts(value) || STRINGS.accepts(value),
+      };
+    case 'integer':
+    case 'bytes':
+    case 'interval':
+      return {
+        expected: `an integer from ${min} to ${max}`,
+        accepts: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+      };
+  }
+}

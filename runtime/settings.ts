@@ -1,0 +1,133 @@
+/**
+ * The options that `keelson up`, `serve` and `apiserver` or `replica` share, each declared once. An
+ * entry yields the option's type, its flag, its argument for child processes and its line in
+ * `/flagz`, so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
+ *
+ * `also` offers it elsewhere under the same name: `kit` in `startKeelson` and `startCluster`,
+ * `cluster` in `startCluster` alone, `envtest` in `keelson envtest`. `library` passes it on to the
+ * option of `createApiServer`.
+ */
+import type { Settings } from '../base/arguments/settings';
+
+/** A replica's storage quota and history retention. */
+export const RETENTION_SETTINGS = {
+  quotaBytes: {
+    kind: 'bytes',
+    placeholder: '<size>',
+    help: 'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
+    min: 1024 ** 2,
+  },
+  compactionKeepRevisions: {
+    kind: 'integer',
+    placeholder: '<n>',
+    help: 'revisions of history that compaction keeps (default: the last 5 minutes)',
+  },
+  /** Progress keeps idle watches within the retained history. */
+  watchProgressNotifyInterval: {
+    kind: 'interval',
+    placeholder: '<time>',
+    help: 'how often idle watches of the store get a progress notification (default: 5s)',
+  },
+} as const satisfies Settings;
+
+/** Authentication and authorization. */
+export const ACCESS_SETTINGS = {
+  tokenFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'static bearer tokens, one per line: token,user,uid[,"group,..."]',
+  },
+  authorizationMode: {
+    kind: 'text',
+    placeholder: '<mode>',
+    help: 'AlwaysAllow disables permission checks',
+    choices: ['RBAC', 'AlwaysAllow'],
+    default: 'RBAC',
+    also: ['kit'],
+  },
+  anonymousAuth: {
+    kind: 'boolean',
+    placeholder: '<bool>',
+    help: 'serve unauthenticated requests as system:anonymous',
+    default: true,
+    also: ['kit'],
+  },
+} as const satisfies Settings;
+
+/** Which admission plugins and controllers run, and the addresses of Services. */
+export const FEATURE_SETTINGS = {
+  enableAdmissionPlugins: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'comma-separated admission plugins to run in addition to the default ones',
+    also: ['kit'],
+  },
+  disableAdmissionPlugins: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'comma-separated default admission plugins to turn off',
+    also: ['kit'],
+  },
+  /** `false` is like envtest. */
+  controllers: {
+    kind: 'selection',
+    placeholder: '<names>',
+    help: "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)",
+    also: ['kit'],
+  },
+  /** An in-memory server always allows faults. A cluster needs a single API server for them. */
+  enableFaults: {
+    kind: 'switch',
+    help: 'allow `keelson fault`; for test clusters only',
+    also: ['cluster'],
+  },
+  allowUndecodable: {
+    kind: 'switch',
+    help: 'start although some stored objects cannot be decrypted; reads of those fail',
+  },
+  serviceClusterIpRange: {
+    kind: 'text',
+    placeholder: '<cidr>',
+    help: 'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',
+    also: ['kit', 'library'],
+  },
+  serviceAddress: {
+    kind: 'list',
+    placeholder: '<namespace/name=host:port>',
+    help: 'where the Service of a webhook or APIService runs; repeatable',
+    also: ['kit', 'envtest', 'library'],
+  },
+} as const satisfies Settings;
+
+/** Encryption at rest and the audit log. */
+export const FILE_SETTINGS = {
+  encryptionProviderConfig: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'EncryptionConfiguration for encryption at rest; reloaded on change',
+  },
+  auditLogPath: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'audit log file, or - for stdout; requires --audit-policy-file',
+  },
+  auditPolicyFile: { kind: 'file', placeholder: '<file>', help: 'audit policy file' },
+  auditLogMaxsize: {
+    kind: 'integer',
+    placeholder: '<megabytes>',
+    help: 'rotate the audit log at this size',
+    min: 1,
+    max: 1_000_000,
+    default: 100,
+  },
+  auditLogMaxbackup: {
+    kind: 'integer',
+    placeholder: '<n>',
+    help: 'rotated audit logs to keep; 0 keeps all',
+    max: 1_000_000,
+    default: 0,
+  },
+} as const satisfies Settings;
+
+/** All of an API server. */
+export const API_SETTINGS = { ...ACCESS_SETTINGS, ...FEATURE_SETTINGS, ...FILE_SETTINGS };
