@@ -38,9 +38,13 @@ t.test('a timer never runs early, and not after its cancel', async (t) => {
   const cancel = clock.after(1, () => t.fail('cancelled'));
   cancel();
   cancel();
+  // Node.js would shorten a delay beyond 31 bits to 1 ms, and warn each time.
+  const onWarning = ({ name }: Error) => t.not(name, 'TimeoutOverflowWarning');
+  process.on('warning', onWarning);
+  const cancelLong = clock.after(2 ** 33, () => t.fail('too early'));
   await new Promise<void>((resolve) => clock.after(5, resolve));
-  // Beyond 31 bits Node would run it at once.
-  clock.after(2 ** 33, () => t.fail('too early'))();
+  cancelLong();
+  process.off('warning', onWarning);
   t.ok(Math.abs(clock.wallMs() - Date.now()) < 60_000);
 });
 

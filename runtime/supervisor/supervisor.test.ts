@@ -278,12 +278,12 @@ t.test('a child that ignores its orders is killed after the grace, which is said
 });
 
 t.test('a stop while a child waits for its next try ends the waiting', async (t) => {
-  const watched = new Watched({ restart: true });
+  const clock = new ManualClock();
+  const watched = new Watched({ restart: true, clock });
   await watched.supervisor.start(specOf(childScript(t, 'process.exit(1)')), []);
+  t.equal(clock.timers.length, 1, 'a restart is scheduled');
   await watched.supervisor.stop('replica', 30_000);
-  const before = watched.lines.length;
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  t.equal(watched.lines.length, before);
+  t.equal(clock.timers.length, 0);
   t.same(watched.supervisor.processes, []);
 });
 
@@ -365,12 +365,13 @@ t.test('no child outlives a supervisor that was killed with SIGKILL', async (t) 
   t.pass('all are gone');
 });
 
-t.test('Control-C, which reaches the whole group, is left to the supervisor', async (t) => {
-  const { parent, pids } = await supervisorProcess(t);
-  for (const pid of pids) process.kill(pid, 'SIGINT');
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  t.equal(pids.filter(isAlive).length, 2);
-  parent.kill('SIGTERM');
-  await once(parent, 'exit');
-  t.same(pids.filter(isAlive), []);
+t.test('a child leaves Control-C, which reaches the whole group, to the supervisor', async (t) => {
+  // This listener runs after the channel's, which would have ended the child with code 0.
+  const body = `process.on('SIGINT', () => process.exit(7)); ${READY}`;
+  const watched = new Watched({ restart: false });
+  await watched.supervisor.start(specOf(childScript(t, body)), []);
+  process.kill(watched.supervisor.processes[0]!.pid!, 'SIGINT');
+  await watched.until(() => watched.lines.length > 0);
+  t.match(watched.lines[0], /exit code 7/);
+  await watched.supervisor.stop('replica', 30_000);
 });

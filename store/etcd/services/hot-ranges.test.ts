@@ -3,12 +3,14 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { RealClock } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
 import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { MemoryEngine } from '../../engine';
-import type { Revision } from '../../kv';
+import type { Revision, TxnKv } from '../../kv';
 import { openLocalStore } from '../../replica';
 import { withEtcd } from '../../test-support/etcd-member';
-import { SimReplicas } from '../../test-support/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import type { ServedStore } from '../../wire';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
@@ -18,7 +20,7 @@ import { HOT_RANGE_LIMITS, HotRanges } from './hot-ranges';
 const RANGE = { key: utf8('r/'), rangeEnd: utf8('r0') };
 const LARGE = new Uint8Array(HOT_RANGE_LIMITS.bytesMin / 2).fill(7);
 
-function put(store: ServedStore, key: string, value: Uint8Array = LARGE) {
+function put(store: TxnKv, key: string, value: Uint8Array = LARGE) {
   const operation = { key: utf8(key), value, leaseId: NO_ID, withPrevious: false };
   return store.txn({ compare: [], success: [{ kind: 'put', ...operation }], failure: [] });
 }
@@ -136,4 +138,86 @@ t.test('S56 a hot range is confirmed, authorized, bounded and evicted', async (t
   for (const member of cluster.members) if (member !== follower) cluster.kill(member);
   t.equal((await run(read(0, true))).count, 3);
   await t.rejects(run(read()), 'a linearizable read needs a quorum');
+});
+
+/** With so short a log, a member that was away catches up by a snapshot. */
+const SHORT_LOG = {
+  retention: { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 },
+  flushEntries: 10,
+  historyKeptMs: 0,
+};
+
+/** Reads `r/` on every member, again and again, while the range changes and members fail. */
+async function readUnderFaults(seed: string) {
+  const cluster = new SimReplicas(seed, 3, SHORT_LOG);
+  const { simulator, network, members } = cluster;
+  const random = new SeededRandom(seed);
+  const { kv } = cluster.client();
+  const writes: { key: string; revision: number }[] = [];
+  const write = async (key: string, value?: Uint8Array) => {
+    const { revision } = await simulator.runUntilSettled(put(kv, key, value));
+    writes.push({ key, revision });
+  };
+  const stateAt = (revision: number) =>
+    ['r/a', 'r/b'].map((key) => writes.findLast((w) => w.key === key && w.revision <= revision));
+  const reads: { atLeast: number; revision: number; versions: number[] }[] = [];
+  const counts = { hits: 0, snapshots: 0 };
+  const readForever = async ({ replica, process }: SimMember) => {
+    const lists = countLists(replica!.kv);
+    const read = readerOf(replica!.kv, new HotRanges(replica!.kv, process!.clock));
+    for (;;) {
+      const serializable = random.below(2) === 0;
+      const [atLeast, before] = [serializable ? 0 : writes.at(-1)!.revision, lists()];
+      const found = await read(0, serializable).catch(() => undefined);
+      if (found !== undefined) {
+        const versions = found.keyValues.map(({ modRevision }) => modRevision);
+        reads.push({ atLeast, revision: found.revision, versions });
+        if (lists() === before) counts.hits += 1;
+      }
+      await delay(process!.clock, random.below(400));
+    }
+  };
+  await cluster.startAll();
+  for (const key of ['r/a', 'r/b']) await write(key);
+  for (const member of members) void readForever(member);
+  await simulator.runFor(2_000);
+
+  for (let round = 0; round < 4; round++) {
+    const victim = members[random.below(members.length)]!;
+    const others = members.filter((member) => member !== victim).map(({ name }) => name);
+    const { location } = victim.engines.current;
+    const faults = [
+      () => network.partition([victim.name], others),
+      () => victim.process!.pause(),
+      () => cluster.kill(victim),
+      () => cluster.powerCut([victim]),
+    ];
+    faults[round % faults.length]!();
+    await simulator.runFor(3_000);
+    await write(random.below(2) === 0 ? 'r/a' : 'r/b');
+    for (let i = random.below(2) * 30; i > 0; i--) await write('other', utf8('x'));
+    await simulator.runFor(1_000);
+    network.heal();
+    victim.process!.resume();
+    if (victim.replica === undefined)
+      await cluster.start(victim).then(() => void readForever(victim));
+    await simulator.runFor(2_000);
+    if (victim.engines.current.location !== location) counts.snapshots += 1;
+  }
+  const wrong = reads.filter(
+    ({ atLeast, revision, versions }) =>
+      revision < atLeast || stateAt(revision).some((write, i) => write?.revision !== versions[i]),
+  );
+  return { wrong, failures: cluster.failures, ...counts };
+}
+
+t.test('S56 no read is stale across partitions, pauses, crashes and snapshots', async (t) => {
+  const totals = { hits: 0, snapshots: 0 };
+  for (let seed = 0; seed < (isLongRun ? 20 : 1); seed++) {
+    const { wrong, failures, hits, snapshots } = await readUnderFaults(`hot faults ${seed}`);
+    t.strictSame({ wrong, failures }, { wrong: [], failures: [] }, `seed ${seed}`);
+    totals.hits += hits;
+    totals.snapshots += snapshots;
+  }
+  t.ok(totals.hits > 0 && totals.snapshots > 0, JSON.stringify(totals));
 });
