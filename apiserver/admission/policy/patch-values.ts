@@ -35,8 +35,10 @@ export class JsonConverter {
       return isPatchValue ? String(value) : new JsonNumber(String(value));
     }
     if (isPatchValue && ['timestamp', 'duration'].includes(kindOf(value))) return textOf(value);
-    if (isKind(value, 'optional') && value.value !== undefined) {
-      return this.convert(value.value, typePath);
+    if (isKind(value, 'optional')) {
+      if (value.value !== undefined) return this.convert(value.value, typePath);
+      // The Go value of `optional.none()` is nil.
+      if (this.#patchType === 'ApplyConfiguration') return null;
     }
     if (typeof value === 'number' && !Number.isFinite(value)) throw notJson(String(value));
     if (typeof value !== 'object' || value === null) return value;
