@@ -35,6 +35,7 @@ import {
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
+import { loadSimulation } from './simulation';
 import { storageMetrics } from './storage';
 import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
@@ -58,6 +59,11 @@ export interface ApiServer {
    */
   start(address?: ServerAddress): Promise<void>;
   isReady(): boolean;
+  /**
+   * Resolves when the controllers have nothing left to do but wait for timers, or when the signal
+   * aborts. It covers all earlier writes only if the store is in memory.
+   */
+  idle(signal?: AbortSignal): Promise<void>;
   /** Publishes these CAs, and the front proxy's current one, in the cluster's ConfigMaps. */
   replaceAuthorities(authorities: NonNullable<ApiServerOptions['authorities']>): void;
   /** Resolves after `close`. Rejects if an essential loop fails; the process should then exit. */
@@ -114,6 +120,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     metrics,
     limits,
     isReady,
+    idle: (signal) => controllers.idle(signal),
     replaceAuthorities: (authorities) =>
       controllers.replaceKeptObjects(keptObjectsOf({ ...options, authorities }, clusterIpRanges)),
     run: () => background.run(),
@@ -164,9 +171,13 @@ function createControllers(
   options: ApiServerOptions,
   server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
 ): Controllers {
+  const workloads = options.workloads === true ? {} : options.workloads;
   return new Controllers({
     ...server,
+    simulated: workloads ? loadSimulation({ workloads }) : undefined,
     clock: options.clock,
+    realClock: options.clock,
+    random: options.random.fork('reconciles'),
     logger: options.logger,
     names: options.controllers ?? CONTROLLER_NAMES,
     leadership: options.leadership,

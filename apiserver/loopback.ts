@@ -15,15 +15,26 @@ import { encodeJson, parseTrustedJson } from './machinery/json';
 import type { Json, KubernetesObject } from './machinery/object';
 import { ApiError, type Status } from './machinery/status';
 
+const PATCH_TYPES = {
+  merge: 'application/merge-patch+json',
+  strategic: 'application/strategic-merge-patch+json',
+  json: 'application/json-patch+json',
+  apply: 'application/apply-patch+yaml',
+} as const;
+
+/** The format of a patch. */
+export type PatchType = keyof typeof PATCH_TYPES;
+
 /** A request of the server to itself. */
 export interface LoopbackRequest {
   readonly method: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** JSON; for a PATCH, a merge patch unless `isApply` is set. */
   readonly body?: Json;
-  /** Makes a PATCH a server-side apply. */
-  readonly isApply?: boolean;
+  /** Of a PATCH; `merge` by default. */
+  readonly patchType?: PatchType;
+  /** The controller that sends it. The user agent and field manager are `keelson-` and its name. */
+  readonly controller?: string;
   /**
    * Whether an APIService may send it to a backend. By default it is served locally, so that
    * controllers reach the objects of a CRD even if an APIService claims its group version.
@@ -88,7 +99,7 @@ export class Loopback implements Authenticator {
    * or the signal aborts, and throws an `ApiError` if the watch fails.
    */
   async *watch(
-    options: Pick<LoopbackRequest, 'path' | 'query' | 'mayProxy' | 'signal'>,
+    options: Pick<LoopbackRequest, 'path' | 'query' | 'mayProxy' | 'controller' | 'signal'>,
   ): AsyncGenerator<WatchEvent, void, undefined> {
     const { signal, end } = childSignal(options.signal);
     try {
@@ -111,13 +122,13 @@ export class Loopback implements Authenticator {
   async #answer(options: LoopbackRequest): Promise<ApiResponse> {
     const { method, path, query = {}, body, signal } = options;
     const bytes = body === undefined ? new Uint8Array() : encodeJson(body);
-    const patchType = options.isApply === true ? 'apply-patch+yaml' : 'merge-patch+json';
-    const type = `application/${method === 'PATCH' ? patchType : 'json'}`;
+    const { patchType = 'merge', controller = 'apiserver' } = options;
+    const type = method === 'PATCH' ? PATCH_TYPES[patchType] : 'application/json';
     const request: ApiRequest = {
       method,
       path,
       query: new URLSearchParams(query),
-      headers: { 'user-agent': 'keelson-apiserver', 'content-type': type },
+      headers: { 'user-agent': `keelson-${controller}`, 'content-type': type },
       certificate: undefined,
       remoteAddress: 'loopback',
       readBody: () => Promise.resolve(bytes),

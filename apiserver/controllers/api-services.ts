@@ -18,7 +18,7 @@ import {
 } from '../registry';
 import type { Controller } from './controller';
 import { collectionPath, objectPath } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `api-services` controller. */
 export interface ApiServicesOptions {

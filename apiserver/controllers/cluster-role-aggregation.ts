@@ -11,7 +11,7 @@ import { requirementsOf } from '../machinery/match-labels';
 import type { Json, KubernetesObject } from '../machinery/object';
 import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `cluster-role-aggregation` controller. */
 export interface ClusterRoleAggregationOptions {

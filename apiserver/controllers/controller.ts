@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
-import type { ObjectListener } from './informers';
+import type { Observer } from './framework';
 import type { ResourceTable } from './resource-table';
 
 /** The dependencies that every controller gets. */
@@ -14,7 +14,7 @@ export interface ControllerContext {
 }
 
 /** Observes objects and reconciles them, on one API server at a time. */
-export interface Controller extends ObjectListener {
+export interface Controller extends Observer {
   /** Runs until the signal aborts. Called once, after its resources were first listed. */
   run(signal: AbortSignal): Promise<void>;
 }

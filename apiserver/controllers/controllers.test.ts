@@ -1,6 +1,7 @@
 /** The controllers, tested through the API with a manual clock (K72, K73, K87). */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
+import { SeededRandom } from '../../base/ports/random';
 import { readApiFile } from '../../base/node';
 import type { Authorizer } from '../auth';
 import { Loopback } from '../loopback';
@@ -220,7 +221,7 @@ t.test('resources that are added later are garbage collected too (K87)', async (
   client.connect(api.server.handle);
   const controllers = new Controllers({
     ...{ client, resources, clock: api.clock, logger: nullLogger, keptObjects: [] },
-    types: builtinTypes(),
+    ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('late') },
     ...{ name: 'late', uid: '1', names: ['garbage-collection'] },
   });
   const running = controllers.run();

@@ -4,6 +4,8 @@
  * store, and run on one API server at a time. Each leadership term starts from the stored state.
  */
 import { childSignal } from '../../base/async/child-signal';
+import type { Clock } from '../../base/ports/clock';
+import type { Random } from '../../base/ports/random';
 import { sameJson } from '../machinery/json';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import type { BuiltinTypes } from '../schema';
@@ -14,8 +16,8 @@ import { DefinitionNames } from './definition-names';
 import { DefinitionRemoval } from './definition-removal';
 import { DisruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
+import { Activity, Pacer, runTerm, type ControllerFactory, type WhenPopulated } from './framework';
 import { GarbageCollector } from './garbage-collection/garbage-collector';
-import { Informers, type WhenPopulated } from './informers';
 import { KeptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
 import { NodeTaints } from './node-taints';
@@ -69,6 +71,11 @@ export interface ControllersOptions extends ControllerParts {
   readonly uid: string;
   /** The controllers to run. */
   readonly names: readonly ControllerName[];
+  /** The simulated controllers that run too, by name. */
+  readonly simulated?: ReadonlyMap<string, ControllerFactory> | undefined;
+  /** For the election and for yielding, where `clock` is the cluster's time. */
+  readonly realClock: Clock;
+  readonly random: Random;
   /** An election through a Lease by default. */
   readonly leadership?: Leadership | undefined;
   readonly whenPopulated?: WhenPopulated | undefined;
@@ -78,6 +85,7 @@ export interface ControllersOptions extends ControllerParts {
 export class Controllers {
   readonly #options: ControllersOptions;
   readonly #end = new AbortController();
+  readonly #activity: Activity;
   #running: Promise<void> | undefined;
   #keptObjects: readonly KeptObject[];
   #restart: (() => void) | undefined;
@@ -85,6 +93,7 @@ export class Controllers {
   constructor(options: ControllersOptions) {
     this.#options = options;
     this.#keptObjects = options.keptObjects;
+    this.#activity = new Activity(options.realClock);
   }
 
   /**
@@ -93,19 +102,27 @@ export class Controllers {
    */
   run(address?: { readonly host: string; readonly port: number }): Promise<void> {
     const options = this.#options;
-    if (options.names.length === 0) return Promise.resolve();
+    if (options.names.length + (options.simulated?.size ?? 0) === 0) return Promise.resolve();
     const endpoints = address === undefined ? [] : kubernetesEndpoints(address);
-    const election = options.leadership ?? new Election(options);
+    const election = options.leadership ?? new Election({ ...options, clock: options.realClock });
     this.#running = election.run(this.#end.signal, async (term) => {
       let kept: readonly KeptObject[];
       do {
         kept = this.#keptObjects;
         const run = childSignal(term);
         this.#restart = run.end;
-        await lead({ ...options, keptObjects: [...kept, ...endpoints] }, run.signal);
+        await this.#lead([...kept, ...endpoints], run.signal);
       } while (!term.aborted && kept !== this.#keptObjects);
     });
     return this.#running;
+  }
+
+  /**
+   * Resolves when no watch event is undelivered and no reconcile is queued or running, or when the
+   * signal aborts. Timers that are not due do not count, nor does work that waits in a lane.
+   */
+  idle(signal?: AbortSignal): Promise<void> {
+    return this.#activity.whenIdle(signal);
   }
 
   /** Restarts running controllers within their term, so that they write the new content. */
@@ -121,17 +138,25 @@ export class Controllers {
     this.#end.abort();
     await this.#running;
   }
-}
 
-async function lead(options: ControllersOptions, signal: AbortSignal): Promise<void> {
-  const controllers = options.names.map((name): Controller => CONTROLLERS[name](options));
-  const informers = new Informers({ ...options, listeners: controllers });
-  informers.start(signal);
-  await Promise.all(
-    controllers.map(async (controller) => {
-      await informers.whenListed(controller);
-      await controller.run(childSignal(signal).signal);
-    }),
-  );
-  await informers.ended();
+  async #lead(keptObjects: readonly KeptObject[], signal: AbortSignal): Promise<void> {
+    const options = { ...this.#options, keptObjects };
+    const { client: loopback, simulated, realClock } = options;
+    const factories = new Map(simulated);
+    const runs: Promise<void>[] = [];
+    for (const name of options.names) {
+      factories.set(name, (context) => {
+        const observes: Controller = CONTROLLERS[name](options);
+        context.queue.add('start');
+        const reconcile = (): Promise<void> => {
+          runs.push(observes.run(context.signal));
+          return Promise.resolve();
+        };
+        return { observes, reconcile };
+      });
+    }
+    const pacer = simulated && new Pacer(realClock);
+    await runTerm(factories, { ...options, loopback, pacer, activity: this.#activity }, signal);
+    await Promise.all(runs);
+  }
 }

@@ -19,7 +19,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { conversionCaErrors, isDefinitionResource, type ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `definition-names` controller. */
 export interface DefinitionNamesOptions {

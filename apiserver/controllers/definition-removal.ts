@@ -16,7 +16,7 @@ import { isApiError } from '../machinery/status';
 import { DEFINITION_FINALIZER, isDefinitionResource, type ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { collectionPath, laneOf, UNCONVERTED, type ResourceTable } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `definition-removal` controller. */
 export interface DefinitionRemovalOptions {

@@ -6,8 +6,7 @@ export {
   type ControllersOptions,
   type Leadership,
 } from './controllers';
-export type { WhenPopulated } from './informers';
+export * from './framework';
 export { keepObject } from './kept-objects';
 export { collectionPath, ResourceTable } from './resource-table';
 export { selectControllers } from './selection';
-export { WorkQueue } from './work-queue';

@@ -17,7 +17,7 @@ import { isApiError } from '../machinery/status';
 import type { KeptObject, ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { collectionPath, objectPath } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `kept-objects` controller, and the objects that it maintains. */
 export interface KeptObjectsOptions {

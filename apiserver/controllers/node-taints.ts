@@ -7,7 +7,7 @@ import type { ResourceDefinition } from '../registry';
 import type { Controller, ControllerContext } from './controller';
 import { getObject, isReady } from './objects';
 import { objectPath } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 const WORKERS = 8;
 

@@ -15,7 +15,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `pod-removal` controller. */
 export interface PodRemovalOptions {

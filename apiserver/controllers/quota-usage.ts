@@ -17,7 +17,7 @@ import { groupResourceName, isEventResource, type KubernetesObject } from '../ma
 import type { ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
 import { collectionPath, objectPath, UNCONVERTED, type ResourceTable } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `quota-usage` controller. */
 export interface QuotaUsageOptions {

@@ -15,7 +15,7 @@ import type { ResourceDefinition } from '../registry';
 import type { Controller, ControllerContext } from './controller';
 import { controllerOf, getObject, listObjects } from './objects';
 import { collectionPath, objectPath } from './resource-table';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 const WORKERS = 4;
 const PODS = { group: '', version: 'v1', resource: 'pods' };

@@ -12,7 +12,7 @@ import type { KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import type { KeptObject, ResourceDefinition } from '../registry';
 import type { Controller } from './controller';
-import { WorkQueue } from './work-queue';
+import { WorkQueue } from './framework';
 
 /** Dependencies of the `token-secrets` controller. */
 export interface TokenSecretsOptions {

@@ -291,7 +291,7 @@ export async function startTestApi(
   t: { teardown(fn: () => Promise<void>): void },
   options: Partial<ApiServerOptions> & { readonly address?: ServerAddress } = {},
 ): Promise<TestApi> {
-  const clock = new ManualClock();
+  const clock = options.clock instanceof ManualClock ? options.clock : new ManualClock();
   const kv = await openTestKv(clock);
   await kv.commit(defaults);
   const api = new TestApi(options, clock, kv);

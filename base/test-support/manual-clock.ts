@@ -33,6 +33,11 @@ export class ManualClock implements Clock {
     return this.#timers.size;
   }
 
+  /** When the next timer is due, on the monotonic clock; `Infinity` without one. */
+  get nextDueMs(): number {
+    return this.#next(Infinity)?.dueMs ?? Infinity;
+  }
+
   /** Moves time, running what falls due in order; timers set meanwhile count too. */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms;

@@ -60,6 +60,10 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   frontProxy: OBJECT,
   emptyNamespaces: BOOLEAN,
   controllers: arrayOf(...CONTROLLER_NAMES),
+  workloads: {
+    expected: 'a boolean or an object',
+    accepts: (value) => typeof value === 'boolean' || isRecord(value),
+  },
   leadership: withMethods('an election', 'run'),
   whenPopulated: FUNCTION,
   bootstrap: arrayOf('defaults', 'keptObjects'),

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { bundleCommand } from './bundle';
 import { compileSources } from './compile';
+import { generateObjectTypes } from './object-types';
 import { bundlePageIfChanged } from './page';
 import { generateProtobufIfChanged } from './protobuf';
 import { listSources } from './sources';
@@ -25,6 +26,7 @@ function runNode(...args: readonly string[]): void {
   execFileSync(process.execPath, args, { stdio: 'inherit' });
 }
 
+generateObjectTypes();
 generateProtobufIfChanged();
 const sources = listSources();
 compileSources(sources);

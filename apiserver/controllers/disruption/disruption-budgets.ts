@@ -12,7 +12,7 @@ import type { ResourceDefinition } from '../../registry';
 import type { Controller, ControllerContext } from '../controller';
 import { getObject, listObjects } from '../objects';
 import { objectPath } from '../resource-table';
-import { WorkQueue } from '../work-queue';
+import { WorkQueue } from '../framework';
 import { budgetStatus, failedStatus, needsScale, nextExpiryMs } from './budget-status';
 import { expectedScale, type ExpectedScale } from './expected-scale';
 

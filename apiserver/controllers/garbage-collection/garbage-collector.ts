@@ -24,7 +24,7 @@ import { isApiError } from '../../machinery/status';
 import { type ResourceDefinition } from '../../registry';
 import type { Controller } from '../controller';
 import { laneOf, objectPath, UNCONVERTED, type ResourceTable } from '../resource-table';
-import { WorkQueue } from '../work-queue';
+import { WorkQueue } from '../framework';
 import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 

@@ -26,7 +26,7 @@ import {
   UNCONVERTED,
   type ResourceTable,
 } from '../resource-table';
-import { WorkQueue } from '../work-queue';
+import { WorkQueue } from '../framework';
 import { aggregatedVersions, deleteAggregated, type AggregatedVersion } from './aggregated-content';
 import { withConditions } from './conditions';
 import { RemainingContent } from './remaining-content';

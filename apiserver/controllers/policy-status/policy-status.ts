@@ -7,7 +7,7 @@ import type { BuiltinTypes } from '../../schema';
 import type { Controller, ControllerContext } from '../controller';
 import { getObject } from '../objects';
 import { objectPath } from '../resource-table';
-import { WorkQueue } from '../work-queue';
+import { WorkQueue } from '../framework';
 
 const POLICIES = { group: ADMISSION_GROUP, version: 'v1', resource: 'validatingadmissionpolicies' };
 const FIELD_MANAGER = 'validatingadmissionpolicy-status';
@@ -63,7 +63,7 @@ export class PolicyStatus implements Controller {
     const query = { fieldManager: FIELD_MANAGER, force: 'true' };
     await client.send({
       method: 'PATCH',
-      isApply: true,
+      patchType: 'apply',
       path: `${path}/status`,
       query,
       body,

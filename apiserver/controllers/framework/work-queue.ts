@@ -3,23 +3,46 @@
  * key is never processed concurrently; one that is added while being processed runs again. Failed
  * work is retried with exponential backoff. An idle queue has no timer.
  */
-import type { Cancel, Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
-import { isApiError } from '../machinery/status';
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { isApiError } from '../../machinery/status';
+import type { Activity } from './activity';
 import { Lanes } from './lanes';
+
+/** Asks for another run of a key. It stands until a later run of the key has ended. */
+export interface Requeue {
+  readonly requeueAfterMs: number;
+}
+
+/** The result of successful work. */
+// eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- most work never requeues
+export type Outcome = Requeue | undefined | void;
 
 /** Dependencies, concurrency and work function of a queue. */
 export interface WorkQueueOptions {
+  /** For the log. */
+  readonly name?: string;
+  /** Counts the work in progress, except for what is in a lane. */
+  readonly activity?: Activity;
   readonly clock: Clock;
+  /** For retries, which go on while the cluster's time is paused; `clock` by default. */
+  readonly realClock?: Clock;
   readonly logger: Logger;
   /** How many keys are worked on at once, and as many again in each lane. */
   readonly workers: number;
   /** Reconciles a key against the current state. A rejection causes a retry. */
-  readonly work: (key: string, signal: AbortSignal) => Promise<void>;
+  readonly work: (key: string, signal: AbortSignal) => Promise<Outcome>;
+}
+
+/** Settings that are known only when the queue starts. */
+export interface WorkLimits {
+  readonly workers?: number;
+  readonly retryMsMax?: number;
 }
 
 const RETRY_MS_MIN = 5;
 const RETRY_MS_MAX = 5_000;
+const RACE_REASONS: readonly string[] = ['Conflict', 'NotFound', 'AlreadyExists'];
 
 /** A queue and its workers. */
 export class WorkQueue {
@@ -28,13 +51,19 @@ export class WorkQueue {
   readonly #working = new Map<string, Promise<void>>();
   /** Keys that gave up their worker, each with the function that frees its place in a lane. */
   readonly #inLane = new Map<string, (() => void) | undefined>();
-  readonly #lanes: Lanes;
+  readonly #endActivity = new Map<string, (() => void) | undefined>();
+  #lanes: Lanes;
+  #workers: number;
+  #retryMsMax = RETRY_MS_MAX;
   readonly #failures = new Map<string, number>();
   readonly #later = new Map<string, { readonly dueMs: number; readonly cancel: Cancel }>();
+  /** What each key's last run has asked for: a retry or a requeue. */
+  readonly #next = new Map<string, Cancel>();
   #signal: AbortSignal | undefined;
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
+    this.#workers = options.workers;
     this.#lanes = new Lanes(options.workers);
   }
 
@@ -46,6 +75,7 @@ export class WorkQueue {
 
   /** Adds a key after a delay. If the key is already scheduled, the earlier time wins. */
   addAfter(key: string, ms: number): void {
+    if (this.#signal?.aborted === true) return;
     const dueMs = this.#options.clock.monotonicMs() + ms;
     const known = this.#later.get(key);
     if (known !== undefined && known.dueMs <= dueMs) return;
@@ -63,8 +93,7 @@ export class WorkQueue {
    */
   async moveToLane(key: string, lane: string | undefined): Promise<void> {
     if (lane === undefined || this.#inLane.has(key)) return;
-    // Not before the work has been registered, which happens when it first suspends.
-    await Promise.resolve();
+    this.#endActivity.get(key)?.();
     this.#inLane.set(key, undefined);
     this.#takeUp();
     this.#inLane.set(key, await this.#lanes.enter(lane));
@@ -72,45 +101,70 @@ export class WorkQueue {
   }
 
   /** Runs until the signal aborts, then waits for the work in progress. */
-  async run(signal: AbortSignal): Promise<void> {
+  async run(signal: AbortSignal, limits: WorkLimits = {}): Promise<void> {
+    this.#workers = limits.workers ?? this.#workers;
+    this.#retryMsMax = limits.retryMsMax ?? this.#retryMsMax;
+    this.#lanes = new Lanes(this.#workers);
     this.#signal = signal;
     this.#takeUp();
     await aborted(signal);
     for (const { cancel } of this.#later.values()) cancel();
     await Promise.all(this.#working.values());
+    for (const cancel of this.#next.values()) cancel();
   }
 
   #takeUp(): void {
     const signal = this.#signal;
     if (signal === undefined || signal.aborted) return;
     for (const key of this.#waiting) {
-      if (this.#working.size - this.#inLane.size >= this.#options.workers) return;
+      if (this.#working.size - this.#inLane.size >= this.#workers) return;
       if (this.#working.has(key)) continue;
       this.#waiting.delete(key);
+      const endActivity = this.#options.activity?.begin();
+      this.#endActivity.set(key, endActivity);
       const work = this.#work(key, signal).finally(() => {
+        this.#endActivity.delete(key);
         this.#inLane.get(key)?.();
         this.#inLane.delete(key);
         this.#working.delete(key);
         this.#takeUp();
+        endActivity?.();
       });
       this.#working.set(key, work);
     }
   }
 
   async #work(key: string, signal: AbortSignal): Promise<void> {
+    // The caller of `add` finishes first, and the work is registered before it can add its own key.
+    await Promise.resolve();
+    const { name, logger, clock, realClock = clock } = this.#options;
     try {
-      await this.#options.work(key, signal);
+      const outcome = await this.#options.work(key, signal);
       this.#failures.delete(key);
+      this.#runAgain(key, outcome ? outcome.requeueAfterMs : Infinity, clock);
     } catch (error) {
       if (signal.aborted) return;
       const failures = (this.#failures.get(key) ?? 0) + 1;
       this.#failures.set(key, failures);
-      this.addAfter(key, Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX));
       // Losing a race with another writer is normal: the retry sees the new state.
-      if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
+      const isRace = RACE_REASONS.some((reason) => isApiError(error, reason));
+      const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retryMsMax);
+      this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, realClock);
+      if (isRace) return;
       const cause = error instanceof Error ? error.message : String(error);
-      this.#options.logger.warn('reconcile failed; retrying', { key, failures, cause });
+      logger.warn('reconcile failed; retrying', { name, key, failures, cause });
     }
+  }
+
+  #runAgain(key: string, afterMs: number, clock: Clock): void {
+    this.#next.get(key)?.();
+    this.#next.delete(key);
+    if (afterMs <= 0) this.add(key);
+    else if (afterMs < Infinity)
+      this.#next.set(
+        key,
+        clock.after(afterMs, () => this.add(key)),
+      );
   }
 }
 

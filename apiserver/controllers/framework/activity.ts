@@ -1,0 +1,56 @@
+/** Counts the work of all controllers of a server, to tell when they are idle. */
+import { delay, type Clock } from '../../../base/ports/clock';
+
+/** Lists, reconciles and Event writes in progress. */
+export class Activity {
+  readonly #realClock: Clock;
+  readonly #waiting = new Set<() => void>();
+  #running = 0;
+  #changes = 0;
+
+  constructor(realClock: Clock) {
+    this.#realClock = realClock;
+  }
+
+  /** Notes work that is already done, such as the delivery of a watch event. */
+  touch(): void {
+    this.#changes++;
+  }
+
+  /** Counts work until the result is called. Further calls do nothing. */
+  begin(): () => void {
+    let isRunning = true;
+    this.#running++;
+    return () => {
+      if (!isRunning) return;
+      isRunning = false;
+      this.#changes++;
+      if (--this.#running === 0) for (const wake of this.#waiting) wake();
+    };
+  }
+
+  /**
+   * Resolves after a whole turn of the event loop without work, or when the signal aborts. Only
+   * promises connect an in-memory store to the informers, so by then every event has arrived.
+   */
+  async whenIdle(signal?: AbortSignal): Promise<void> {
+    while (signal?.aborted !== true) {
+      if (this.#running > 0) await this.#whenNoneRuns(signal);
+      const changes = this.#changes;
+      await delay(this.#realClock, 0, signal);
+      if (this.#running === 0 && this.#changes === changes) return;
+    }
+  }
+
+  #whenNoneRuns(signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#waiting.delete(wake);
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      this.#waiting.add(wake);
+      signal?.addEventListener('abort', wake);
+    });
+  }
+}

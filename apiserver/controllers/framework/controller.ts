@@ -1,0 +1,58 @@
+/**
+ * What a controller declares and what it is given (k8s: controller-runtime's builder). A controller
+ * is a function of its context. It is called once per leadership term, so its state ends with that.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { Random } from '../../../base/ports/random';
+import type { ResourceTable } from '../resource-table';
+import type { Client } from './client';
+import type { EventRecorder } from './event-recorder';
+import type { Observer } from './informer';
+import type { Kind, StoredObject } from './kinds';
+import type { Lister } from './lister';
+import type { Watch } from './watches';
+import type { Outcome, WorkQueue } from './work-queue';
+
+/** The dependencies of one controller. */
+export interface ControllerContext {
+  /** Its field manager and user agent are `keelson-` and the controller's name. */
+  readonly client: Client;
+  /** The shared lister of a kind. Call it while creating the controller, not in `reconcile`. */
+  readonly lister: <T extends StoredObject>(kind: Kind<T>) => Lister<T>;
+  /** Records Events whose source is this component. */
+  readonly recorder: (component: string) => EventRecorder;
+  readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;
+  readonly resources: ResourceTable;
+  /** The cluster's time, which tests may advance. */
+  readonly clock: Clock;
+  /** For heartbeats and other periodic work, which an advance must not repeat. */
+  readonly realClock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Aborts when the term ends. */
+  readonly signal: AbortSignal;
+}
+
+/** Which changes queue which keys, and what is done with a key. */
+export interface Controller {
+  /** Each change of an object of this kind queues its key. */
+  readonly for?: Kind;
+  /** A change queues the object's controller, or for an orphan each owner that selects it. */
+  readonly owns?: readonly Kind[];
+  readonly watches?: readonly Watch[];
+  /** For resources that are too many or too large to cache, custom ones above all. */
+  readonly observes?: Observer;
+  /** How many keys are reconciled at once; 8 by default. One key never runs twice at once. */
+  readonly workers?: number;
+  /** The longest backoff after failures; 5 s by default. */
+  readonly retryMsMax?: number;
+  /**
+   * Brings one key to its desired state, starting once the controller's kinds have been listed. A
+   * rejection causes a retry. It must not wait for a timer, or the controllers are never idle.
+   */
+  reconcile(key: string): Promise<Outcome>;
+}
+
+/** Creates a controller for one term. */
+export type ControllerFactory = (context: ControllerContext) => Controller;

@@ -1,0 +1,247 @@
+/**
+ * Lists and watches one resource through the API. Objects are kept only if a controller has asked
+ * for a lister. Custom resources are not converted, so observers may rely only on their metadata.
+ */
+import { childSignal } from '../../../base/async/child-signal';
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { Loopback } from '../../loopback';
+import { isJsonObject } from '../../machinery/json';
+import type { KubernetesObject, ObjectMeta } from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
+import type { ResourceDefinition } from '../../registry';
+import { collectionPath, UNCONVERTED } from '../resource-table';
+import type { Activity } from './activity';
+import { Expectations } from './expectations';
+import { keyOf } from './keys';
+import { asStored, type StoredObject } from './kinds';
+import type { ObjectCache } from './lister';
+
+/** Receives the objects of many resources, without a cache. The callbacks must not block. */
+export interface Observer {
+  /** Whether the observer wants the events of this resource. */
+  concerns(resource: ResourceDefinition): boolean;
+  /** An object as it is now: new, changed, or found by a list. */
+  changed?(resource: ResourceDefinition, object: KubernetesObject): void;
+  /** The last state of an object that is gone. */
+  deleted?(resource: ResourceDefinition, object: KubernetesObject): void;
+  /** Called after a list. Objects missing from `uids` were deleted while no watch was running. */
+  listed?(resource: ResourceDefinition, uids: ReadonlySet<string>): void;
+}
+
+/** Receives a change in a lister: a creation has no previous state, a deletion no current. */
+export type ChangeHandler<T = StoredObject> = (
+  previous: T | undefined,
+  current: T | undefined,
+) => void;
+
+/** A lister, and what is called after each of its changes. */
+export interface CachedKind {
+  readonly cache: ObjectCache<StoredObject>;
+  readonly handlers: ChangeHandler[];
+}
+
+/**
+ * Resolves once a resource has an object, or the signal aborts. Calls `onEmpty` if it must wait.
+ * Most resources stay empty, and this can be much cheaper than a list and a watch through the API.
+ */
+export type WhenPopulated = (
+  resource: ResourceDefinition,
+  options: { readonly onEmpty: () => void; readonly signal: AbortSignal },
+) => Promise<void>;
+
+/** The dependencies that all informers share. */
+export interface InformerParts {
+  readonly loopback: Loopback;
+  readonly whenPopulated?: WhenPopulated | undefined;
+  readonly activity: Activity;
+  readonly realClock: Clock;
+  readonly logger: Logger;
+}
+
+/** Objects per list page. A large page would delay all other requests. */
+const PAGE_SIZE = 500;
+/** A watch that ends costs a list if the resource was busy meanwhile. */
+const WATCH_SECONDS = 24 * 60 * 60;
+const RETRY_MS = 100;
+const CONTROLLER = 'informers';
+
+/** The informer of one resource. */
+export class Informer {
+  readonly whenListed: Promise<void>;
+  readonly #resource: ResourceDefinition;
+  readonly #parts: InformerParts;
+  readonly #observers: readonly Observer[];
+  readonly #cached: CachedKind | undefined;
+  readonly #expectations: Expectations;
+  /** Resolved by the next list that begins. */
+  readonly #relists: (() => void)[] = [];
+  #listed: () => void = () => undefined;
+  #interrupt: () => void = () => undefined;
+  #resourceVersion = '0';
+  #hasEnded = false;
+
+  constructor(
+    resource: ResourceDefinition,
+    parts: InformerParts,
+    consumers: { readonly observers: readonly Observer[]; readonly cached: CachedKind | undefined },
+  ) {
+    this.#resource = resource;
+    this.#parts = parts;
+    this.#observers = consumers.observers;
+    this.#cached = consumers.cached;
+    this.#expectations = new Expectations(parts.realClock, () => this.relist());
+    this.whenListed = new Promise((resolve) => (this.#listed = resolve));
+  }
+
+  /** Resolves once the lister has the change of this key that has this resourceVersion. */
+  whenAt(key: string, resourceVersion: string): Promise<void> {
+    return this.whenShown(key, () => !isOlder(this.#resourceVersion, resourceVersion));
+  }
+
+  /** Resolves once the lister's object of this key, or its absence, passes a test. */
+  whenShown(key: string, isShown: (object: StoredObject | undefined) => boolean): Promise<void> {
+    if (this.#hasEnded) return Promise.resolve();
+    return this.#expectations.wait(key, () => isShown(this.#cached?.cache.get(key)));
+  }
+
+  /** Resolves once the lister shows everything that was stored before the call. */
+  relist(): Promise<void> {
+    if (this.#hasEnded) return Promise.resolve();
+    this.#interrupt();
+    return new Promise((resolve) => this.#relists.push(resolve));
+  }
+
+  /** Lists, watches from there, and lists again only on request or if the watch cannot resume. */
+  async run(signal: AbortSignal): Promise<void> {
+    const onEmpty = (): void => this.#announceList(new Set());
+    await this.#interruptibly(signal, async (own) => {
+      await this.#parts.whenPopulated?.(this.#resource, { onEmpty, signal: own });
+    });
+    let mustList = true;
+    while (!isAborted(signal)) {
+      try {
+        if (mustList || this.#relists.length > 0) await this.#list(signal);
+        mustList = false;
+        if (this.#relists.length === 0)
+          await this.#interruptibly(signal, (own) => this.#watch(own));
+      } catch (error) {
+        if (isAborted(signal)) break;
+        if (isApiError(error, 'Expired')) {
+          mustList = true;
+          continue;
+        }
+        const cause = error instanceof Error ? error.message : String(error);
+        const { resource } = this.#resource;
+        this.#parts.logger.warn('informer failed to list or watch', { resource, cause });
+        await delay(this.#parts.realClock, RETRY_MS, signal);
+      }
+    }
+    this.#hasEnded = true;
+    this.#expectations.close();
+    for (const resolve of [this.#listed, ...this.#relists]) resolve();
+  }
+
+  async #interruptibly(
+    signal: AbortSignal,
+    work: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    const own = childSignal(signal);
+    this.#interrupt = own.end;
+    try {
+      await work(own.signal);
+    } catch (error) {
+      if (!own.signal.aborted) throw error;
+    } finally {
+      own.end();
+    }
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const resourceVersion = this.#resourceVersion;
+    const query = { ...UNCONVERTED, resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
+    const request = { path: collectionPath(this.#resource), query, controller: CONTROLLER, signal };
+    for await (const { type, object } of this.#parts.loopback.watch(request)) {
+      this.#parts.activity.touch();
+      this.#resourceVersion = object.metadata.resourceVersion ?? this.#resourceVersion;
+      const key = keyOf(object);
+      this.#store(key, type === 'DELETED' ? undefined : object);
+      const heard = type === 'DELETED' ? 'deleted' : 'changed';
+      for (const observer of this.#observers) observer[heard]?.(this.#resource, object);
+      this.#expectations.check(key);
+    }
+  }
+
+  async #list(signal: AbortSignal): Promise<void> {
+    const end = this.#parts.activity.begin();
+    const requested = this.#relists.length;
+    const releaseWrites = this.#expectations.beforeList();
+    try {
+      const uids = new Set<string>();
+      const resourceVersion = await this.#readPages(signal, (object) => {
+        uids.add(object.metadata.uid ?? '');
+        this.#store(keyOf(object), object);
+        for (const observer of this.#observers) observer.changed?.(this.#resource, object);
+      });
+      for (const object of this.#cached?.cache.all() ?? []) {
+        if (!uids.has(object.metadata.uid)) this.#store(keyOf(object), undefined);
+      }
+      this.#resourceVersion = resourceVersion;
+      this.#announceList(uids);
+      releaseWrites();
+      for (const resolve of this.#relists.splice(0, requested)) resolve();
+    } finally {
+      end();
+    }
+  }
+
+  /** Returns the resourceVersion of the state that it has read. */
+  async #readPages(signal: AbortSignal, take: (object: KubernetesObject) => void): Promise<string> {
+    const path = collectionPath(this.#resource);
+    let page: ObjectMeta = {};
+    do {
+      const query = { ...UNCONVERTED, limit: String(PAGE_SIZE), ...continueOf(page) };
+      const request = { method: 'GET', path, query, controller: CONTROLLER, signal };
+      const list = await this.#parts.loopback.send(request);
+      if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
+      for (const object of list['items'] as readonly KubernetesObject[]) take(object);
+      page = list['metadata'] as ObjectMeta;
+    } while (continueOf(page).continue !== undefined);
+    return page.resourceVersion ?? '';
+  }
+
+  #store(key: string, object: KubernetesObject | undefined): void {
+    if (this.#cached === undefined) return;
+    const { cache, handlers } = this.#cached;
+    const previous = cache.get(key);
+    if (previous?.metadata.resourceVersion === object?.metadata.resourceVersion) return;
+    if (previous !== undefined && object !== undefined) {
+      // A list found a new object under a known name.
+      if (previous.metadata.uid !== object.metadata.uid) this.#store(key, undefined);
+    }
+    const replaced = cache.get(key);
+    const current = object && asStored(cache.kind, object);
+    cache.set(key, current);
+    for (const handler of handlers) handler(replaced, current);
+  }
+
+  #announceList(uids: ReadonlySet<string>): void {
+    for (const observer of this.#observers) observer.listed?.(this.#resource, uids);
+    this.#listed();
+  }
+}
+
+/** Compares two resourceVersions of one resource, which are decimal numbers of any length. */
+function isOlder(a: string, b: string): boolean {
+  return a.length === b.length ? a < b : a.length < b.length;
+}
+
+function continueOf(page: ObjectMeta): { readonly continue?: string } {
+  const token = page['continue'];
+  return typeof token === 'string' && token !== '' ? { continue: token } : {};
+}
+
+/** A function, so that TypeScript does not narrow a value that changes across awaits. */
+function isAborted(signal: AbortSignal): boolean {
+  return signal.aborted;
+}

@@ -1,0 +1,48 @@
+/**
+ * The simulated controllers, which make workloads run without containers (layer 8). They are off
+ * unless a server has the option `workloads`, and the code of each is loaded only if it runs.
+ */
+/* eslint-disable @typescript-eslint/no-require-imports -- `require` is what the bundler follows */
+import type { ControllerContext, ControllerFactory } from '../controllers';
+import type { SimulatedController, SimulationContext } from './context';
+
+export type { SimulationContext, WorkloadOptions } from './context';
+
+/**
+ * By the names that turn them off. An entry reads
+ * `job: () => (require('./batch') as typeof import('./batch')).jobController`.
+ */
+const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>> = {
+  // Deployments, ReplicaSets, StatefulSets and DaemonSets.
+
+  // Jobs, endpoints, addresses and storage.
+
+  // Nodes and Pods.
+};
+
+/** The names of all simulated controllers. */
+export const SIMULATED_CONTROLLER_NAMES: readonly string[] = Object.keys(SIMULATED_CONTROLLERS);
+
+/** A workload that keeps failing, as one over its quota does, should cost little. */
+const RETRY_MS_MAX = 30_000;
+
+/** Loads the selected controllers. Throws a `RangeError` for an unknown name. */
+export function loadSimulation(
+  parts: Omit<SimulationContext, keyof ControllerContext>,
+): ReadonlyMap<string, ControllerFactory> {
+  const factories = new Map<string, ControllerFactory>();
+  for (const name of parts.workloads.controllers ?? SIMULATED_CONTROLLER_NAMES) {
+    if (!SIMULATED_CONTROLLER_NAMES.includes(name)) {
+      const available = SIMULATED_CONTROLLER_NAMES.join(', ');
+      throw new RangeError(
+        `Controller ${JSON.stringify(name)} is unknown. Available: ${available}.`,
+      );
+    }
+    const create = (SIMULATED_CONTROLLERS[name] as () => SimulatedController)();
+    factories.set(name, (context) => ({
+      retryMsMax: RETRY_MS_MAX,
+      ...create({ ...context, ...parts }),
+    }));
+  }
+  return factories;
+}
