@@ -36,6 +36,7 @@ export function assembleAdmission(
     authorizer: control.observed(authorizer, 'admission'),
     configurations,
     webhooks: options.https && parts.webhooks,
+    skipSimulatedWebhooks: options.skipSimulatedWebhooks,
     ...parameterParts(loopback, resources),
     resourceOfKind: (apiVersion, kind) => resources.ofKind(apiVersion, kind),
     // A webhook usually needs the API to start, so bootstrap and election cannot depend on it.

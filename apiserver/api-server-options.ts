@@ -88,6 +88,8 @@ export interface ApiServerOptions {
   readonly apiserverCount?: number | undefined;
   /** Where Services run, each as `NAMESPACE/NAME=HOST:PORT`. */
   readonly serviceAddress?: readonly string[] | undefined;
+  /** Skips admission webhooks that have no process behind them, with a warning. */
+  readonly skipSimulatedWebhooks?: boolean | undefined;
   /** Serve reads without a watch cache, straight from the store; false by default. */
   readonly withoutCache?: boolean;
   /** Encrypts the configured resources before they are stored (K78). */

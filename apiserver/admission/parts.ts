@@ -41,6 +41,8 @@ export interface AdmissionParts {
   readonly metrics?: MetricsRegistry;
   /** Without it, webhooks are skipped with a warning to the client. */
   readonly webhooks?: WebhookClient | undefined;
+  /** Skips a webhook that has no process behind it, with a warning to the client. */
+  readonly skipSimulatedWebhooks?: boolean | undefined;
   /** Without it, every write reads the configurations. */
   readonly configurations?: ConfigurationCache;
   /** Selects the writes that the server cannot run without. No webhook or policy sees them. */

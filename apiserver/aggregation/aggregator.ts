@@ -8,6 +8,7 @@ import {
 } from '../http';
 import { apiServiceName, type ResourceDefinition } from '../registry';
 import { availableCondition, registrationOf } from './api-service';
+import { SIMULATED_REASON } from './availability';
 import { BackendClient, type BackendClientOptions } from './backend-client';
 import { ApiServiceMonitor, type MonitoredService, type MonitorOptions } from './monitor';
 import { BackendProxy, type BackendProxyOptions } from './proxy';
@@ -61,6 +62,9 @@ export class Aggregator {
         if (this.#isListed || this.#builtin.has(name)) return local(context);
       } else if (availableCondition(entry.object)['status'] === 'True') {
         return this.#proxy.serve(entry.backend, context);
+      } else if (isSimulated(entry)) {
+        const message = `service unavailable: ${entry.result?.availability.message ?? ''}\n`;
+        return Promise.resolve(textResponse(503, message));
       }
       return Promise.resolve(textResponse(503, 'service unavailable\n'));
     };
@@ -71,7 +75,9 @@ export class Aggregator {
     const hadBackends = this.#hasBackends;
     this.#hasBackends = entries.some(({ backend }) => backend !== undefined);
     if (!hadBackends && !this.#hasBackends) return;
-    this.#options.discovery.replaceRegistrations(this.#hasBackends ? entries.map(registered) : []);
+    // A stale version would make every kubectl command warn, for as long as the chart is installed.
+    const listed = this.#hasBackends ? entries.filter((entry) => !isSimulated(entry)) : [];
+    this.#options.discovery.replaceRegistrations(listed.map(registered));
     this.#options.openapi.replaceProxied(
       entries.flatMap(({ backend, result }) =>
         backend !== undefined && result?.hasOpenapi === true
@@ -80,6 +86,10 @@ export class Aggregator {
       ),
     );
   }
+}
+
+function isSimulated({ result }: MonitoredService): boolean {
+  return result?.availability.reason === SIMULATED_REASON;
 }
 
 function registered({ object, backend, result }: MonitoredService): Registration {

@@ -13,7 +13,7 @@ import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { followObjects, type ObjectSink } from '../storage';
 import { availableCondition, backendOf, type Backend } from './api-service';
-import { LOCAL, withAvailability } from './availability';
+import { LOCAL, SIMULATED_REASON, withAvailability } from './availability';
 import type { BackendClient } from './backend-client';
 import {
   ENDPOINT_SLICES,
@@ -144,9 +144,10 @@ export class ApiServiceMonitor {
     entry.result = result;
     this.#owner.onChange();
     if (entry.backend !== undefined) {
-      const isHealthy = result.resources !== undefined;
-      this.#queue.addAfter(name, isHealthy ? RECHECK_MS : entry.retryMs);
-      entry.retryMs = isHealthy ? RETRY_MS_MIN : Math.min(2 * entry.retryMs, RETRY_MS_MAX);
+      const isSettled =
+        result.resources !== undefined || result.availability.reason === SIMULATED_REASON;
+      this.#queue.addAfter(name, isSettled ? RECHECK_MS : entry.retryMs);
+      entry.retryMs = isSettled ? RETRY_MS_MIN : Math.min(2 * entry.retryMs, RETRY_MS_MAX);
     }
     const body = withAvailability(entry.object, result.availability, formatTime(clock.wallMs()));
     const path = `/apis/${API_SERVICES.group}/v1/apiservices/${name}/status`;

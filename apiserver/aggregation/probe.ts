@@ -5,9 +5,15 @@ import { textAt, valueAt } from '../machinery/fields';
 import type { GroupResource, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { everything, type Storage } from '../storage';
-import type { ServiceReference, ServiceResolver } from '../webhook';
+import { NoProcessError, type ServiceReference, type ServiceResolver } from '../webhook';
 import type { Backend } from './api-service';
-import { PASSED, serviceProblem, unavailable, type Availability } from './availability';
+import {
+  PASSED,
+  serviceProblem,
+  SIMULATED_REASON,
+  unavailable,
+  type Availability,
+} from './availability';
 import { authorityOf, type BackendClient, type Target } from './backend-client';
 import { fromAggregated, fromLegacy } from './remote-discovery';
 
@@ -57,6 +63,9 @@ export async function probe(
       failures.set(authorityOf(endpoint), result);
     }
   } catch (error) {
+    if (error instanceof NoProcessError && error.isSimulated) {
+      return { availability: unavailable(SIMULATED_REASON, error.message) };
+    }
     if (!isApiError(error, 'ServiceUnavailable')) throw error;
     failures.set('', error.message);
   }

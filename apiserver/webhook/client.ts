@@ -10,7 +10,8 @@ import { encodeJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { isApiError, quoted, serviceUnavailable, type ApiError } from '../machinery/status';
 import { decodeResponse, WebhookError, type WholeResponse } from './response';
-import type { ServiceResolver } from './service-resolver';
+import type { Endpoint } from './service-addresses';
+import { NoProcessError, type ServiceResolver } from './service-resolver';
 import { SlowCalls } from './slow-calls';
 import { targetOf, type Target } from './target';
 
@@ -29,7 +30,7 @@ export interface WebhookCall {
 interface Dependencies {
   /** Without it every call fails. */
   readonly https: HttpsClient | undefined;
-  readonly services: Pick<ServiceResolver, 'resolve'>;
+  readonly services: Pick<ServiceResolver, 'resolve' | 'verify'>;
   readonly clock: Clock;
 }
 
@@ -93,6 +94,17 @@ export class WebhookClient {
     }
   }
 
+  /** Why no process is behind a webhook; undefined if one may be. Nothing is dialed. */
+  async whyNoProcess(clientConfig: JsonObject, signal?: AbortSignal): Promise<string | undefined> {
+    try {
+      await this.#locate(targetOf(clientConfig), signal);
+      return undefined;
+    } catch (error) {
+      if (error instanceof NoProcessError) return error.message;
+      throw error;
+    }
+  }
+
   /** Rejects the selected calls in flight with `error`. */
   cancel(error: ApiError, selects: (call: WebhookCall) => boolean): void {
     for (const [controller, call] of this.#inFlight) if (selects(call)) controller.abort(error);
@@ -102,6 +114,13 @@ export class WebhookClient {
   close(): void {
     this.#closed = serviceUnavailable('the API server shut down while waiting for a webhook');
     this.cancel(this.#closed, () => true);
+  }
+
+  #locate({ destination }: Target, signal: AbortSignal | undefined): Promise<Endpoint> {
+    const { services } = this.#dependencies;
+    return 'host' in destination
+      ? services.verify(destination, signal)
+      : services.resolve(destination, signal);
   }
 
   async #sendWithRetries(attempt: Attempt): Promise<WholeResponse> {
@@ -133,16 +152,15 @@ export class WebhookClient {
   }
 
   async #send(attempt: Attempt): Promise<WholeResponse> {
-    const { https, services } = this.#dependencies;
+    const { https } = this.#dependencies;
     if (https === undefined) {
       throw new WebhookError('this API server was created without the "https" option');
     }
     const { target, path, body, signal } = attempt;
-    const { destination, serverName, trust } = target;
+    const { serverName, trust } = target;
     let hasResponse = false;
     try {
-      const { host, port } =
-        'host' in destination ? destination : await services.resolve(destination, signal);
+      const { host, port } = await this.#locate(target, signal);
       const response = await https.request({
         method: body === undefined ? 'GET' : 'POST',
         host,

@@ -2,6 +2,12 @@
 export { WebhookClient, type WebhookCall } from './client';
 export { goJsonType, WebhookError } from './response';
 export { parseServiceAddresses, type Endpoint } from './service-addresses';
-export { ServiceResolver, serviceHostName, type ServiceReference } from './service-resolver';
+export {
+  NoProcessError,
+  ServiceResolver,
+  serviceHostName,
+  type ServiceReference,
+} from './service-resolver';
+export { LOAD_BALANCER_NETWORK } from './simulated-addresses';
 export type { SlowCalls } from './slow-calls';
 export { decodeCaBundle } from './target';

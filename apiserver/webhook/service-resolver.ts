@@ -1,14 +1,16 @@
 /**
- * Finds the address behind a Service. There is no cluster network, so a cluster IP is never
- * dialed. In order of precedence: `--service-address`, an ExternalName, a ready endpoint.
+ * Finds the address behind a Service. In order of precedence: `--service-address`, an ExternalName,
+ * a ready endpoint. There is no cluster network, so neither a cluster IP nor the address of a
+ * simulated Pod, Node or load balancer is ever dialed.
  */
 import type { Random } from '../../base/ports/random';
 import { numberAt, objectsAt, textAt, textsAt, valueAt } from '../machinery/fields';
 import type { Freshness } from '../machinery/list-options';
 import type { GroupResource, JsonObject } from '../machinery/object';
-import { quoted, serviceUnavailable } from '../machinery/status';
+import { ApiError, quoted } from '../machinery/status';
 import { everything, type Storage } from '../storage';
 import type { Endpoint } from './service-addresses';
+import { canonicalAddress, simulatedHolder } from './simulated-addresses';
 
 /** A port of a Service. */
 export interface ServiceReference {
@@ -22,6 +24,23 @@ export function serviceHostName({ namespace, name }: ServiceReference): string {
   return `${name}.${namespace}.svc`;
 }
 
+/** Why there is nothing to connect to. */
+interface Problem {
+  readonly problem: string;
+  /** Whether there are addresses, but only simulated ones. */
+  readonly isSimulated?: boolean;
+}
+
+/** The 503 for a Service or address without a process behind it. Nothing was dialed. */
+export class NoProcessError extends ApiError {
+  readonly isSimulated: boolean;
+
+  constructor({ problem, isSimulated = false }: Problem) {
+    super({ code: 503, reason: 'ServiceUnavailable', message: problem });
+    this.isSimulated = isSimulated;
+  }
+}
+
 interface Dependencies {
   /** By `namespace/name`. Each stands for all ports of its Service, which need not exist. */
   readonly addresses: ReadonlyMap<string, Endpoint>;
@@ -31,6 +50,7 @@ interface Dependencies {
 
 const SERVICES = { group: '', resource: 'services' };
 const SLICES = { group: 'discovery.k8s.io', resource: 'endpointslices' };
+const IP_ADDRESSES = { group: 'networking.k8s.io', resource: 'ipaddresses' };
 const SERVICE_LABEL = 'kubernetes.io/service-name';
 
 /** Resolves the Services of webhooks and APIServices. */
@@ -46,7 +66,7 @@ export class ServiceResolver {
     return this.#dependencies.addresses.get(`${namespace}/${name}`);
   }
 
-  /** Rejects at once with a 503 `ApiError` that names the flag if the Service has no address. */
+  /** Rejects at once with a {@link NoProcessError} that names the flag if there is no address. */
   async resolve(service: ServiceReference, signal?: AbortSignal): Promise<Endpoint> {
     let found =
       this.configuredAddress(service) ?? (await this.#find(service, { kind: 'any' }, signal));
@@ -54,20 +74,58 @@ export class ServiceResolver {
     if ('problem' in found) found = await this.#find(service, { kind: 'consistent' }, signal);
     if (!('problem' in found)) return found;
     const flag = `--service-address ${service.namespace}/${service.name}=HOST:PORT`;
-    throw serviceUnavailable(`${found.problem} (to say where it runs, start keelson with ${flag})`);
+    const problem = `${found.problem} (to say where it runs, start keelson with ${flag})`;
+    throw new NoProcessError({ ...found, problem });
+  }
+
+  /** Returns the address of a URL, or rejects with a {@link NoProcessError} if it is simulated. */
+  async verify(endpoint: Endpoint, signal?: AbortSignal): Promise<Endpoint> {
+    const holder = await this.#simulatedHolder(endpoint.host, signal);
+    if (holder === undefined) return endpoint;
+    const problem = `${endpoint.host} is the address of a simulated ${holder}, which runs no process`;
+    throw new NoProcessError({ problem, isSimulated: true });
+  }
+
+  async #simulatedHolder(host: string, signal?: AbortSignal): Promise<string | undefined> {
+    const address = canonicalAddress(host);
+    if (address === undefined || isLoopback(address)) return undefined;
+    const holder = simulatedHolder(address);
+    if (holder !== undefined) return holder;
+    // The range of Services may overlap a real network, so only allocated addresses count.
+    const allocations = this.#dependencies.storageOf(IP_ADDRESSES);
+    const allocation = await allocations.get(address, { kind: 'consistent' }, signal);
+    const parent = textAt(allocation?.object, 'spec', 'parentRef', 'resource');
+    return parent === 'services' ? 'Service' : undefined;
+  }
+
+  /** Picks one of the endpoints that may have a process. */
+  async #pickReal(
+    name: string,
+    endpoints: readonly Endpoint[],
+    signal: AbortSignal | undefined,
+  ): Promise<Endpoint | Problem> {
+    const candidates = endpoints.filter(({ host }) => simulatedHolder(host) === undefined);
+    while (candidates.length > 0) {
+      const picked = this.#dependencies.random.pick(candidates);
+      if ((await this.#simulatedHolder(picked.host, signal)) === undefined) return picked;
+      candidates.splice(candidates.indexOf(picked), 1);
+    }
+    const problem = `service ${quoted(name)} has only simulated endpoints, which run no process`;
+    return { problem, isSimulated: true };
   }
 
   async #find(
     { namespace, name, port }: ServiceReference,
     freshness: Freshness,
     signal: AbortSignal | undefined,
-  ): Promise<Endpoint | { readonly problem: string }> {
-    const { storageOf, random } = this.#dependencies;
+  ): Promise<Endpoint | Problem> {
+    const { storageOf } = this.#dependencies;
     const stored = await storageOf(SERVICES).get(`${namespace}/${name}`, freshness, signal);
     if (stored === undefined) return { problem: `service ${quoted(name)} not found` };
     const { spec } = stored.object;
-    if (textAt(spec, 'type') === 'ExternalName')
-      return { host: textAt(spec, 'externalName'), port };
+    if (textAt(spec, 'type') === 'ExternalName') {
+      return this.#pickReal(name, [{ host: textAt(spec, 'externalName'), port }], signal);
+    }
     const servicePort = objectsAt(spec, 'ports').find((each) => each['port'] === port);
     if (servicePort === undefined) {
       return { problem: `no service port ${port} found for service ${quoted(name)}` };
@@ -85,12 +143,20 @@ export class ServiceResolver {
       .filter((slice) => textAt(slice.metadata, 'labels', SERVICE_LABEL) === name);
     const [family] = textsAt(spec, 'ipFamilies');
     const preferred = slices.filter((slice) => slice['addressType'] === family);
+    let found: Endpoint | Problem = {
+      problem: `no endpoints available for service ${quoted(name)}`,
+    };
     for (const candidates of [preferred, slices]) {
       const ready = candidates.flatMap((each) => readyEndpoints(each, textAt(servicePort, 'name')));
-      if (ready.length > 0) return random.pick(ready);
+      if (ready.length > 0) found = await this.#pickReal(name, ready, signal);
+      if (!('problem' in found)) break;
     }
-    return { problem: `no endpoints available for service ${quoted(name)}` };
+    return found;
   }
+}
+
+function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
 }
 
 function readyEndpoints(slice: JsonObject, portName: string): Endpoint[] {

@@ -71,6 +71,7 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   https: OBJECT,
   apiserverCount: AMOUNT,
   serviceAddress: STRINGS,
+  skipSimulatedWebhooks: BOOLEAN,
   withoutCache: BOOLEAN,
   encryption: OBJECT,
   undecodable: oneOf('reject', 'report', 'allow'),

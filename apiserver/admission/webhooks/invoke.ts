@@ -1,7 +1,8 @@
 /** One invocation of a webhook: its verdict, warnings, annotations, failure policy and metrics. */
+import { objectAt } from '../../machinery/fields';
 import { labelKeyProblems } from '../../machinery/name-validation';
 import { ApiError, badRequest, internalError, quoted, timeout } from '../../machinery/status';
-import { WebhookError } from '../../webhook';
+import { NoProcessError, WebhookError } from '../../webhook';
 import type { AdmissionRequest, RequestView } from '../dynamic/request';
 import type { AdmissionResponse } from './response-types';
 import { exchangeReview } from './review';
@@ -51,7 +52,7 @@ export async function invoke(request: AdmissionRequest, invocation: Invocation):
       ignored: isIgnored,
       cause: error.message,
     });
-    if (!isIgnored) throw internalError(`failed calling webhook ${quoted(name)}: ${error.message}`);
+    if (!isIgnored) throw failure(name, error);
     metrics.webhookFailOpens.increment([name, type]);
     attributes.annotate(invocation.failedOpenKey, name);
   }
@@ -67,6 +68,14 @@ async function call(
     attributes.warn(`${subject} was skipped: the API server has no "https" option`);
     return;
   }
+  if (parts.skipSimulatedWebhooks === true) {
+    const clientConfig = objectAt(webhook.spec, 'clientConfig');
+    const why = await parts.webhooks.whyNoProcess(clientConfig, attributes.signal);
+    if (why !== undefined) {
+      attributes.warn(`${subject} was skipped: ${why}`);
+      return;
+    }
+  }
   // Only configurations that an old cluster stored can have other side effects.
   const { sideEffects } = webhook.spec;
   if (attributes.isDryRun && sideEffects !== 'None' && sideEffects !== 'NoneOnDryRun') {
@@ -80,6 +89,14 @@ async function call(
   for (const warning of response.warnings ?? []) attributes.warn(warning);
   if (response.allowed !== true) throw denial(subject, response);
   onAllowed?.(response);
+}
+
+function failure(name: string, error: WebhookError): ApiError {
+  let cause: unknown = error;
+  while (cause instanceof WebhookError) ({ cause } = cause);
+  const isSimulated = cause instanceof NoProcessError && cause.isSimulated;
+  const hint = isSimulated ? '; to skip it, start keelson with --skip-simulated-webhooks' : '';
+  return internalError(`failed calling webhook ${quoted(name)}: ${error.message}${hint}`);
 }
 
 function denial(subject: string, { status = {} }: AdmissionResponse): Denial {
