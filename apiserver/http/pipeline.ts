@@ -130,6 +130,7 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
     signal: request.signal,
     freshness: undefined,
     tapWatch: undefined,
+    observeWrite: undefined,
   };
 }
 

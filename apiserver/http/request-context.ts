@@ -2,7 +2,7 @@
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { BuiltinTypes } from '../schema';
-import type { Freshness, StorageWatchEvent } from '../storage';
+import type { Freshness, StorageWatchEvent, WriteObserver } from '../storage';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import type { RequestRecord } from './filters/request-record';
 import type { Warnings } from './encoding/warnings';
@@ -26,6 +26,8 @@ export interface RequestContext {
   /** Replaces the freshness that a get or list asked for, to inject a stale read. */
   readonly freshness: Freshness | undefined;
   readonly tapWatch: WatchTap | undefined;
+  /** Told about each object that the request writes. */
+  readonly observeWrite: WriteObserver | undefined;
 }
 
 /** Observes or alters the events of a watch. `end` closes the watch, and aborts when it closes. */

@@ -55,6 +55,7 @@ async function createNamed(
         ...ttlOf(parts),
         dryRun: context.isDryRun,
         signal: context.signal,
+        observe: context.observe,
       });
     } catch (error) {
       if (!isGenerated || !isApiError(error, 'AlreadyExists')) throw error;

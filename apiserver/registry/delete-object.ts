@@ -72,7 +72,7 @@ async function removeOrMark(
   context: WriteContext,
 ): Promise<DeletionResult> {
   const path = objectPath(parts.definition, context.namespace, name);
-  const options = { dryRun: context.isDryRun, signal: context.signal };
+  const options = { dryRun: context.isDryRun, signal: context.signal, observe: context.observe };
   const decide = decider(parts, name, request, context);
   /** Set once the store has rejected a mark as full. */
   let fullError: ApiError | undefined;
@@ -133,9 +133,10 @@ async function removeMarked(
   // Kubernetes admits the removal as well as the marking.
   await admitDeletion(parts, withGracePeriod(parts, context, marked.object), marked.object);
   const sameObject = { uid: marked.object.metadata.uid, resourceVersion: undefined };
+  // No signal: a client that disconnects now must not leave the object half deleted.
+  const options = { observe: context.observe };
   try {
-    // No signal: a client that disconnects now must not leave the object half deleted.
-    return await parts.storage.delete(marked.path, sameObject, () => Promise.resolve());
+    return await parts.storage.delete(marked.path, sameObject, () => Promise.resolve(), options);
   } catch (error) {
     if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return marked;
     throw error;

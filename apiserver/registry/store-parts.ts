@@ -6,7 +6,7 @@ import type { MergeType } from '../apply';
 import type { UserInfo } from '../auth';
 import type { JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from '../schema';
-import type { Storage } from '../storage';
+import type { Storage, WriteObserver } from '../storage';
 import type { BeginClaims } from './claims';
 import type { ResourceDefinition } from './resource';
 import type { ResourceVersions } from './versions';
@@ -53,6 +53,7 @@ export interface WriteContext {
   readonly warn: (text: string) => void;
   /** Adds an annotation to the request's audit event. */
   readonly annotate: (name: string, text: string) => void;
+  readonly observe?: WriteObserver | undefined;
   readonly signal: AbortSignal;
 }
 

@@ -15,7 +15,7 @@ import {
   notFound,
   objectModified,
 } from '../machinery/status';
-import type { StoredObject } from '../storage';
+import type { StoredObject, WriteOptions } from '../storage';
 import { admitMutating, admitMutatingScale, admitValidating, requestView } from './admit';
 import { beforeUpdate, type UpdateTarget } from './before-update';
 import { claiming } from './claims';
@@ -91,7 +91,7 @@ async function update(
   context: ClaimingContext,
 ): Promise<UpdateOutcome> {
   const path = objectPath(parts.definition, context.namespace, name);
-  const options = { dryRun: context.isDryRun, signal: context.signal };
+  const options = { dryRun: context.isDryRun, signal: context.signal, observe: context.observe };
   let old: KubernetesObject | undefined;
   for (;;) {
     try {
@@ -254,7 +254,7 @@ async function removeEmptied(
   parts: StoreParts,
   path: string,
   { current, object }: FinalizersEmptied,
-  options: { readonly dryRun: boolean; readonly signal: AbortSignal },
+  options: WriteOptions,
 ): Promise<StoredObject | undefined> {
   const { resourceVersion } = current;
   const uid = current.object.metadata.uid;

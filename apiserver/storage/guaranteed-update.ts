@@ -124,6 +124,11 @@ export async function guaranteedUpdate(
   request: UpdateRequest,
 ): Promise<StoredObject> {
   const { path, preconditions, update, options, guess } = request;
+  const observed = (previous: EncodedObject | undefined, current: EncodedObject): StoredObject => {
+    if (options.dryRun === true) return current;
+    options.observe?.({ resource, path, revision: current.revision, previous, current });
+    return current;
+  };
   let known: Known =
     guess === undefined ? await read(resource, path) : { current: guess, isFresh: false };
   for (;;) {
@@ -140,11 +145,11 @@ export async function guaranteedUpdate(
     const value = encodeForStore(result.object, resource.format);
     const ttlSeconds = result.ttlSeconds ?? options.ttlSeconds;
     if (current?.isStoredAs(value) === true) {
-      if (known.isFresh) return current;
+      if (known.isFresh) return observed(current, current);
       const fresh = await read(resource, path);
       // The cache may have read it before the keys of encryption changed.
       const isSame = fresh.current?.revision === current.revision;
-      if (isSame && fresh.current.isStoredAs(value)) return fresh.current;
+      if (isSame && fresh.current.isStoredAs(value)) return observed(fresh.current, fresh.current);
       known = fresh;
       continue;
     }
@@ -158,7 +163,9 @@ export async function guaranteedUpdate(
       continue;
     }
     const written = await putValue(resource, { path, value, expected }, ttlSeconds);
-    if (written.succeeded) return writtenObject(path, value, written.revision, resource.format);
+    if (written.succeeded) {
+      return observed(current, writtenObject(path, value, written.revision, resource.format));
+    }
     known = found(resource, written);
   }
 }
@@ -199,7 +206,11 @@ export async function deleteObject(
       continue;
     }
     const deleted = await translated(resource.kv.optimisticDelete(key, current.revision));
-    if (deleted.succeeded) return current.withRevision(deleted.revision);
+    if (deleted.succeeded) {
+      const { revision } = deleted;
+      options.observe?.({ resource, path, revision, previous: current, current: undefined });
+      return current.withRevision(revision);
+    }
     known = found(resource, deleted);
   }
 }

@@ -65,7 +65,10 @@ export class KvStorage implements Storage {
     const write = { path, value, expected: NO_REVISION };
     const result = await putValue(this.parts, write, options.ttlSeconds);
     if (!result.succeeded) throw taken();
-    return writtenObject(path, value, result.revision, this.parts.format);
+    const { revision } = result;
+    const current = writtenObject(path, value, revision, this.parts.format);
+    options.observe?.({ resource: this.parts, path, revision, previous: undefined, current });
+    return current;
   }
 
   async get(

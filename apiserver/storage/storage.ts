@@ -94,11 +94,31 @@ export interface Preconditions {
   readonly resourceVersion: string | undefined;
 }
 
+/** What a write did to one object. Both states are in the stored version. */
+export interface ObservedWrite {
+  readonly resource: {
+    readonly resource: GroupResource;
+    readonly keys: { keyOf(path: string): Uint8Array };
+  };
+  readonly path: string;
+  /** Of the write; for one that changed nothing, of the object's last change. */
+  readonly revision: number;
+  /** Undefined if the write created the object. */
+  readonly previous: StoredObject | undefined;
+  /** Undefined if the write removed the object; `previous` itself if it changed nothing. */
+  readonly current: StoredObject | undefined;
+}
+
+/** Called after a write has succeeded, before its caller learns of it. It must not throw. */
+export type WriteObserver = (write: ObservedWrite) => void;
+
 /** Time to live for objects that expire (events). */
 export interface WriteOptions {
   readonly ttlSeconds?: number;
   /** Go through all steps but write nothing (K51). */
   readonly dryRun?: boolean;
+  /** Not called for a dry run. */
+  readonly observe?: WriteObserver | undefined;
   readonly signal?: AbortSignal;
 }
 

@@ -27,6 +27,7 @@ export function writeContext(
     authorizeCreate: () => context.authorize('create'),
     warn: (text) => warnings.add(text),
     annotate: (name, text) => void (record.annotations[name] = text),
+    observe: context.observeWrite,
     signal,
   };
 }
