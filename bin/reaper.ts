@@ -1,0 +1,16 @@
+/** What a command's watchdog runs after its owner was killed. The argument is a job as JSON. */
+import { rmSync } from 'node:fs';
+import { ProcessTree } from '../runtime/command/process-tree';
+import type { ReaperJob } from '../runtime/command/watchdog';
+
+const GRACE_MS = 1000;
+
+async function reap({ root, temporaryDirectory }: ReaperJob): Promise<void> {
+  const tree = new ProcessTree(root);
+  if (!(await tree.terminate(GRACE_MS))) await tree.kill();
+  if (temporaryDirectory !== undefined)
+    rmSync(temporaryDirectory, { recursive: true, force: true });
+}
+
+// An unhandled rejection ends this process, and there is no caller to report it to.
+void reap(JSON.parse(process.argv[2] ?? '') as ReaperJob);

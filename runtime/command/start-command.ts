@@ -1,0 +1,157 @@
+/** Starts a user's command so that none of its processes outlives this one. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { constants } from 'node:os';
+import { resolve as resolvePath } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CommandError } from '../../base/failure';
+import { findProcess } from './process-table';
+import { ProcessTree, sendSignal, type TreeRoot } from './process-tree';
+import { startWatchdog } from './watchdog';
+
+/** Options of {@link startCommand}. */
+export interface CommandOptions {
+  /** The whole environment; that of this process by default. */
+  readonly env?: NodeJS.ProcessEnv;
+  readonly cwd?: string;
+  /** Receives the output, and closes the input. By default all three streams are inherited. */
+  readonly onOutput?: (text: string, stream: 'stdout' | 'stderr') => void;
+  /**
+   * Keeps the command in this process group, so that it has the terminal and gets its signals. By
+   * default it leads a session of its own.
+   */
+  readonly sharesTerminal?: boolean;
+  /** Removed along with the command's processes if this process is killed. */
+  readonly temporaryDirectory?: string;
+}
+
+/** How the command's first process ended. */
+export interface CommandExit {
+  /** 128 plus the signal's number if a signal ended it, as in a shell. */
+  readonly code: number;
+  readonly signal?: NodeJS.Signals;
+}
+
+/** A command could not be started. */
+export class CommandStartError extends CommandError {
+  /** As in a shell: 127 if it was not found, otherwise 126. */
+  readonly exitCode: number;
+
+  constructor(exitCode: number, message: string) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+}
+
+const GRACE_MS = 5000;
+
+/** A process that escaped from the tree may hold the output pipes open. */
+const DRAIN_TIMEOUT_MS = 1000;
+
+/** A started command. Call `stop` or `kill` even after it has exited: descendants may be left. */
+export class RunningCommand {
+  readonly pid: number;
+  /** Never rejects. */
+  readonly exited: Promise<CommandExit>;
+  readonly #child: ChildProcess;
+  readonly #isGroupLeader: boolean;
+  readonly #tree: ProcessTree;
+  readonly #closed: Promise<unknown>;
+  readonly #dismissWatchdog: () => void;
+  #hasEnded = false;
+
+  constructor(child: ChildProcess, root: TreeRoot, temporaryDirectory: string | undefined) {
+    this.pid = root.pid;
+    this.#child = child;
+    this.#isGroupLeader = root.isGroupLeader;
+    this.#tree = new ProcessTree(root);
+    this.#dismissWatchdog = startWatchdog({ root, temporaryDirectory });
+    this.#closed = new Promise((resolve) => child.once('close', resolve));
+    this.exited = new Promise((resolve) => {
+      child.once('exit', (code, signal) =>
+        resolve(signal === null ? { code: code ?? 0 } : { code: exitCodeOf(signal), signal }),
+      );
+    });
+  }
+
+  /** Signals the command's process group, or only the command if it shares the terminal. */
+  signal(name: NodeJS.Signals): void {
+    if (this.#hasEnded) return;
+    if (this.#isGroupLeader) sendSignal(-this.pid, name);
+    else this.#child.kill(name);
+  }
+
+  /** Sends SIGTERM to all its processes, and SIGKILL to those that are left after `graceMs`. */
+  async stop(graceMs = GRACE_MS): Promise<{ readonly wasKilled: boolean }> {
+    const wasKilled = !this.#hasEnded && !(await this.#tree.terminate(graceMs));
+    await this.kill();
+    return { wasKilled };
+  }
+
+  /** Sends SIGKILL before it returns, and resolves once the processes and their output end. */
+  async kill(): Promise<void> {
+    if (this.#hasEnded) return;
+    const killed = this.#tree.kill();
+    this.signal('SIGKILL');
+    await killed;
+    await Promise.race([this.#closed, sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);
+    this.#child.stdout?.destroy();
+    this.#child.stderr?.destroy();
+    this.#dismissWatchdog();
+    // Its process id may now be given to another process.
+    this.#hasEnded = true;
+  }
+}
+
+/** The exit code by which a shell reports that a signal ended a process. */
+export function exitCodeOf(signal: NodeJS.Signals): number {
+  return 128 + constants.signals[signal];
+}
+
+/** Runs a program without a shell. Rejects with a {@link CommandStartError} if it cannot. */
+export async function startCommand(
+  [program = '', ...words]: readonly string[],
+  options: CommandOptions = {},
+): Promise<RunningCommand> {
+  if (process.platform === 'win32') {
+    throw new CommandStartError(126, 'Running a command needs Linux or macOS.');
+  }
+  const { env = process.env, cwd, onOutput, sharesTerminal = false } = options;
+  const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
+  let child: ChildProcess;
+  try {
+    child = spawn(program, words, {
+      cwd,
+      env: { ...env, [marker]: '1' },
+      detached: !sharesTerminal,
+      stdio: onOutput === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'],
+    });
+    if (child.pid === undefined) await once(child, 'spawn');
+  } catch (error) {
+    throw startError(program, cwd ?? '.', error as NodeJS.ErrnoException);
+  }
+  for (const stream of ['stdout', 'stderr'] as const) {
+    child[stream]?.setEncoding('utf8').on('data', (text: string) => onOutput?.(text, stream));
+  }
+  const pid = child.pid as number;
+  // If it has already exited, its descendants are still no older than this process.
+  const startTime = (findProcess(pid) ?? findProcess(process.pid))?.startTime ?? 0;
+  const root = { pid, startTime, isGroupLeader: !sharesTerminal, marker };
+  return new RunningCommand(child, root, options.temporaryDirectory);
+}
+
+function startError(program: string, cwd: string, error: NodeJS.ErrnoException): CommandStartError {
+  const failure = (exitCode: number, why: string): CommandStartError =>
+    new CommandStartError(exitCode, `Cannot run "${program}": ${why}.`);
+  if (program === '') return failure(127, 'the command is empty');
+  if (!existsSync(cwd)) return failure(126, `the directory ${cwd} does not exist`);
+  if (error.code === 'EACCES') return failure(126, 'it is not an executable file');
+  if (error.code !== 'ENOENT') return failure(126, error.message);
+  if (program.includes('/') && existsSync(resolvePath(cwd, program))) {
+    return failure(126, 'the interpreter that it names does not exist');
+  }
+  const hint = /[\s=]/.test(program) ? `. For shell syntax, use sh -c '${program} ...'` : '';
+  return failure(127, `command not found${hint}`);
+}

@@ -1,0 +1,32 @@
+/**
+ * Ends a command's processes if this process is killed and so cannot. The watchdog is a shell that
+ * blocks on a pipe from here, which costs far less than a Node.js process. If the system closes the
+ * pipe before a line arrives, the shell runs `bin/reaper.ts`.
+ */
+import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { builtPath } from '../../base/node/package-info';
+import type { TreeRoot } from './process-tree';
+
+/** What the reaper cleans up. */
+export interface ReaperJob {
+  readonly root: TreeRoot;
+  readonly temporaryDirectory: string | undefined;
+}
+
+/** Returns the function that dismisses the watchdog. It does not keep this process alive. */
+export function startWatchdog(job: ReaperJob): () => void {
+  const reaper = [process.execPath, builtPath('bin/reaper.ts'), JSON.stringify(job)];
+  const shell = spawn('/bin/sh', ['-c', 'read -r line || exec "$@"', 'keelson', ...reaper], {
+    // A signal to this process's group must not reach it.
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+    env: { ...process.env, NODE_OPTIONS: '' },
+  });
+  // It is a second line of defence: the command works without it, as in an image without a shell.
+  shell.on('error', () => undefined);
+  shell.stdin.on('error', () => undefined);
+  shell.unref();
+  (shell.stdin as Partial<Socket>).unref?.();
+  return () => void shell.stdin.end('\n');
+}
