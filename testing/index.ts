@@ -11,6 +11,9 @@ export type {
   RequestMatch,
   WatchStatus,
 } from '../apiserver/control';
+export type { ApplyOptions, DeleteOptions } from '../runtime/objects/object-client';
+export type { CollectionTarget, ObjectTarget } from '../runtime/objects/object-target';
+export type { ListTarget } from './client/object-calls';
 export type { ApiAccess, TlsCredentials } from './client/api-access';
 export type { FetchInit } from './client/fetch';
 export type { Cluster } from './cluster/cluster';
@@ -18,7 +21,7 @@ export type { ClusterOptions } from './cluster/options';
 export { startCluster } from './cluster/start-cluster';
 export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
-export type { CollectionTarget, ObjectTarget, WaitOptions } from './control/wait-for';
+export type { WaitOptions } from './control/wait-for';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';
 export { startKeelson } from './start-keelson';

@@ -21,6 +21,7 @@ import { WRITE_VERBS } from './match';
 import { followRoute } from './observation/follow';
 import { PermissionUsage } from './observation/permission-usage';
 import { RequestLog } from './observation/request-log';
+import { resolveRoute } from './observation/resolve';
 import { rbacRoute, requestsRoute, undecodableRoute, watchesRoute } from './observation/routes';
 import { TrackedWatch } from './observation/tracked-watch';
 import type { ControlRoute } from './route';
@@ -67,6 +68,7 @@ export class Control implements Interceptor {
       requestsRoute(this.#log, dependencies),
       watchesRoute(this.#watches, dependencies),
       followRoute(dependencies),
+      resolveRoute(dependencies),
       undecodableRoute(dependencies),
       ...inspectionRoutes(dependencies, cluster),
       ...(options.routes?.({ ...dependencies, resetControl: () => this.#reset() }) ?? []),

@@ -7,6 +7,7 @@ export type { FaultStatus, HeldRequest } from './faults/fault';
 export type { FaultSpec } from './faults/spec';
 export type { RequestMatch } from './match';
 export type { FollowEvent } from './observation/follow';
+export type { ResolvedResource } from './observation/resolve';
 export type { RbacObject } from './observation/minimal-roles';
 export type * from './inspection/contract';
 export type { MemberSource } from './inspection/cluster-monitor';

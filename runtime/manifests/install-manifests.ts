@@ -6,29 +6,10 @@ import { apiVersionOf, type Json } from '../../apiserver/machinery/object';
 import { isApiError, type ApiError } from '../../apiserver/machinery/status';
 import type { ResourceDefinition } from '../../apiserver/registry';
 import { settle } from '../memory/settle';
+import { installRank } from './install-order';
 import { manifestError, type Manifest } from './manifest';
 
 type Server = Pick<ControlParts, 'loopback' | 'resources' | 'clock'>;
-
-/** Kinds that other objects need, in order. */
-const FIRST_KINDS = [
-  'Namespace',
-  'CustomResourceDefinition',
-  'ServiceAccount',
-  'PriorityClass',
-  'RuntimeClass',
-  'StorageClass',
-  'IngressClass',
-  'LimitRange',
-];
-
-/** Kinds that could block the others: no webhook server is running yet. */
-const LAST_KINDS = [
-  'ResourceQuota',
-  'APIService',
-  'MutatingWebhookConfiguration',
-  'ValidatingWebhookConfiguration',
-];
 
 const WRITE_QUERY = { fieldValidation: 'Strict', fieldManager: 'keelson-manifests' };
 
@@ -38,7 +19,7 @@ export async function installManifests(
   manifests: readonly Manifest[],
 ): Promise<void> {
   const { signal } = new AbortController();
-  for (const manifest of manifests.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+  for (const manifest of manifests.toSorted((a, b) => installRank(a) - installRank(b))) {
     try {
       await install(server, manifest, signal);
     } catch (error) {
@@ -47,11 +28,6 @@ export async function installManifests(
         : error;
     }
   }
-}
-
-function rankOf({ object: { kind = '' } }: Manifest): number {
-  const first = FIRST_KINDS.indexOf(kind);
-  return first >= 0 ? first : FIRST_KINDS.length + 1 + LAST_KINDS.indexOf(kind);
 }
 
 async function install(server: Server, manifest: Manifest, signal: AbortSignal): Promise<void> {

@@ -2,7 +2,9 @@
 import { rm } from 'node:fs/promises';
 import { Agent } from 'node:https';
 import { renderKubeconfig } from '../../runtime/kubeconfig-text';
+import { ObjectClient } from '../../runtime/objects/object-client';
 import { fetchThrough, type FetchInit } from './fetch';
+import { objectCalls, type ObjectCalls } from './object-calls';
 import { TempFolder } from './temp-folder';
 
 /** The server's CA and a client certificate, as PEM, under the names that `node:tls` uses. */
@@ -13,7 +15,7 @@ export interface TlsCredentials {
 }
 
 /** An API server, as one user. */
-export interface ApiAccess {
+export interface ApiAccess extends ObjectCalls {
   /** `https://host:port`. */
   readonly url: string;
   /** A kubeconfig, as YAML. */
@@ -21,7 +23,7 @@ export interface ApiAccess {
   /** A file with the same, which exists until the server is stopped. */
   readonly kubeconfigPath: string;
   readonly tls: TlsCredentials;
-  /** Sends a request. The content type defaults to JSON, and for PATCH to a merge patch. */
+  /** Sends a request, by default as JSON. A PATCH is a merge patch, or for arrays a JSON patch. */
   fetch(path: string | URL, init?: FetchInit): Promise<Response>;
 }
 
@@ -31,6 +33,7 @@ export class ApiClients {
   readonly #url: string;
   readonly #checkRunning: (method: string) => void;
   readonly #agents: Agent[] = [];
+  #adminFetch: ApiAccess['fetch'] | undefined;
 
   /** `checkRunning` throws if the server was stopped. */
   constructor(url: string, checkRunning: (method: string) => void) {
@@ -38,7 +41,7 @@ export class ApiClients {
     this.#checkRunning = checkRunning;
   }
 
-  /** Writes the user's kubeconfig. Connects on first use. */
+  /** Writes the user's kubeconfig. Connects on first use. Add the administrator first. */
   add(user: string, tls: TlsCredentials): ApiAccess {
     const url = this.#url;
     const agent = new Agent({ ...tls, keepAlive: true });
@@ -50,15 +53,21 @@ export class ApiClients {
       user,
       contexts: [{ name: 'keelson', server: url }],
     });
+    const fetch: ApiAccess['fetch'] = async (path, init = {}) => {
+      this.#checkRunning('fetch');
+      return fetchThrough(agent, this.#resolve(path), init);
+    };
+    const objects = new ObjectClient(fetch, (this.#adminFetch ??= fetch));
     return {
       url,
       kubeconfig,
       kubeconfigPath: this.folder.write(`kubeconfig-${this.#agents.length}`, kubeconfig),
       tls,
-      fetch: async (path, init = {}) => {
-        this.#checkRunning('fetch');
-        return fetchThrough(agent, this.#resolve(path), init);
-      },
+      fetch,
+      ...objectCalls((method) => {
+        this.#checkRunning(method);
+        return objects;
+      }),
     };
   }
 

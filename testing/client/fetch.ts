@@ -59,7 +59,7 @@ export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Pro
   const headers = {
     'user-agent': 'keelson-testing',
     ...(body !== undefined && {
-      'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+      'content-type': method === 'PATCH' ? patchTypeOf(init.body) : 'application/json',
       'content-length': Buffer.byteLength(body),
     }),
     ...(init.headers !== undefined && Object.fromEntries(new Headers(init.headers))),
@@ -77,6 +77,11 @@ export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Pro
     outgoing.on('error', reject);
     outgoing.end(body);
   });
+}
+
+function patchTypeOf(body: FetchInit['body']): string {
+  const isArray = Array.isArray(body) || (typeof body === 'string' && /^\s*\[/.test(body));
+  return isArray ? 'application/json-patch+json' : 'application/merge-patch+json';
 }
 
 function checkInit(init: FetchInit): void {

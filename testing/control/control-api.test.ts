@@ -254,3 +254,55 @@ t.test('keelson fault adds, lists and releases', async (t) => {
   t.equal(await fault(`release ${id}`), 'Released 1 request.\n');
   t.equal(await response, 201);
 });
+
+t.test('apply, get, list and delete work on any kind', async (t) => {
+  const text = 'apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n';
+  const inTeam = { ...widget('b'), metadata: { name: 'b', namespace: 'team', labels: { x: 'y' } } };
+  const applied = await k.apply([widget('a'), inTeam, widgetCrd(), text]);
+  t.same(
+    applied.map(({ kind }) => kind),
+    ['Widget', 'Widget', 'CustomResourceDefinition', 'Namespace'],
+  );
+  const read = await k.get({ resource: 'widgets', name: 'a' });
+  const resized = await k.apply({ ...read, spec: { size: 2 } }, { fieldManager: 'other' });
+  t.match(resized, { spec: { size: 2 }, metadata: { generation: 2 } });
+  await t.rejects(k.apply(widget('a', 3), { force: false }), {
+    status: 409,
+    message: /conflict with/,
+  });
+  t.match(await k.waitFor(widget('a')), resized);
+  t.equal((await k.list({ resource: 'Widget' })).length, 2);
+  t.match(await k.list({ resource: 'widgets', labelSelector: 'x=y' }), { length: 1, 0: inTeam });
+  await k.delete(inTeam);
+  await t.rejects(k.get(inTeam), { status: 404, reason: 'NotFound', message: /"b" not found/ });
+
+  const map = await k.apply({
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { generateName: 'g' },
+  });
+  const [listed] = await k.list({
+    resource: 'cm',
+    fieldSelector: 'metadata.name!=kube-root-ca.crt',
+    namespace: 'default',
+  });
+  t.same(await k.get(listed ?? {}), map);
+  const body = [{ op: 'replace', path: '/spec/size', value: 5 }];
+  t.equal((await k.fetch(`${WIDGETS}/a`, { method: 'PATCH', body })).status, 200);
+});
+
+t.test('apply, get, list and delete reject with the reason', async (t) => {
+  const map = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } };
+  const dev = await k.addUser({ name: 'dev' });
+  await t.rejects(dev.apply(map), { status: 403, message: /User "dev" cannot patch/ });
+  await t.rejects(k.apply({ ...map, dta: {} }), /dta/);
+  await t.rejects(k.apply({ metadata: {} }), /apiVersion is required/);
+  await t.rejects(k.apply(widget('a')), /unknown resource "Widget.example.com"/);
+  await t.rejects(k.apply({ ...map, apiVersion: 'v2' }), /not served in "v2", only in v1/);
+  await t.rejects(k.apply('absent.yaml'), /Cannot read the manifest absent.yaml/);
+  await t.rejects(k.delete(mapA), { status: 404, message: /not found/ });
+  await t.rejects(k.delete({ ...map, metadata: {} }), /name is invalid/);
+  await t.rejects(k.delete({ ...mapA, name: '..' }), /name is invalid/);
+  await t.rejects(k.delete({ resource: 'configmaps' } as never), /"name" must be/);
+  await t.rejects(k.list({ resource: 'nodes', namespace: 'a' }), /cluster-scoped/);
+});

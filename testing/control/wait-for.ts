@@ -3,6 +3,14 @@ import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
 import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
+import {
+  isNamedObject,
+  targetOf,
+  type AnyObject,
+  type CollectionTarget,
+  type NamedObject,
+  type ObjectTarget,
+} from '../../runtime/objects/object-target';
 import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */
@@ -14,30 +22,17 @@ export interface WaitOptions {
   readonly timeoutMs?: number;
 }
 
-/** The objects of a resource; those of all namespaces by default. */
-export interface CollectionTarget {
-  /** `configmaps`, `deployments.apps`, `Widget`. */
-  readonly resource: string;
-  readonly namespace?: string;
-  readonly labelSelector?: string;
-}
-
-/** One object. Its namespace, if it needs one, is `default` by default. */
-export interface ObjectTarget extends CollectionTarget {
-  readonly name: string;
-}
-
-/** An object of any kind. Pass your own type to `waitFor` to have its fields checked. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- conditions reach into any field
-export type AnyObject = Record<string, any>;
-
 /** A condition is met when it returns a truthy value. One that throws is not met yet. */
 export interface WaitFor {
   /** Waits until the object does not exist. */
-  (target: ObjectTarget, condition: 'deleted', options?: WaitOptions): Promise<undefined>;
+  (
+    target: ObjectTarget | NamedObject,
+    condition: 'deleted',
+    options?: WaitOptions,
+  ): Promise<undefined>;
   /** Waits until the object exists and meets the condition. */
   <T = AnyObject>(
-    target: ObjectTarget,
+    target: ObjectTarget | NamedObject,
     condition?: (object: T) => unknown,
     options?: WaitOptions,
   ): Promise<T>;
@@ -67,8 +62,14 @@ export function waitQuery(method: string, options: WaitOptions = {}): { timeoutM
 
 /** Implements {@link WaitFor}. */
 export function waitForOn(clientFor: ClientFor): WaitFor {
-  return (async (target: Target, condition?: unknown, options?: WaitOptions) =>
-    waitFor(clientFor('waitFor'), target, condition, options)) as WaitFor;
+  return (async (target: Target | NamedObject, condition?: unknown, options?: WaitOptions) =>
+    waitFor(clientFor('waitFor'), followed(target), condition, options)) as WaitFor;
+}
+
+function followed(target: Target | NamedObject): Target {
+  if (!isNamedObject(target)) return target;
+  const { resource, namespace, name } = targetOf('waitFor', target);
+  return { resource, ...(namespace !== undefined && { namespace }), name };
 }
 
 async function waitFor(
