@@ -97,6 +97,11 @@ export const FEATURE_SETTINGS = {
     help: 'where the Service of a webhook or APIService runs; repeatable',
     also: ['kit', 'envtest', 'library'],
   },
+  skipSimulatedWebhooks: {
+    kind: 'switch',
+    help: 'skip admission webhooks that have no process behind them, with a warning',
+    also: ['kit', 'envtest', 'library'],
+  },
 } as const satisfies Settings;
 
 /** Encryption at rest and the audit log. */
