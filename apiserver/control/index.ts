@@ -1,6 +1,6 @@
 /** keelson's own routes under `/keelson/v1/` (layer 8). See docs/faults.md. */
 export { Control, type ControlOptions, type ControlParts } from './control';
-export { booleanQuery, choiceQuery, integerQuery } from './query';
+export { booleanQuery, choiceQuery, integerQuery, oneOf } from './query';
 export type { ControlRequest, ControlRoute } from './route';
 export { controlNotFound } from './route-table';
 export type { FaultStatus, HeldRequest } from './faults/fault';
@@ -11,3 +11,4 @@ export type { ResolvedResource } from './observation/resolve';
 export type { RbacObject } from './observation/minimal-roles';
 export type * from './inspection/contract';
 export type { MemberSource } from './inspection/cluster-monitor';
+export { checkOptions, integerOption, type ActionOptions, type OptionType } from './action-options';

@@ -1,7 +1,12 @@
 /** Faults as users write them, and their validation. docs/faults.md describes each action. */
-import { stringifyJson } from '../../machinery/json';
-import type { Json, JsonObject } from '../../machinery/object';
+import type { JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
+import {
+  checkOptions,
+  integerOption,
+  type ActionOptions,
+  type OptionType,
+} from '../action-options';
 import { WRITE_VERBS, type RequestMatch } from '../match';
 import { oneOf } from '../query';
 
@@ -51,23 +56,11 @@ export interface ChaosSpec extends Pick<FaultSchedule, 'probability' | 'seed'> {
 /** A fault to inject. */
 export type FaultSpec = (RuleSpec | ChaosSpec) & { readonly match?: RequestMatch };
 
-interface OptionType {
-  readonly expected: string;
-  readonly accepts: (value: Json | undefined) => boolean;
-}
-
-function integer(min: number, max = 2 ** 31 - 1): OptionType {
-  return {
-    expected: `an integer from ${min} to ${max}`,
-    accepts: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
-  };
-}
-
 const TEXT: OptionType = { expected: 'a string', accepts: (value) => typeof value === 'string' };
 
 const OPTIONS = {
-  times: integer(1),
-  after: integer(0),
+  times: integerOption(1),
+  after: integerOption(0),
   probability: {
     expected: 'a number from 0 to 1',
     accepts: (value) => typeof value === 'number' && value >= 0 && value <= 1,
@@ -76,21 +69,19 @@ const OPTIONS = {
     expected: 'a number or a string',
     accepts: (value) => typeof value === 'number' || typeof value === 'string',
   },
-  code: integer(400, 599),
+  code: integerOption(400, 599),
   reason: TEXT,
   message: TEXT,
-  retryAfterSeconds: integer(0),
-  ms: integer(0),
-  jitterMs: integer(0),
-  revisions: integer(1),
+  retryAfterSeconds: integerOption(0),
+  ms: integerOption(0),
+  jitterMs: integerOption(0),
+  revisions: integerOption(1),
 } satisfies Record<string, OptionType>;
 
 /** The fields of a fault besides `action` and `match`. */
 export const FAULT_OPTIONS: readonly string[] = Object.keys(OPTIONS);
 
-interface ActionType {
-  readonly options: readonly (keyof typeof OPTIONS)[];
-  readonly required?: keyof typeof OPTIONS;
+interface ActionType extends ActionOptions<keyof typeof OPTIONS> {
   /** The verbs it can affect; all by default. */
   readonly verbs?: readonly string[];
 }
@@ -120,18 +111,8 @@ const ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
 /** Validates a fault whose `match`, with these verbs, is already checked. Throws a 400. */
 export function parseFaultSpec(body: JsonObject, matchedVerbs: readonly string[] = []): FaultSpec {
   const action = oneOf('action', body['action'], Object.keys(ACTIONS) as FaultSpec['action'][]);
-  const { options, required, verbs = matchedVerbs } = ACTIONS[action];
-  for (const [key, value] of Object.entries(body)) {
-    if (key === 'action') continue;
-    const name = oneOf(`${action} option`, key, ['match', ...options] as const);
-    if (name === 'match' || OPTIONS[name].accepts(value)) continue;
-    throw badRequest(
-      `${name} must be ${OPTIONS[name].expected}, got ${stringifyJson(value ?? null)}`,
-    );
-  }
-  if (required !== undefined && body[required] === undefined) {
-    throw badRequest(`action "${action}" requires the option "${required}"`);
-  }
+  const { verbs = matchedVerbs } = ACTIONS[action];
+  checkOptions(body, { action, ...ACTIONS[action] }, OPTIONS);
   if (body['jitterMs'] !== undefined && body['ms'] === undefined) {
     throw badRequest('jitterMs requires the option "ms"');
   }

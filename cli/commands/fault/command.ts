@@ -3,7 +3,7 @@ import { InvalidArgumentError, type Command } from 'commander';
 import { controlOptions } from '../../flags/control-flags';
 import { outputOption } from '../../flags/flags';
 import { commaList, wholeNumber } from '../../flags/parsers';
-import type { FaultFlags } from './fault';
+import type { ControlFlags } from '../control-output';
 
 const ACTIONS_HELP = `
 Actions:
@@ -51,8 +51,8 @@ export function registerFault(program: Command): void {
   withFaultFlags(add('add', 'Add a fault and print its ID.'))
     .argument('<action>', 'one of the actions below')
     .addHelpText('after', ACTIONS_HELP)
-    .action(async (action: string, flags: FaultFlags) => commands().runFaultAdd(action, flags));
-  add('list', 'List the faults and how often each has fired.').action(async (flags: FaultFlags) =>
+    .action(async (action: string, flags: ControlFlags) => commands().runFaultAdd(action, flags));
+  add('list', 'List the faults and how often each has fired.').action(async (flags: ControlFlags) =>
     commands().runFaultList(flags),
   );
   add('wait', 'Wait until a fault has fired.')
@@ -60,14 +60,14 @@ export function registerFault(program: Command): void {
     .option('--fired <n>', 'until it has fired this many times (default: 1)', count)
     .option('--held <n>', 'until it holds this many requests', count)
     .option('--timeout-ms <ms>', 'fail after this long', count, 30_000)
-    .action(async (id: number, flags: FaultFlags) => commands().runFaultWait(id, flags));
+    .action(async (id: number, flags: ControlFlags) => commands().runFaultWait(id, flags));
   add('release', 'Let the requests that a fault holds proceed.')
     .argument('<id>', 'fault ID', count)
-    .action(async (id: number, flags: FaultFlags) => commands().runFaultRelease(id, flags));
+    .action(async (id: number, flags: ControlFlags) => commands().runFaultRelease(id, flags));
   add('remove', 'Remove a fault.')
     .argument('<id>', 'fault ID', count)
-    .action(async (id: number, flags: FaultFlags) => commands().runFaultRemove(id, flags));
-  add('clear', 'Remove all faults.').action(async (flags: FaultFlags) =>
+    .action(async (id: number, flags: ControlFlags) => commands().runFaultRemove(id, flags));
+  add('clear', 'Remove all faults.').action(async (flags: ControlFlags) =>
     commands().runFaultClear(flags),
   );
 }

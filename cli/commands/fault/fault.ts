@@ -3,28 +3,24 @@ import type { FaultStatus } from '../../../apiserver/control';
 import { MATCH_FIELDS } from '../../../apiserver/control/match';
 import { FAULT_OPTIONS } from '../../../apiserver/control/faults/spec';
 import { CommandError } from '../../../base/failure';
-import { ControlClient, type Query } from '../../../runtime/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
-import { print, printJson, printTable } from '../../output/print';
-
-/** The common flags. The others are named after the fields and parameters of the routes. */
-export interface FaultFlags extends TargetOptions {
-  readonly output: 'text' | 'json';
-}
+import { ControlClient } from '../../../runtime/control/client';
+import { findControlTarget } from '../../../runtime/control/target';
+import { printTable } from '../../output/print';
+import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
 
 interface FaultList {
   readonly items: readonly FaultStatus[];
 }
 
 /** `keelson fault add`. */
-export async function runFaultAdd(action: string, flags: FaultFlags): Promise<void> {
+export async function runFaultAdd(action: string, flags: ControlFlags): Promise<void> {
   const body = { action, match: pick(flags, MATCH_FIELDS), ...pick(flags, FAULT_OPTIONS) };
   const fault = await connect(flags).call<FaultStatus>('POST', 'faults', { body });
   report(flags, fault, fault.id);
 }
 
 /** `keelson fault list`. */
-export async function runFaultList(flags: FaultFlags): Promise<void> {
+export async function runFaultList(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<FaultList>('GET', 'faults');
   if (flags.output === 'json' || list.items.length === 0) {
     report(flags, list, 'No faults.');
@@ -42,54 +38,36 @@ export async function runFaultList(flags: FaultFlags): Promise<void> {
 }
 
 /** `keelson fault wait`. */
-export async function runFaultWait(id: number, flags: FaultFlags): Promise<void> {
+export async function runFaultWait(id: number, flags: ControlFlags): Promise<void> {
   const options = { query: pick(flags, ['fired', 'held', 'timeoutMs']), idleTimeoutMs: 0 };
   const fault = await connect(flags).call<FaultStatus>('GET', `faults/${id}/wait`, options);
   report(flags, fault, `Fault ${id} has fired ${plural(fault.fired, 'time')}.`);
 }
 
 /** `keelson fault release`. */
-export async function runFaultRelease(id: number, flags: FaultFlags): Promise<void> {
+export async function runFaultRelease(id: number, flags: ControlFlags): Promise<void> {
   const result = await connect(flags).call<{ released: number }>('POST', `faults/${id}/release`);
   report(flags, result, `Released ${plural(result.released, 'request')}.`);
 }
 
 /** `keelson fault remove`. */
-export async function runFaultRemove(id: number, flags: FaultFlags): Promise<void> {
+export async function runFaultRemove(id: number, flags: ControlFlags): Promise<void> {
   const fault = await connect(flags).call<FaultStatus>('DELETE', `faults/${id}`);
   report(flags, fault, `Removed fault ${id}, which fired ${plural(fault.fired, 'time')}.`);
 }
 
 /** `keelson fault clear`. */
-export async function runFaultClear(flags: FaultFlags): Promise<void> {
+export async function runFaultClear(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<FaultList>('DELETE', 'faults');
   report(flags, list, `Removed ${plural(list.items.length, 'fault')}.`);
 }
 
 /** Through a load balancer, each command would reach a different server's faults. */
-function connect(flags: FaultFlags): ControlClient {
+function connect(flags: ControlFlags): ControlClient {
   const target = findControlTarget(flags);
   if (target.backendContexts.length === 0) return new ControlClient(target);
   throw new CommandError(
     'Each API server of this cluster has its own faults. Choose one with --context: ' +
       `${target.backendContexts.join(', ')}.`,
   );
-}
-
-function pick(flags: FaultFlags, names: readonly string[]): Query {
-  return Object.fromEntries(Object.entries(flags).filter(([name]) => names.includes(name)));
-}
-
-function report({ output }: FaultFlags, result: object, text: string): void {
-  if (output === 'json') printJson(result);
-  else print(text);
-}
-
-function pairs(fields: object): string {
-  const texts = Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`);
-  return texts.join(' ') || '-';
-}
-
-function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
