@@ -11,7 +11,7 @@ import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-option
 import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
 import { bootstrap } from './bootstrap';
-import { Control } from './control';
+import { Control, type ControlOptions } from './control';
 import {
   CONTROLLER_NAMES,
   Controllers,
@@ -35,7 +35,7 @@ import {
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
-import { loadSimulation } from './simulation';
+import { loadRuleRoutes, loadSimulation } from './simulation';
 import { storageMetrics } from './storage';
 import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
@@ -89,7 +89,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
   const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
-  const control = new Control(forControl, options.control);
+  const control = new Control(forControl, controlOptions(options));
   const state = { isStarted: false };
   const isReady = (): boolean =>
     state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
@@ -144,6 +144,14 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   };
 }
 
+function controlOptions({ control = {}, workloads }: ApiServerOptions): ControlOptions {
+  if (!workloads || control.faults !== true) return control;
+  return {
+    ...control,
+    routes: (parts) => [...(control.routes?.(parts) ?? []), ...loadRuleRoutes(parts.loopback)],
+  };
+}
+
 function createParts(
   { clock, random, logger, https, serviceAddress }: ApiServerOptions,
   server: {
@@ -172,9 +180,11 @@ function createControllers(
   server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
 ): Controllers {
   const workloads = options.workloads === true ? {} : options.workloads;
+  const hasFaults = options.control?.faults === true;
+  const { kubernetesVersion } = server.types;
   return new Controllers({
     ...server,
-    simulated: workloads ? loadSimulation({ workloads }) : undefined,
+    simulated: workloads ? loadSimulation({ workloads, hasFaults, kubernetesVersion }) : undefined,
     clock: options.clock,
     realClock: options.clock,
     random: options.random.fork('reconciles'),

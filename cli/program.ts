@@ -19,6 +19,8 @@ import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerMember } from './commands/member/command';
 import { registerMigrate } from './commands/migrate/command';
+import { registerNode } from './commands/node/command';
+import { registerPodRule } from './commands/pod-rule/command';
 import { registerReplica } from './commands/replica/command';
 import { registerReset } from './commands/reset/command';
 import { registerServe } from './commands/serve/command';
@@ -61,6 +63,8 @@ export function buildProgram(): Command {
   registerUi(program);
   registerHistory(program);
   registerFault(program);
+  registerPodRule(program);
+  registerNode(program);
   registerReset(program);
   registerTransfer(program);
   registerMember(program);

@@ -23,6 +23,8 @@ const BODY_BYTES_MAX = 3 * 1024 * 1024;
 
 const NEEDS_FLAG =
   'use --enable-faults, `keelson up --memory` or startCluster({ enableFaults: true })';
+const NEEDS_WORKLOADS =
+  'it needs --workloads or { workloads: true }, and on a durable cluster --enable-faults too';
 const NEEDS_MEMORY =
   'a durable cluster never serves it; use `keelson up --memory`, `keelson envtest` or startKeelson()';
 
@@ -30,6 +32,8 @@ const NEEDS_MEMORY =
 const HOW_TO_ENABLE: ReadonlyMap<string, string> = new Map([
   ['faults', NEEDS_FLAG],
   ['rbac', NEEDS_FLAG],
+  ['pod-rules', NEEDS_WORKLOADS],
+  ['nodes', NEEDS_WORKLOADS],
   ['reset', NEEDS_MEMORY],
   ['snapshots', NEEDS_MEMORY],
 ]);

@@ -37,7 +37,7 @@ export {
   type NonResourceEndpoint,
   type RoutedResource,
 } from './router';
-export type { HandlerParts, ServedResource } from './served-resource';
+export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from './served-resource';
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
 export { observedBody } from './filters/observed-body';

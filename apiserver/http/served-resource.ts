@@ -5,7 +5,7 @@ import type { Random } from '../../base/ports/random';
 import type { AdmissionChain } from '../admission';
 import type { Review } from '../auth';
 import type { ApiServerLimits } from '../limits';
-import type { ApiRequest } from '../machinery/api-handler';
+import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { GroupVersionKind, KubernetesObject } from '../machinery/object';
 import type { TablePrinter } from '../machinery/table';
 import { SCALE_KIND, type RegistryStore, type ResourceDefinition } from '../registry';
@@ -14,6 +14,17 @@ import type { SelectableField } from '../storage';
 import type { BodyType } from './encoding/body';
 import type { OpenWatches } from './filters/open-watches';
 import type { ApiMetrics } from './filters/metrics';
+
+/** A valid request for the log of a bound Pod's container. */
+export interface PodLogRequest {
+  readonly pod: KubernetesObject;
+  readonly container: string;
+  readonly query: URLSearchParams;
+  readonly signal: AbortSignal;
+}
+
+/** Serves a log in a kubelet's place. Resolves with undefined for a Node that it does not cover. */
+export type PodLogSource = (request: PodLogRequest) => Promise<ApiResponse | undefined>;
 
 /** What all handlers share. */
 export interface HandlerParts {
@@ -29,6 +40,7 @@ export interface HandlerParts {
   readonly isOwn: (request: ApiRequest) => boolean;
   /** By `group/resource` and `group/resource/subresource` (K70). */
   readonly reviews: ReadonlyMap<string, Review>;
+  readonly podLogs?: PodLogSource | undefined;
 }
 
 /** A resource as its handlers see it. */

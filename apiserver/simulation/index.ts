@@ -3,10 +3,20 @@
  * unless a server has the option `workloads`, and the code of each is loaded only if it runs.
  */
 /* eslint-disable @typescript-eslint/no-require-imports -- `require` is what the bundler follows */
+import type { Clock } from '../../base/ports/clock';
+import type { ControlRoute } from '../control';
 import type { ControllerContext, ControllerFactory } from '../controllers';
+import type { PodLogSource } from '../http';
+import type { Loopback } from '../loopback';
 import type { SimulatedController, SimulationContext } from './context';
+import { checkNodeOptions } from './node-options';
 
 export type { SimulationContext, WorkloadOptions } from './context';
+export { checkNodeOptions, NODE_DEFAULTS, NODES_MAX, type NodeOptions } from './node-options';
+export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
+
+const kubelet = (): typeof import('./kubelet') =>
+  require('./kubelet') as typeof import('./kubelet');
 
 /**
  * By the names that turn them off. An entry reads
@@ -18,6 +28,10 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   // Jobs, endpoints, addresses and storage.
 
   // Nodes and Pods.
+  nodes: () => kubelet().nodesController,
+  'node-lifecycle': () => kubelet().nodeLifecycleController,
+  scheduler: () => (require('./scheduler') as typeof import('./scheduler')).schedulerController,
+  kubelet: () => kubelet().kubeletController,
 };
 
 /** The names of all simulated controllers. */
@@ -30,6 +44,7 @@ const RETRY_MS_MAX = 30_000;
 export function loadSimulation(
   parts: Omit<SimulationContext, keyof ControllerContext>,
 ): ReadonlyMap<string, ControllerFactory> {
+  checkNodeOptions(parts.workloads.nodes ?? {});
   const factories = new Map<string, ControllerFactory>();
   for (const name of parts.workloads.controllers ?? SIMULATED_CONTROLLER_NAMES) {
     if (!SIMULATED_CONTROLLER_NAMES.includes(name)) {
@@ -45,4 +60,14 @@ export function loadSimulation(
     }));
   }
   return factories;
+}
+
+/** Loads the routes for Pod rules and Node failures. */
+export function loadRuleRoutes(loopback: Loopback): readonly ControlRoute[] {
+  return (require('./rules') as typeof import('./rules')).ruleRoutes(loopback);
+}
+
+/** Loads what serves the logs of simulated containers. */
+export function loadPodLogs(loopback: Loopback, clock: Clock): PodLogSource {
+  return kubelet().simulatedLogs(loopback, clock);
 }

@@ -12,6 +12,7 @@ import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
 import { checkArgument, checkFields, isRecord, STRING } from '../../base/arguments/check-fields';
 import { faultsOf, type Faults } from './faults';
+import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
 import { queryOf } from './query';
 import { waitForOn, type WaitFor } from './wait-for';
 
@@ -40,6 +41,8 @@ export interface MinimalRolesOptions {
 /** See docs/faults.md. No fault affects these calls, and the request log omits them. */
 export interface ControlApi {
   readonly faults: Faults;
+  readonly pods: Pods;
+  readonly nodes: Nodes;
   readonly waitFor: WaitFor;
   /** The matching ones of the last 5000 requests since the last reset, oldest first. */
   requests(filter?: RequestFilter): Promise<LoggedRequest[]>;
@@ -67,6 +70,8 @@ export function controlApi(
     (await clientFor(method).call<{ items: Item[] }>('GET', path, { query })).items;
   return {
     faults: faultsOf(clientFor),
+    pods: podsOf(clientFor),
+    nodes: nodesOf(clientFor),
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),

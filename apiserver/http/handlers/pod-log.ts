@@ -1,4 +1,4 @@
-/** `pods/log` (K46). A pod without a node has an empty log; any other would need a kubelet. */
+/** `pods/log` (K46). A pod without a node has an empty log; one on a simulated Node has its own. */
 import type { ApiResponse } from '../../machinery/api-handler';
 import { forbiddenField, invalidField, type FieldError } from '../../machinery/field-error';
 import { listAt, textAt } from '../../machinery/fields';
@@ -7,22 +7,25 @@ import { badRequest, invalid, methodNotAllowed, notImplemented } from '../../mac
 import { parseTime, timeProblem } from '../../machinery/time';
 import { containerNames } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
-import type { ServedResource } from '../served-resource';
+import type { HandlerParts, ServedResource } from '../served-resource';
 
 /** Checks the options and the container as Kubernetes does before it would ask the node. */
 export async function handlePodLog(
   { info, request, signal }: ResourceRequestContext,
   { store }: ServedResource,
+  { podLogs }: HandlerParts,
 ): Promise<ApiResponse> {
   if (info.verb !== 'get') throw methodNotAllowed();
   const causes = [...optionErrors(request.query)].map((error) => ({ ...error }));
   if (causes.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, info.name, causes);
   const { object: pod } = await store.get(info, { kind: 'consistent' }, signal);
-  checkContainer(pod, request.query.get('container') ?? '');
-  if (textAt(pod, 'spec', 'nodeName') !== '') {
-    throw notImplemented('pods/log is not supported: keelson has no kubelet behind it');
-  }
-  return { status: 204, headers: {}, body: new Uint8Array() };
+  const { query } = request;
+  const container = containerOf(pod, query.get('container') ?? '');
+  if (textAt(pod, 'spec', 'nodeName') === '')
+    return { status: 204, headers: {}, body: new Uint8Array() };
+  const response = await podLogs?.({ pod, container, query, signal });
+  if (response !== undefined) return response;
+  throw notImplemented('pods/log is not supported: keelson has no kubelet behind it');
 }
 
 const INTEGER_OPTIONS = [
@@ -50,10 +53,10 @@ function* optionErrors(query: URLSearchParams): Iterable<FieldError> {
   if (query.has('stream')) yield forbiddenField('stream', 'may not be specified');
 }
 
-function checkContainer(
+function containerOf(
   { metadata: { name = '' }, spec }: KubernetesObject,
   container: string,
-): void {
+): string {
   const names = containerNames(spec);
   if (container !== '' && !names.includes(container)) {
     throw badRequest(`container ${container} is not valid for pod ${name}`);
@@ -62,4 +65,5 @@ function checkContainer(
     const choice = `choose one of: [${names.join(' ')}]`;
     throw badRequest(`a container name must be specified for pod ${name}, ${choice}`);
   }
+  return container === '' ? textAt(listAt(spec, 'containers')[0], 'name') : container;
 }

@@ -1,0 +1,82 @@
+/** Why a container cannot be created: its image or its configuration. Pure. */
+import { environmentProblem, type Referenced } from './references';
+import { podLabel, type PodEvent, type SimulatedContainer } from './simulated-container';
+
+/** A waiting state, and the Events that announce it. */
+export interface StartProblem {
+  readonly reason: string;
+  readonly message: string;
+  readonly events: readonly PodEvent[];
+}
+
+/** `[registry[:port]/]path[:tag][@digest]`; a missing Helm value typically leaves a part empty. */
+const IMAGE_REFERENCE =
+  /^(?:(?:[A-Za-z\d.-]+|\[[\dA-Fa-f:]+\])(?::\d+)?\/)?[a-z\d][a-z\d._-]*(?:\/[a-z\d][a-z\d._-]*)*(?::\w[\w.-]{0,127})?(?:@[A-Za-z][\w+.-]*:[\dA-Fa-f]{32,})?$/;
+
+/** The first problem that the kubelet would meet. */
+export function startProblem(
+  container: SimulatedContainer,
+  objects: Referenced,
+): StartProblem | undefined {
+  const problem = imageProblem(container);
+  if (problem !== undefined) return problem;
+  const message =
+    environmentProblem(container.pod, container.spec, objects) ?? userProblem(container);
+  if (message === undefined) return undefined;
+  return { reason: 'CreateContainerConfigError', message, events: [failed(`Error: ${message}`)] };
+}
+
+function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem | undefined {
+  const image = JSON.stringify(spec.image);
+  const problem = (reason: string, message: string, ...events: PodEvent[]): StartProblem => ({
+    reason,
+    message,
+    events: [...events, failed(`Error: ${reason}`)],
+  });
+  if (!IMAGE_REFERENCE.test(spec.image ?? '')) {
+    const message =
+      `Failed to apply default image tag ${image}: ` +
+      `couldn't parse image name ${image}: invalid reference format`;
+    return problem('InvalidImageName', message, {
+      type: 'warning',
+      reason: 'InspectFailed',
+      message,
+    });
+  }
+  if (rule?.action !== 'pull-error') return undefined;
+  if (spec.imagePullPolicy === 'Never') {
+    const reason = 'ErrImageNeverPull';
+    const message = `Container image ${image} is not present with pull policy of Never`;
+    return problem(reason, message, { type: 'warning', reason, message });
+  }
+  const cause = rule.message ?? `failed to pull and unpack image ${image}: not found`;
+  const hasTried = ['ErrImagePull', 'ImagePullBackOff'].includes(
+    status.state?.waiting?.reason ?? '',
+  );
+  if (!hasTried || status.image !== spec.image) {
+    const pulling: PodEvent = {
+      type: 'normal',
+      reason: 'Pulling',
+      message: `Pulling image ${image}`,
+    };
+    return problem(
+      'ErrImagePull',
+      cause,
+      pulling,
+      failed(`Failed to pull image ${image}: ${cause}`),
+    );
+  }
+  const message = `Back-off pulling image ${image}`;
+  const backOff: PodEvent = { type: 'normal', reason: 'BackOff', message };
+  return problem('ImagePullBackOff', `${message}: ErrImagePull: ${cause}`, backOff);
+}
+
+function userProblem({ pod, spec }: SimulatedContainer): string | undefined {
+  const { runAsNonRoot, runAsUser } = { ...pod.spec.securityContext, ...spec.securityContext };
+  if (runAsNonRoot !== true || runAsUser !== 0) return undefined;
+  return `container's runAsUser breaks non-root policy (pod: "${podLabel(pod)}", container: ${spec.name})`;
+}
+
+function failed(message: string): PodEvent {
+  return { type: 'warning', reason: 'Failed', message };
+}

@@ -1,0 +1,89 @@
+/** How a Pod's claims restrict its scheduling. Pure. */
+import type { Node, PersistentVolumeClaim, Pod, StorageClass } from '../../controllers';
+import { domainOf, type ClusterView, type Filter } from './cluster-view';
+import { claimsOf } from './demand';
+import { matchesNodeSelector } from './node-affinity';
+
+/** Tells the provisioner of a `WaitForFirstConsumer` claim which Node needs the volume. */
+export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
+
+const IN_USE = [
+  'node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already ' +
+    'in-use by another pod',
+];
+const NO_VOLUME = ['node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)'];
+const OTHER_NODE = ["node(s) didn't match PersistentVolume's node affinity"];
+const NOT_PROVISIONABLE = ["node(s) didn't find available persistent volumes to bind"];
+
+/** The result of {@link planVolumes}. */
+export type VolumePlan =
+  | { readonly kind: 'blocked'; readonly reason: string }
+  | {
+      readonly kind: 'possible';
+      readonly filter: Filter;
+      /** Claims that are bound only after a Node is selected. */
+      readonly delayed: readonly PersistentVolumeClaim[];
+    };
+
+/** Checks the claims before any Node is examined. */
+export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
+  const blocked = (reason: string): VolumePlan => ({ kind: 'blocked', reason });
+  const claims: PersistentVolumeClaim[] = [];
+  for (const { name, isEphemeral } of claimsOf(pod)) {
+    const claim = view.claim(pod.metadata.namespace ?? '', name);
+    const subject = `persistentvolumeclaim "${name}"`;
+    if (claim === undefined) {
+      const waiting = `waiting for ephemeral volume controller to create the ${subject}`;
+      return blocked(isEphemeral ? waiting : `${subject} not found`);
+    }
+    if (claim.status?.phase === 'Lost') {
+      return blocked(
+        `${subject} bound to non-existent persistentvolume "${claim.spec?.volumeName}"`,
+      );
+    }
+    if (claim.metadata.deletionTimestamp !== undefined)
+      return blocked(`${subject} is being deleted`);
+    claims.push(claim);
+  }
+  const delayed = claims.filter(({ status }) => status?.phase !== 'Bound');
+  if (delayed.some((claim) => classOf(claim, view)?.volumeBindingMode !== 'WaitForFirstConsumer')) {
+    return blocked('pod has unbound immediate PersistentVolumeClaims');
+  }
+  const filters = claims.map((claim) => claimFilter(claim, view));
+  const filter: Filter = (node) => filters.map((each) => each(node)).find(Boolean);
+  return { kind: 'possible', filter, delayed };
+}
+
+function claimFilter(claim: PersistentVolumeClaim, view: ClusterView): Filter {
+  const { namespace = '', name = '', annotations } = claim.metadata;
+  const isExclusive = claim.spec?.accessModes?.includes('ReadWriteOncePod') === true;
+  if (isExclusive && view.placements.isClaimUsed(namespace, name)) return () => IN_USE;
+  if (claim.status?.phase === 'Bound') {
+    const volume = view.volume(claim.spec?.volumeName ?? '');
+    if (volume === undefined) return () => NO_VOLUME;
+    const required = volume.spec?.nodeAffinity?.required;
+    return (node) => (matchesNodeSelector(required, node) ? undefined : OTHER_NODE);
+  }
+  const selected = annotations?.[SELECTED_NODE];
+  const storageClass = classOf(claim, view);
+  return (node) => {
+    const isSelectable = selected === undefined || selected === node.metadata.name;
+    return isSelectable && allowsTopology(storageClass, node) ? undefined : NOT_PROVISIONABLE;
+  };
+}
+
+function classOf({ spec }: PersistentVolumeClaim, view: ClusterView): StorageClass | undefined {
+  return view.storageClass(spec?.storageClassName ?? '');
+}
+
+function allowsTopology(storageClass: StorageClass | undefined, node: Node): boolean {
+  const terms = storageClass?.allowedTopologies ?? [];
+  return (
+    terms.length === 0 ||
+    terms.some(({ matchLabelExpressions = [] }) =>
+      matchLabelExpressions.every(({ key = '', values = [] }) =>
+        values.some((value) => value === domainOf(node, key)),
+      ),
+    )
+  );
+}

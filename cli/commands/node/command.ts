@@ -1,0 +1,30 @@
+/** `keelson node …`: its commands, flags and help. */
+import type { Command } from 'commander';
+import { controlOptions } from '../../flags/control-flags';
+import { outputOption } from '../../flags/flags';
+import type { ControlFlags } from '../control-output';
+
+const COMMANDS = [
+  ['fail', "Stop a Node's kubelet. The Node becomes NotReady, and its Pods are evicted in time."],
+  ['recover', "Start a failed Node's kubelet again."],
+] as const;
+
+/** Adds the commands. */
+export function registerNode(program: Command): void {
+  const group = program
+    .command('node')
+    .description(
+      'Make a simulated Node fail or recover.\n\n' +
+        'Needs a server started with --workloads and with --memory or --enable-faults, and ' +
+        'cluster-admin.',
+    );
+  for (const [verb, description] of COMMANDS) {
+    const command = group.command(verb).description(description).addOption(outputOption());
+    for (const option of controlOptions()) command.addOption(option);
+    command
+      .argument('<name>', 'such as keelson-node-1')
+      .action(async (name: string, flags: ControlFlags) =>
+        (require('./node') as typeof import('./node')).runNode(verb, name, flags),
+      );
+  }
+}

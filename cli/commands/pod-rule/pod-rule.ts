@@ -1,0 +1,51 @@
+/** `keelson pod-rule …`: calls the routes of Pod rules and prints the results. */
+import type { PodRuleStatus } from '../../../apiserver/simulation';
+import { ControlClient } from '../../../runtime/control/client';
+import { findControlTarget } from '../../../runtime/control/target';
+import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
+import { printTable } from '../../output/print';
+
+interface RuleList {
+  readonly items: readonly PodRuleStatus[];
+}
+
+/** `keelson pod-rule add`. */
+export async function runRuleAdd(action: string, flags: ControlFlags): Promise<void> {
+  const match = pick(flags, ['image', 'namespace', 'name', 'container', 'labels']);
+  const body = { action, match, ...pick(flags, ['exitCode', 'ms', 'times', 'logs', 'message']) };
+  const rule = await connect(flags).call<PodRuleStatus>('POST', 'pod-rules', { body });
+  report(flags, rule, rule.id);
+}
+
+/** `keelson pod-rule list`. */
+export async function runRuleList(flags: ControlFlags): Promise<void> {
+  const list = await connect(flags).call<RuleList>('GET', 'pod-rules');
+  if (flags.output === 'json' || list.items.length === 0) {
+    report(flags, list, 'No rules.');
+    return;
+  }
+  const rows = list.items.map(({ id, spec: { action, match = {}, ...options } }) => ({
+    ID: id,
+    ACTION: action,
+    MATCH: pairs(match),
+    OPTIONS: pairs(options),
+  }));
+  printTable(['ID', 'ACTION', 'MATCH', 'OPTIONS'], rows);
+}
+
+/** `keelson pod-rule remove`. */
+export async function runRuleRemove(id: number, flags: ControlFlags): Promise<void> {
+  const rule = await connect(flags).call<PodRuleStatus>('DELETE', `pod-rules/${id}`);
+  report(flags, rule, `Removed rule ${id}.`);
+}
+
+/** `keelson pod-rule clear`. */
+export async function runRuleClear(flags: ControlFlags): Promise<void> {
+  const list = await connect(flags).call<RuleList>('DELETE', 'pod-rules');
+  report(flags, list, `Removed ${plural(list.items.length, 'rule')}.`);
+}
+
+/** Rules are stored in the cluster, so any of its API servers will do. */
+function connect(flags: ControlFlags): ControlClient {
+  return new ControlClient(findControlTarget(flags));
+}

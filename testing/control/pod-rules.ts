@@ -1,0 +1,82 @@
+/** `k.pods` and `k.nodes`: failures of simulated Pods and Nodes, through `/keelson/v1/`. */
+import type { PodRuleSpec, PodRuleStatus } from '../../apiserver/simulation';
+import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
+import type { ClientFor } from './wait-for';
+
+/** An installed rule. */
+export interface PodRule extends PodRuleStatus {
+  /** Ends the rule. Containers that it made fail start again at once. */
+  remove(): Promise<void>;
+}
+
+/** The rules that decide what simulated containers do. They need the option `workloads`. */
+export interface Pods {
+  /** The rule applies to running Pods and to those created after this resolves. */
+  add(spec: PodRuleSpec): Promise<PodRule>;
+  /** Oldest first. */
+  list(): Promise<PodRuleStatus[]>;
+  /** Removes all rules, and returns them. */
+  clear(): Promise<PodRuleStatus[]>;
+}
+
+/** The simulated Nodes. They need the option `workloads`. */
+export interface Nodes {
+  /** Stops a Node's kubelet. The Node becomes NotReady, and its Pods are evicted in time. */
+  fail(name: string): Promise<void>;
+  /** Starts a failed Node's kubelet again. */
+  recover(name: string): Promise<void>;
+}
+
+interface RuleList {
+  readonly items: PodRuleStatus[];
+}
+
+const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
+/** As JSON, a regular expression or a Map is `{}`, which matches every Pod. */
+const MATCH: Rule = {
+  expected: 'an object of fields to match',
+  accepts: (value) => value === undefined || isOptions(value),
+};
+const LABELS: Rule = {
+  expected: 'an object of strings, or a selector',
+  accepts: (value) => typeof value === 'string' || MATCH.accepts(value),
+};
+const NODE_NAME: Rule = {
+  expected: "a Node's name, such as keelson-node-1",
+  accepts: (value) => typeof value === 'string' && /^[a-z\d][a-z\d.-]*$/.test(value),
+};
+
+/** Implements {@link Pods}. */
+export function podsOf(clientFor: ClientFor): Pods {
+  return {
+    add: async (body) => {
+      checkArgument('pods.add', 'spec', body, OBJECT);
+      checkArgument('pods.add', 'match', body.match, MATCH);
+      checkArgument('pods.add', 'match.labels', body.match?.labels, LABELS);
+      const rule = await clientFor('pods.add').call<PodRuleStatus>('POST', 'pod-rules', { body });
+      let isRemoved = false;
+      const remove = async (): Promise<void> => {
+        if (!isRemoved) await clientFor('remove').call('DELETE', `pod-rules/${rule.id}`);
+        isRemoved = true;
+      };
+      return { ...rule, remove };
+    },
+    list: async () => (await clientFor('pods.list').call<RuleList>('GET', 'pod-rules')).items,
+    clear: async (given?: unknown) => {
+      // Other arguments are ignored: as a hook, it gets the test runner's context.
+      if (typeof given === 'string' || (isRecord(given) && 'spec' in given && 'id' in given)) {
+        throw new TypeError('pods.clear: it removes all rules. For one, call rule.remove().');
+      }
+      return (await clientFor('pods.clear').call<RuleList>('DELETE', 'pod-rules')).items;
+    },
+  };
+}
+
+/** Implements {@link Nodes}. */
+export function nodesOf(clientFor: ClientFor): Nodes {
+  const change = async (verb: keyof Nodes, name: string): Promise<void> => {
+    checkArgument(`nodes.${verb}`, 'name', name, NODE_NAME);
+    await clientFor(`nodes.${verb}`).call('POST', `nodes/${name}/${verb}`);
+  };
+  return { fail: (name) => change('fail', name), recover: (name) => change('recover', name) };
+}
