@@ -1,5 +1,5 @@
 /** The simulated scheduler, and the node predicates that other controllers share. */
-export { matchesNodeAffinity } from './node-affinity';
+export { matchesNodeAffinity, matchesNodeSelector } from './node-affinity';
 export { tolerates, untoleratedTaint } from './taints';
 export { claimsOf } from './demand';
 export { UNSCHEDULABLE_TAINT } from './node-filters';
