@@ -5,7 +5,7 @@ import type { LabelSelector, OwnerReference } from './generated/objects';
 import { keyOf } from './keys';
 import { kindOf, type StoredObject } from './kinds';
 import type { Lister } from './lister';
-import { controllerRef, selectorMatcher } from './objects';
+import { controllerRef, selectorMatcher, selectorOf } from './objects';
 
 /** A workload with a label selector. */
 export type SelectingOwner = StoredObject & {
@@ -23,7 +23,7 @@ export async function claimOwned<T extends StoredObject>(
   isMember: (object: T) => boolean = () => true,
 ): Promise<T[]> {
   const { uid, namespace, deletionTimestamp } = owner.metadata;
-  const matches = selectorMatcher(owner.spec.selector);
+  const matches = selectorMatcher(selectorOf(owner));
   const isSelected = (object: T): boolean => matches(object.metadata.labels) && isMember(object);
   const controlled = (): T[] =>
     lister.ownedBy(uid).filter(({ metadata }) => metadata.namespace === namespace);

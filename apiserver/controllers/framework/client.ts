@@ -45,6 +45,11 @@ export class Client {
     this.#informerOf = informerOf;
   }
 
+  /** Returns a client with the same listers that sends its requests through `send`. */
+  through(send: Client['send']): Client {
+    return new Client(send, this.#informerOf);
+  }
+
   /** Reads the object at a URL path consistently; undefined if there is none. */
   async find(
     path: string,

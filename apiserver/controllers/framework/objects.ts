@@ -32,6 +32,12 @@ export function selectorMatcher(
   return (labels = {}) => terms?.every((term) => labelsSatisfy(labels, term)) ?? false;
 }
 
+/** Returns a workload's selector. That of a ReplicationController is a plain map of labels. */
+export function selectorOf(owner: StoredObject): LabelSelector | undefined {
+  const { spec } = owner as { readonly spec?: { readonly selector?: Record<string, never> } };
+  return owner.kind === 'ReplicationController' ? { matchLabels: spec?.selector } : spec?.selector;
+}
+
 /** The condition of a type in an object's status. */
 export function conditionOf<Condition extends { readonly type: string }>(
   object: { readonly status: { readonly conditions?: readonly Condition[] | undefined } },

@@ -1,10 +1,9 @@
 /** Maps changes of cached objects to the keys that a controller must reconcile. */
 import { sameJson } from '../../machinery/json';
-import type { LabelSelector } from './generated/objects';
 import { keyIn, keyOf } from './keys';
 import type { Kind, StoredObject } from './kinds';
 import type { Lister } from './lister';
-import { controllerOf, selectorMatcher } from './objects';
+import { controllerOf, selectorMatcher, selectorOf } from './objects';
 
 /** The keys that a change of an object affects. */
 export interface Watch {
@@ -43,12 +42,9 @@ export function watchOwned(kind: Kind, owners: Lister<StoredObject>): Watch {
     const { labels, namespace } = current.metadata;
     const wasOrphan = previous !== undefined && controllerOf(previous) === undefined;
     if (wasOrphan && sameJson(previous.metadata.labels, labels)) return keys;
-    const adopters = owners.inNamespace(namespace).filter((owner) => selects(owner, labels));
+    const adopters = owners
+      .inNamespace(namespace)
+      .filter((owner) => selectorMatcher(selectorOf(owner))(labels));
     return [...keys, ...adopters.map(keyOf)];
   });
-}
-
-function selects(owner: StoredObject, labels: StoredObject['metadata']['labels']): boolean {
-  const { spec } = owner as { readonly spec?: { readonly selector?: LabelSelector } };
-  return selectorMatcher(spec?.selector)(labels);
 }
