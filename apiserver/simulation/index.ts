@@ -10,6 +10,7 @@ import type { PodLogSource } from '../http';
 import type { Loopback } from '../loopback';
 import type { SimulatedController, SimulationContext } from './context';
 import { checkNodeOptions } from './node-options';
+import { podLimitedClient } from './pod-limit';
 
 export type { SimulationContext, WorkloadOptions } from './context';
 export { checkNodeOptions, NODE_DEFAULTS, NODES_MAX, type NodeOptions } from './node-options';
@@ -18,12 +19,18 @@ export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 const kubelet = (): typeof import('./kubelet') =>
   require('./kubelet') as typeof import('./kubelet');
 
+const apps = (): typeof import('./apps') => require('./apps') as typeof import('./apps');
+
 /**
  * By the names that turn them off. An entry reads
  * `job: () => (require('./batch') as typeof import('./batch')).jobController`.
  */
 const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>> = {
   // Deployments, ReplicaSets, StatefulSets and DaemonSets.
+  deployment: () => apps().deploymentController,
+  replicaset: () => apps().replicaSetController,
+  replicationcontroller: () => apps().replicationController,
+  statefulset: () => apps().statefulSetController,
 
   // Jobs, endpoints, addresses and storage.
 
@@ -56,7 +63,7 @@ export function loadSimulation(
     const create = (SIMULATED_CONTROLLERS[name] as () => SimulatedController)();
     factories.set(name, (context) => ({
       retryMsMax: RETRY_MS_MAX,
-      ...create({ ...context, ...parts }),
+      ...create({ ...context, ...parts, client: podLimitedClient(context) }),
     }));
   }
   return factories;
