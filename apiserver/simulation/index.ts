@@ -31,6 +31,7 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   replicaset: () => apps().replicaSetController,
   replicationcontroller: () => apps().replicationController,
   statefulset: () => apps().statefulSetController,
+  daemonset: () => apps().daemonSetController,
 
   // Jobs, endpoints, addresses and storage.
 

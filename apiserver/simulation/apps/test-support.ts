@@ -32,7 +32,7 @@ export function imageOf(pod: Pod): string {
 /** Starts the cluster. Every write of the result waits until the controllers are idle. */
 export async function startApps(t: Test) {
   const sim = await startSimulation(t, {
-    controllers: ['deployment', 'replicaset', 'replicationcontroller', 'statefulset'],
+    controllers: ['deployment', 'replicaset', 'replicationcontroller', 'statefulset', 'daemonset'],
   });
   const { client } = sim;
   const list = <T extends StoredObject>(kind: Kind<T>) =>
