@@ -14,6 +14,7 @@ import type { ControlDependencies } from './dependencies';
 import { FaultSet } from './faults/fault-set';
 import { FaultedRequest } from './faults/request-faults';
 import { faultRoutes } from './faults/routes';
+import { Findings } from './findings/findings';
 import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
 import { inspectionRoutes } from './inspection/routes';
 import { WriteStats } from './inspection/write-stats';
@@ -29,7 +30,7 @@ import { RouteTable } from './route-table';
 
 /** What additional routes are given. */
 export interface ControlParts extends ControlDependencies {
-  /** Removes all faults, fails the requests they hold, and empties the request log. */
+  /** Removes all faults, fails the requests they hold, and clears the request log and findings. */
   readonly resetControl: () => void;
 }
 
@@ -54,6 +55,7 @@ export class Control implements Interceptor {
   readonly #watches = new Set<TrackedWatch>();
   readonly #faults: FaultSet;
   readonly #usage: PermissionUsage | undefined;
+  readonly #findings: Findings | undefined;
   readonly #onWrite: ControlOptions['onWrite'];
   #lastWatchId = 0;
 
@@ -76,6 +78,8 @@ export class Control implements Interceptor {
     if (options.faults !== true) return;
     this.#usage = new PermissionUsage();
     this.#routes.push(...faultRoutes(this.#faults, dependencies.clock), rbacRoute(this.#usage));
+    this.#findings = new Findings(dependencies);
+    this.#routes.push(this.#findings.route());
   }
 
   /** The router's entry for `/keelson/v1/`. */
@@ -90,7 +94,7 @@ export class Control implements Interceptor {
   }
 
   intercept(context: OpenContext, next: Handler): Promise<ApiResponse> {
-    if (WRITE_VERBS.some((verb) => verb === context.info.verb)) this.#onWrite?.(context.signal);
+    if (WRITE_VERBS.some((verb) => verb === context.info.verb)) this.#beginWrite(context);
     const isWatch = context.info.verb === 'watch';
     const hasFaults = this.#faults.all.length > 0;
     if ((!isWatch && !hasFaults) || this.#isExempt(context)) return next(context);
@@ -105,6 +109,7 @@ export class Control implements Interceptor {
     // A request that a reset has released belongs to the log that the reset cleared.
     if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;
     this.#log.add(context, status, latencyMs);
+    this.#findings?.onResponse(context, status);
   }
 
   /** Ends everything that would delay a shutdown. */
@@ -117,6 +122,14 @@ export class Control implements Interceptor {
     this.#faults.abort();
     this.#log.clear();
     this.#usage?.reset();
+    this.#findings?.reset();
+  }
+
+  #beginWrite(context: OpenContext): void {
+    this.#onWrite?.(context.signal);
+    context.observeWrite = (write) => {
+      this.#findings?.onWrite(context, write);
+    };
   }
 
   #isExempt({ request, info }: RequestContext): boolean {
@@ -132,6 +145,7 @@ export class Control implements Interceptor {
       const watch = new TrackedWatch({ id, context, events, end, clock, log: this.#log });
       this.#watches.add(watch);
       end.signal.addEventListener('abort', () => this.#watches.delete(watch), { once: true });
+      this.#findings?.onWatch(context, end.signal);
       this.#faults.onWatchOpened(watch);
       return watch;
     };

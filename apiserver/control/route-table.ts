@@ -31,6 +31,7 @@ const NEEDS_MEMORY =
 /** How to turn on the optional routes, by their first path segment. */
 const HOW_TO_ENABLE: ReadonlyMap<string, string> = new Map([
   ['faults', NEEDS_FLAG],
+  ['findings', NEEDS_FLAG],
   ['rbac', NEEDS_FLAG],
   ['pod-rules', NEEDS_WORKLOADS],
   ['nodes', NEEDS_WORKLOADS],

@@ -41,4 +41,5 @@ export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from '
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
 export { observedBody } from './filters/observed-body';
+export { fieldManagerOf } from './encoding/write-options';
 export { textResponse } from './encoding/respond';

@@ -48,11 +48,17 @@ export function blockersOf(
   return blockers;
 }
 
-function describeFinalizer(object: KubernetesObject, name: string): string {
+/** The field manager that set a finalizer, if `managedFields` name one. */
+export function finalizerManager(object: KubernetesObject, name: string): string | undefined {
   const path = ['fieldsV1', 'f:metadata', 'f:finalizers', `v:${JSON.stringify(name)}`];
   const entries = objectsAt(object, 'metadata', 'managedFields');
   const owner = entries.find((entry) => valueAt(entry, ...path) !== undefined);
-  const origin = owner === undefined ? 'is set' : `was set by ${textAt(owner, 'manager')}`;
+  return owner && textAt(owner, 'manager');
+}
+
+function describeFinalizer(object: KubernetesObject, name: string): string {
+  const manager = finalizerManager(object, name);
+  const origin = manager === undefined ? 'is set' : `was set by ${manager}`;
   const remedy = BUILTIN_FINALIZERS.get(name) ?? 'Its controller must remove it.';
   return `The finalizer ${name} ${origin}. ${remedy}`;
 }

@@ -1,0 +1,66 @@
+/**
+ * Finds a client that keeps restarting a watch, usually with a list each time. Lists alone are not
+ * counted: tests and scripts poll with them. Suites with a watch per test also change objects.
+ */
+import { LRUCache } from 'lru-cache';
+import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
+import type { FindingList } from './finding-list';
+import type { RecentCount } from './recent-count';
+import { sightingKey, type Sighting } from './sighting';
+import { clientName, clipped, seconds, targetName, times } from './wording';
+
+/** The `relist-storm` detector. */
+export class RelistStorms {
+  readonly #findings: FindingList;
+  readonly #changes: RecentCount;
+  readonly #bursts = new Bursts(STORM.windowMs);
+  /** What has happened since each watch was last open. */
+  readonly #ended = new LRUCache<string, { readonly how: string; hasListed: boolean }>({
+    max: KEYS_MAX,
+  });
+
+  constructor(findings: FindingList, changes: RecentCount) {
+    this.#findings = findings;
+    this.#changes = changes;
+  }
+
+  /** `how` completes "after the last one". */
+  onWatchEnded(sighting: Sighting, query: URLSearchParams, how: string): void {
+    this.#ended.set(keyOf(sighting, query), { how: clipped(how), hasListed: false });
+  }
+
+  onList(sighting: Sighting, query: URLSearchParams): void {
+    const ended = this.#ended.get(keyOf(sighting, query));
+    if (ended !== undefined) ended.hasListed = true;
+  }
+
+  onWatchOpened(sighting: Sighting, query: URLSearchParams): void {
+    const { client, target, timeMs } = sighting;
+    const key = keyOf(sighting, query);
+    const ended = this.#ended.get(key);
+    if (!this.#ended.delete(key) || ended === undefined) return;
+    const start = query.get('resourceVersion') || 'the current state';
+    const text = `${ended.hasListed ? 'list and ' : ''}watch from ${start}, after the last one ${ended.how}`;
+    const { startMs, count, evidence } = this.#bursts.add(key, timeMs, text);
+    if (count < STORM.count + REPEATS_PER_CHANGE * this.#changes.at(timeMs)) return;
+    const what = ended.hasListed ? 'relisted' : 'restarted its watch of';
+    const often = `${times(count)} in ${seconds(timeMs - startMs)}`;
+    this.#findings.report(key, {
+      kind: 'relist-storm',
+      message: `${clientName(client)} ${what} ${targetName(target)} ${often}.`,
+      clients: [client],
+      ...target,
+      field: '',
+      count,
+      timeMs,
+      evidence: [...evidence],
+    });
+  }
+}
+
+function keyOf(sighting: Sighting, query: URLSearchParams): string {
+  const selectors = ['labelSelector', 'fieldSelector'].map((name) =>
+    clipped(query.get(name) ?? ''),
+  );
+  return [sightingKey(sighting), ...selectors].join('\0');
+}
