@@ -8,7 +8,7 @@
  *     8   u32   crc32 of the rest: V8 itself does not notice damage
  *     12  ...   compiled code, rejected by V8 if it is of another version or has other flags
  */
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { constants, Script } from 'node:vm';
@@ -66,7 +66,8 @@ function writeCompiled(cachePath: string, changedMs: number, compiled: Buffer): 
     renameSync(aside, cachePath);
   } catch {
     // A read-only package directory or a full disk: each start then compiles again.
-    rmSync(aside, { force: true });
+    // Some, such as the zip files of Yarn, reject even the removal of a file that is absent.
+    if (existsSync(aside)) rmSync(aside, { force: true });
   }
 }
 

@@ -17,6 +17,8 @@ import { systemCode } from './errors';
 
 const readAsync = promisify(fs.read);
 const writeAsync = promisify(fs.write);
+/** Yarn Plug'n'Play replaces `FileHandle` with a class whose `sync` throws. */
+const fsyncAsync = promisify(fs.fsync);
 const openAsync = promisify(fs.open);
 const closeAsync = promisify(fs.close);
 const fdatasyncAsync = promisify(fs.fdatasync);
@@ -75,7 +77,7 @@ export class RealDisk implements Disk {
     const handle = await open(target + ASIDE, 'w', FILE_MODE);
     try {
       await handle.writeFile(bytes);
-      await handle.sync();
+      await fsyncAsync(handle.fd);
     } catch (error) {
       await rm(target + ASIDE, { force: true });
       throw error;
@@ -168,7 +170,7 @@ async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
 async function syncPath(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {
-    await handle.sync();
+    await fsyncAsync(handle.fd);
   } finally {
     await handle.close();
   }

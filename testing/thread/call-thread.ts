@@ -1,8 +1,15 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
+import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { Call, Methods, Reply } from './messages';
 
 type Outcome = { readonly value: unknown } | { readonly error: Error };
+
+/** Under Yarn Plug'n'Play, only Yarn's own runtime can find keelson's dependencies. */
+function resolverOptions(): string {
+  if (process.versions['pnp'] === undefined) return '';
+  return `--require ${JSON.stringify(createRequire(__filename).resolve('pnpapi'))}`;
+}
 
 /** The test's side of the thread. It uses no timer, since the test may have faked them. */
 export class CallThread<Calls extends Methods<Calls>> {
@@ -16,7 +23,7 @@ export class CallThread<Calls extends Methods<Calls>> {
   /** `script` calls `serveCalls`. */
   constructor(script: string, log?: (serverId: number, line: string) => void) {
     // The test runner's loaders, mocks and coverage are not for the server.
-    const env = { ...process.env, NODE_OPTIONS: '', NODE_V8_COVERAGE: '' };
+    const env = { ...process.env, NODE_OPTIONS: resolverOptions(), NODE_V8_COVERAGE: '' };
     this.#worker = new Worker(script, { execArgv: [], env });
     this.#worker.on('message', (reply: Reply) => {
       if (reply.kind === 'log') log?.(reply.serverId, reply.line);

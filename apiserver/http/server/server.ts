@@ -85,7 +85,8 @@ export class ApiHttpServer {
     this.#http2 = new Http2Connections({ ...options, unread: this.#unread }, this.#tokenRequests);
     this.#server = createServer(
       {
-        ALPNProtocols: ['h2', 'http/1.1'],
+        // Bun's HTTPS server cannot hand a connection over to HTTP/2.
+        ALPNProtocols: 'Bun' in globalThis ? ['http/1.1'] : ['h2', 'http/1.1'],
         IncomingMessage: Http1Request,
         maxHeaderSize: HEADER_BYTES_MAX,
         cert: options.certificate,
