@@ -2,7 +2,7 @@
 import { delay, type Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import { bootstrapRbac } from './bootstrap-rbac';
-import { keepObject } from './controllers';
+import { Client, keepObject } from './controllers';
 import type { Loopback } from './loopback';
 import type { KubernetesObject } from './machinery/object';
 import { isApiError } from './machinery/status';
@@ -78,10 +78,11 @@ async function createDefaults(parts: BootstrapParts, signal: AbortSignal): Promi
 
 /** The initial namespaces get these before the server is ready; a controller handles later ones. */
 async function createKept(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
+  const client = new Client((request) => parts.loopback.send({ ...request, signal }));
   await Promise.all(
     parts.keptObjects.flatMap((kept) =>
       namespacesOf(kept).map((namespace) =>
-        unlessUndecodable(parts, keepObject(parts.loopback, kept, namespace, signal)),
+        unlessUndecodable(parts, keepObject(client, kept, namespace)),
       ),
     ),
   );

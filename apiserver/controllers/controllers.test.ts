@@ -5,13 +5,12 @@ import { SeededRandom } from '../../base/ports/random';
 import { readApiFile } from '../../base/node';
 import type { Authorizer } from '../auth';
 import { Loopback } from '../loopback';
-import { builtinResources, DEFINITION_FINALIZER, isDefinitionResource } from '../registry';
+import { builtinResources, DEFINITION_FINALIZER } from '../registry';
 import { loadBuiltinTypes } from '../schema';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { ModelKv } from '../storage/test-support/model-kv';
 import { startTestApi, type TestApi, type TestBody } from '../test-support/test-api';
 import { CONTROLLER_NAMES, Controllers } from './controllers';
-import { DefinitionRemoval } from './definition-removal';
 import { ResourceTable } from './resource-table';
 
 const CM = '/api/v1/namespaces/default/configmaps';
@@ -360,36 +359,28 @@ t.test('one API server runs the controllers; another takes over (K87)', async (t
 });
 
 t.test('a CRD keeps its finalizer while its objects are unreachable (K89)', async (t) => {
-  const metadata = {
-    name: 'a.b.example',
-    deletionTimestamp: 'now',
-    finalizers: [DEFINITION_FINALIZER],
-  };
-  const established = { conditions: [{ type: 'Established', status: 'True' }] };
-  const patched: string[] = [];
-  const whenAsked = new Map<string, () => void>();
-  const removal = new DefinitionRemoval({
-    client: {
-      send: ({ method, path }) => {
-        if (method === 'PATCH') patched.push(path);
-        else setImmediate(whenAsked.get(path) ?? (() => t.fail(path)));
-        const status = path.endsWith('/a.b.example') ? established : {};
-        return Promise.resolve({ metadata, spec: { versions: [{ served: true }] }, status });
-      },
-    },
-    resources: new ResourceTable([]),
-    clock: new ManualClock(),
-    logger: nullLogger,
-  });
-  const definitions = builtins().find(isDefinitionResource);
-  const stop = new AbortController();
-  const running = removal.run(stop.signal);
-  for (const name of ['a.b.example', 'never.established.example']) {
-    const asked = new Promise<void>((resolve) => whenAsked.set(`${DEFINITIONS}/${name}`, resolve));
-    removal.changed(definitions!, { metadata: { ...metadata, name } });
-    await asked;
+  const api = await startControllers(t, { controllers: ['definition-names'] });
+  const schema = { openAPIV3Schema: { type: 'object' } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema }];
+  const [established, never] = ['as', 'bs'].map((plural) => `${DEFINITIONS}/${plural}.b.example`);
+  // The second has the kind of the first, so it is never established.
+  for (const plural of ['as', 'bs']) {
+    const spec = { group: 'b.example', scope: 'Cluster', names: { plural, kind: 'A' }, versions };
+    await api.post(DEFINITIONS, { metadata: { name: `${plural}.b.example` }, spec });
+    await api.until(async () => (await api.get('/apis/b.example/v1/as')).status === 200);
   }
-  t.same(patched, [`${DEFINITIONS}/never.established.example`]);
-  stop.abort();
-  await running;
+  await api.delete(established!);
+  await api.delete(never!);
+  const client = new Loopback();
+  client.connect(api.server.handle);
+  const controllers = new Controllers({
+    ...{ client, resources: new ResourceTable(builtins()), clock: api.clock, logger: nullLogger },
+    ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('blind') },
+    ...{ name: 'blind', uid: '1', names: ['definition-removal'], keptObjects: [] },
+    leadership: { run: (signal, lead) => lead(signal) },
+  });
+  controllers.run();
+  await api.untilGone(never!);
+  t.match((await api.get(established!)).json.metadata, { finalizers: [DEFINITION_FINALIZER] });
+  await controllers.stop();
 });

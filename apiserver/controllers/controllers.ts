@@ -5,52 +5,64 @@
  */
 import { childSignal } from '../../base/async/child-signal';
 import type { Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
+import type { Loopback } from '../loopback';
 import { sameJson } from '../machinery/json';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import type { BuiltinTypes } from '../schema';
-import { ApiServices } from './api-services';
-import { ClusterRoleAggregation } from './cluster-role-aggregation';
-import type { Controller, ControllerContext } from './controller';
-import { DefinitionNames } from './definition-names';
-import { DefinitionRemoval } from './definition-removal';
-import { DisruptionBudgets } from './disruption/disruption-budgets';
+import { apiServices } from './api-services';
+import { clusterRoleAggregation } from './cluster-role-aggregation';
+import { definitionNames } from './definition-names';
+import { definitionRemoval } from './definition-removal';
+import { disruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
-import { Activity, Pacer, runTerm, type ControllerFactory, type WhenPopulated } from './framework';
+import {
+  Activity,
+  Pacer,
+  runTerm,
+  type Controller,
+  type ControllerContext,
+  type ControllerFactory,
+  type WhenPopulated,
+} from './framework';
 import { GarbageCollector } from './garbage-collection/garbage-collector';
-import { KeptObjects } from './kept-objects';
+import { keptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
-import { NodeTaints } from './node-taints';
-import { PodRemoval } from './pod-removal';
-import { PolicyStatus } from './policy-status/policy-status';
-import { QuotaUsage } from './quota-usage';
-import { StorageProtection } from './storage-protection';
-import { TokenSecrets } from './token-secrets';
+import { nodeTaints } from './node-taints';
+import { podRemoval } from './pod-removal';
+import { policyStatus } from './policy-status/policy-status';
+import { quotaUsage } from './quota-usage';
+import type { ResourceTable } from './resource-table';
+import { storageProtection } from './storage-protection';
+import { tokenSecrets } from './token-secrets';
 
-/** Dependencies shared by all controllers. */
-interface ControllerParts extends ControllerContext {
+/** What some built-in controllers need besides their context. */
+interface BuiltinParts {
   /** Objects that must exist, in one namespace or in each. */
   readonly keptObjects: readonly KeptObject[];
   readonly types: BuiltinTypes;
 }
 
-/** All controllers, by the names that enable or disable them. */
+type BuiltinController = (context: ControllerContext, parts: BuiltinParts) => Controller;
+
+/** All built-in controllers, by the names that enable or disable them. */
 const CONTROLLERS = {
-  'kept-objects': (parts) => new KeptObjects({ ...parts, objects: parts.keptObjects }),
-  'namespace-deletion': (parts) => new NamespaceDeletion(parts),
-  'pod-removal': (parts) => new PodRemoval(parts),
-  'garbage-collection': (parts) => new GarbageCollector(parts),
-  'quota-usage': (parts) => new QuotaUsage(parts),
-  'token-secrets': (parts) => new TokenSecrets(parts),
-  'api-services': (parts) => new ApiServices(parts),
-  'definition-names': (parts) => new DefinitionNames(parts),
-  'definition-removal': (parts) => new DefinitionRemoval(parts),
-  'cluster-role-aggregation': (parts) => new ClusterRoleAggregation(parts),
-  'node-taints': (parts) => new NodeTaints(parts),
-  'storage-protection': (parts) => new StorageProtection(parts),
-  'disruption-budgets': (parts) => new DisruptionBudgets(parts),
-  'policy-status': (parts) => new PolicyStatus(parts),
-} as const satisfies Readonly<Record<string, (parts: ControllerParts) => Controller>>;
+  'kept-objects': keptObjects,
+  'namespace-deletion': (context) => new NamespaceDeletion(context),
+  'pod-removal': podRemoval,
+  'garbage-collection': (context) => new GarbageCollector(context),
+  'quota-usage': quotaUsage,
+  'token-secrets': tokenSecrets,
+  'api-services': apiServices,
+  'definition-names': definitionNames,
+  'definition-removal': definitionRemoval,
+  'cluster-role-aggregation': clusterRoleAggregation,
+  'node-taints': nodeTaints,
+  'storage-protection': storageProtection,
+  'disruption-budgets': disruptionBudgets,
+  'policy-status': policyStatus,
+} as const satisfies Readonly<Record<string, BuiltinController>>;
 
 /** Names a controller. */
 export type ControllerName = keyof typeof CONTROLLERS;
@@ -65,7 +77,11 @@ export interface Leadership {
 }
 
 /** The dependencies, identity and selection of an API server's controllers. */
-export interface ControllersOptions extends ControllerParts {
+export interface ControllersOptions extends BuiltinParts {
+  readonly client: Loopback;
+  readonly resources: ResourceTable;
+  readonly clock: Clock;
+  readonly logger: Logger;
   /** Names this API server among all that share the store. */
   readonly name: string;
   readonly uid: string;
@@ -139,24 +155,15 @@ export class Controllers {
     await this.#running;
   }
 
-  async #lead(keptObjects: readonly KeptObject[], signal: AbortSignal): Promise<void> {
-    const options = { ...this.#options, keptObjects };
+  async #lead(kept: readonly KeptObject[], signal: AbortSignal): Promise<void> {
+    const options = { ...this.#options, keptObjects: kept };
     const { client: loopback, simulated, realClock } = options;
     const factories = new Map(simulated);
-    const runs: Promise<void>[] = [];
     for (const name of options.names) {
-      factories.set(name, (context) => {
-        const observes: Controller = CONTROLLERS[name](options);
-        context.queue.add('start');
-        const reconcile = (): Promise<void> => {
-          runs.push(observes.run(context.signal));
-          return Promise.resolve();
-        };
-        return { observes, reconcile };
-      });
+      const create: BuiltinController = CONTROLLERS[name];
+      factories.set(name, (context) => create(context, options));
     }
     const pacer = simulated && new Pacer(realClock);
     await runTerm(factories, { ...options, loopback, pacer, activity: this.#activity }, signal);
-    await Promise.all(runs);
   }
 }

@@ -7,109 +7,55 @@
  *   - when its grace period ends, if the node has no Lease in `kube-node-lease`. A real or
  *     simulated kubelet holds such a Lease, and removes the pod itself.
  */
-import type { Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
-import type { Loopback } from '../loopback';
-import { isJsonObject } from '../machinery/json';
-import type { KubernetesObject } from '../machinery/object';
-import { isApiError } from '../machinery/status';
-import type { ResourceDefinition } from '../registry';
-import type { Controller } from './controller';
-import { WorkQueue } from './framework';
-
-/** Dependencies of the `pod-removal` controller. */
-export interface PodRemovalOptions {
-  readonly client: Loopback;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-const WORKERS = 20;
-const NODE_LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
-
-/** A pod that is marked for deletion and still exists. */
-interface MarkedPod {
-  readonly path: string;
-  readonly uid: string;
-  readonly node: string;
-  readonly graceEndsMs: number;
-}
+import {
+  keyIn,
+  keyOf,
+  LEASES,
+  NODES,
+  PODS,
+  watchChanges,
+  type Controller,
+  type ControllerContext,
+  type Pod,
+} from './framework';
 
 /** The `pod-removal` controller. */
-export class PodRemoval implements Controller {
-  readonly #client: Loopback;
-  readonly #clock: Clock;
-  readonly #queue: WorkQueue;
-  readonly #marked = new Map<string, MarkedPod>();
-
-  constructor({ client, clock, logger }: PodRemovalOptions) {
-    this.#client = client;
-    this.#clock = clock;
-    const work = (uid: string, signal: AbortSignal): Promise<void> => this.#end(uid, signal);
-    this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
-  }
-
-  concerns({ group, resource }: ResourceDefinition): boolean {
-    return group === '' && (resource === 'pods' || resource === 'nodes');
-  }
-
-  changed({ resource }: ResourceDefinition, { metadata, spec }: KubernetesObject): void {
-    const { uid = '', name = '', namespace = '', deletionGracePeriodSeconds = 0 } = metadata;
-    if (resource !== 'pods' || metadata.deletionTimestamp === undefined) return;
+export function podRemoval({ client, lister, clock }: ControllerContext): Controller {
+  const pods = lister(PODS);
+  /** By uid. Counted from when the deletion was seen: another clock may have set its timestamp. */
+  const graceEndsMs = new Map<string, number>();
+  const noteGrace = (previous: Pod | undefined, pod: Pod | undefined): readonly string[] => {
     // With no grace period, only finalizers hold the pod, and other controllers own those.
-    if (deletionGracePeriodSeconds === 0) return;
-    const node = isJsonObject(spec) ? (spec['nodeName'] as string) : '';
-    // Counted from now: this clock may differ from the one that set the deletion timestamp.
-    const graceEndsMs = this.#clock.monotonicMs() + deletionGracePeriodSeconds * 1000;
-    const known = this.#marked.get(uid)?.graceEndsMs ?? graceEndsMs;
-    const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
-    this.#marked.set(uid, { path, uid, node, graceEndsMs: Math.min(known, graceEndsMs) });
-    this.#queue.add(uid);
-  }
-
-  deleted({ resource }: ResourceDefinition, { metadata }: KubernetesObject): void {
-    if (resource === 'pods') {
-      this.#marked.delete(metadata.uid ?? '');
-      return;
+    const { uid = '', deletionGracePeriodSeconds: seconds = 0 } = pod?.metadata ?? {};
+    if (pod === undefined || seconds === 0) {
+      graceEndsMs.delete(previous?.metadata.uid ?? '');
+      return [];
     }
-    for (const { uid, node } of this.#marked.values()) {
-      if (node === metadata.name) this.#queue.add(uid);
-    }
-  }
-
-  listed({ resource }: ResourceDefinition, uids: ReadonlySet<string>): void {
-    for (const uid of this.#marked.keys()) {
-      if (resource === 'nodes') this.#queue.add(uid);
-      else if (!uids.has(uid)) this.#marked.delete(uid);
-    }
-  }
-
-  run(signal: AbortSignal): Promise<void> {
-    return this.#queue.run(signal);
-  }
-
-  async #end(uid: string, signal: AbortSignal): Promise<void> {
-    const pod = this.#marked.get(uid);
-    if (pod === undefined) return;
-    if (await this.#exists(`/api/v1/nodes/${pod.node}`, signal)) {
-      const leftMs = pod.graceEndsMs - this.#clock.monotonicMs();
-      if (leftMs > 0) {
-        this.#queue.addAfter(uid, leftMs);
-        return;
+    const endsMs = clock.monotonicMs() + seconds * 1000;
+    graceEndsMs.set(uid, Math.min(graceEndsMs.get(uid) ?? endsMs, endsMs));
+    return [keyOf(pod)];
+  };
+  return {
+    watches: [
+      watchChanges(PODS, noteGrace),
+      watchChanges(NODES, (previous, node) =>
+        previous && !node ? pods.onNode(previous.metadata.name).map(keyOf) : [],
+      ),
+    ],
+    workers: 20,
+    async reconcile(key) {
+      const pod = pods.get(key);
+      const endsMs = graceEndsMs.get(pod?.metadata.uid ?? '');
+      if (pod === undefined || endsMs === undefined) return undefined;
+      const { nodeName = '' } = pod.spec;
+      // Read consistently: the lister may not have a Node that was just created.
+      if (lister(NODES).get(nodeName) ?? (await client.get(NODES, nodeName))) {
+        const requeueAfterMs = endsMs - clock.monotonicMs();
+        if (requeueAfterMs > 0) return { requeueAfterMs };
+        if (await client.get(LEASES, keyIn('kube-node-lease', nodeName))) return undefined;
       }
-      if (await this.#exists(`${NODE_LEASES}/${pod.node}`, signal)) return;
-    }
-    const body = { gracePeriodSeconds: 0, preconditions: { uid } };
-    await this.#client.send({ method: 'DELETE', path: pod.path, body, signal });
-  }
-
-  async #exists(path: string, signal: AbortSignal): Promise<boolean> {
-    try {
-      await this.#client.send({ method: 'GET', path, signal });
-      return true;
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return false;
-      throw error;
-    }
-  }
+      await client.delete(PODS, pod, { gracePeriodSeconds: 0 });
+      return undefined;
+    },
+  };
 }

@@ -2,7 +2,7 @@
 import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import { formatTime, parseTime } from '../../machinery/time';
-import { isReady } from '../objects';
+import { isPodReady, type Pod } from '../framework';
 
 /** An evicted pod that is still not deleted after this long counts as healthy again. */
 const EVICTION_TIMEOUT_MS = 2 * 60_000;
@@ -10,7 +10,7 @@ const CONDITION = 'DisruptionAllowed';
 
 /** What the controller found for one budget. */
 export interface Observation {
-  readonly pods: readonly KubernetesObject[];
+  readonly pods: readonly Pod[];
   readonly expectedPods: number;
   readonly nowMs: number;
 }
@@ -29,11 +29,11 @@ export function budgetStatus(budget: KubernetesObject, observed: Observation): J
   const disrupted = new Map<string, string>();
   let currentHealthy = 0;
   for (const pod of pods) {
-    const { name = '', deletionTimestamp } = pod.metadata;
+    const { name, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined) continue;
     const evictedAt = textAt(budget, 'status', 'disruptedPods', name);
     if (expiryMs(evictedAt) > nowMs) disrupted.set(name, evictedAt);
-    else if (isReady(pod)) currentHealthy++;
+    else if (isPodReady(pod)) currentHealthy++;
   }
   const desiredHealthy = desiredHealthyOf(budget, expectedPods);
   const disruptionsAllowed = expectedPods > 0 ? Math.max(0, currentHealthy - desiredHealthy) : 0;

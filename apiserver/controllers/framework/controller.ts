@@ -47,6 +47,8 @@ export interface Controller {
   readonly workers?: number;
   /** The longest backoff after failures; 5 s by default. */
   readonly retryMsMax?: number;
+  /** The clock of that backoff; the real one by default. */
+  readonly retryClock?: Clock;
   /**
    * Brings one key to its desired state, starting once the controller's kinds have been listed. A
    * rejection causes a retry. It must not wait for a timer, or the controllers are never idle.

@@ -220,7 +220,8 @@ export class Informer {
       if (previous.metadata.uid !== object.metadata.uid) this.#store(key, undefined);
     }
     const replaced = cache.get(key);
-    const current = object && asStored(cache.kind, object);
+    const stored = object && asStored(cache.kind, object);
+    const current = stored && (cache.kind.summarize?.(stored) ?? stored);
     cache.set(key, current);
     for (const handler of handlers) handler(replaced, current);
   }

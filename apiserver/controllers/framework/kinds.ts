@@ -18,6 +18,8 @@ export type Draft<T extends StoredObject> = Partial<Omit<T, 'metadata'>> & {
 export interface Kind<T extends StoredObject = StoredObject> extends GroupVersionResource {
   readonly apiVersion: string;
   readonly kind: string;
+  /** Reduces an object to what its lister keeps; by default that is all of it. */
+  readonly summarize?: (object: StoredObject) => T;
   /** Never set: it only carries the type. */
   readonly object?: T;
 }

@@ -67,7 +67,7 @@ function prepare(
     if (pacer !== undefined) await pacer.step();
     return controller.reconcile(key);
   };
-  const queue = new WorkQueue({ name, clock, realClock, logger, activity, workers: WORKERS, work });
+  const queue = new WorkQueue({ name, clock, logger, activity, workers: WORKERS, work });
   const cached = new Set<string>();
   const lister: ControllerContext['lister'] = (kind) => {
     cached.add(groupResourceName(kind));
@@ -93,14 +93,14 @@ function prepare(
       for (const key of each.keysOf(previous, current)) queue.add(key);
     });
   }
-  const { observes } = controller;
+  const { observes, workers = WORKERS, retryMsMax, retryClock = realClock } = controller;
   if (observes !== undefined) informers.observe(observes);
   return async () => {
     await informers.whenListed(
       (resource) =>
         cached.has(groupResourceName(resource)) || observes?.concerns(resource) === true,
     );
-    await queue.run(signal, controller);
+    await queue.run(signal, { workers, retryMsMax, retryClock });
   };
 }
 

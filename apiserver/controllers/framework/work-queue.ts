@@ -25,8 +25,6 @@ export interface WorkQueueOptions {
   /** Counts the work in progress, except for what is in a lane. */
   readonly activity?: Activity;
   readonly clock: Clock;
-  /** For retries, which go on while the cluster's time is paused; `clock` by default. */
-  readonly realClock?: Clock;
   readonly logger: Logger;
   /** How many keys are worked on at once, and as many again in each lane. */
   readonly workers: number;
@@ -37,7 +35,8 @@ export interface WorkQueueOptions {
 /** Settings that are known only when the queue starts. */
 export interface WorkLimits {
   readonly workers?: number;
-  readonly retryMsMax?: number;
+  readonly retryMsMax?: number | undefined;
+  readonly retryClock?: Clock;
 }
 
 const RETRY_MS_MIN = 5;
@@ -54,7 +53,7 @@ export class WorkQueue {
   readonly #endActivity = new Map<string, (() => void) | undefined>();
   #lanes: Lanes;
   #workers: number;
-  #retryMsMax = RETRY_MS_MAX;
+  #retry: { readonly clock: Clock; readonly msMax: number };
   readonly #failures = new Map<string, number>();
   readonly #later = new Map<string, { readonly dueMs: number; readonly cancel: Cancel }>();
   /** What each key's last run has asked for: a retry or a requeue. */
@@ -64,6 +63,7 @@ export class WorkQueue {
   constructor(options: WorkQueueOptions) {
     this.#options = options;
     this.#workers = options.workers;
+    this.#retry = { clock: options.clock, msMax: RETRY_MS_MAX };
     this.#lanes = new Lanes(options.workers);
   }
 
@@ -103,7 +103,8 @@ export class WorkQueue {
   /** Runs until the signal aborts, then waits for the work in progress. */
   async run(signal: AbortSignal, limits: WorkLimits = {}): Promise<void> {
     this.#workers = limits.workers ?? this.#workers;
-    this.#retryMsMax = limits.retryMsMax ?? this.#retryMsMax;
+    const { retryClock = this.#retry.clock, retryMsMax = RETRY_MS_MAX } = limits;
+    this.#retry = { clock: retryClock, msMax: retryMsMax };
     this.#lanes = new Lanes(this.#workers);
     this.#signal = signal;
     this.#takeUp();
@@ -137,7 +138,9 @@ export class WorkQueue {
   async #work(key: string, signal: AbortSignal): Promise<void> {
     // The caller of `add` finishes first, and the work is registered before it can add its own key.
     await Promise.resolve();
-    const { name, logger, clock, realClock = clock } = this.#options;
+    // This run covers the adds up to here, such as one for each state of a change.
+    this.#waiting.delete(key);
+    const { name, logger, clock } = this.#options;
     try {
       const outcome = await this.#options.work(key, signal);
       this.#failures.delete(key);
@@ -148,8 +151,8 @@ export class WorkQueue {
       this.#failures.set(key, failures);
       // Losing a race with another writer is normal: the retry sees the new state.
       const isRace = RACE_REASONS.some((reason) => isApiError(error, reason));
-      const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retryMsMax);
-      this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, realClock);
+      const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retry.msMax);
+      this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, this.#retry.clock);
       if (isRace) return;
       const cause = error instanceof Error ? error.message : String(error);
       logger.warn('reconcile failed; retrying', { name, key, failures, cause });

@@ -11,30 +11,17 @@
  * the checked resourceVersion as a precondition, so an object that changed is checked again.
  */
 import { inParallel } from '../../../base/async/in-parallel';
-import type { Clock } from '../../../base/ports/clock';
-import type { Logger } from '../../../base/ports/logger';
-import type { Loopback } from '../../loopback';
 import {
   isEventResource,
   type Json,
   type KubernetesObject,
   type ObjectMeta,
 } from '../../machinery/object';
-import { isApiError } from '../../machinery/status';
 import { type ResourceDefinition } from '../../registry';
-import type { Controller } from '../controller';
-import { laneOf, objectPath, UNCONVERTED, type ResourceTable } from '../resource-table';
-import { WorkQueue } from '../framework';
+import type { Controller, ControllerContext, Observer } from '../framework';
+import { laneOf, objectPath, UNCONVERTED } from '../resource-table';
 import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
-
-/** Dependencies of the garbage collector. */
-export interface GarbageCollectorOptions {
-  readonly client: Loopback;
-  readonly resources: ResourceTable;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
 
 const WORKERS = 20;
 
@@ -42,19 +29,21 @@ const WORKERS = 20;
 type OwnerState = 'present' | 'absent' | 'waiting';
 
 /** The `garbage-collection` controller. */
-export class GarbageCollector implements Controller {
-  readonly #client: Loopback;
-  readonly #clock: Clock;
-  readonly #resources: ResourceTable;
+export class GarbageCollector implements Controller, Observer {
+  readonly observes = this;
+  readonly workers = WORKERS;
+  readonly #context: ControllerContext;
+  readonly #queue: ControllerContext['queue'];
   readonly #graph = new OwnerGraph();
-  readonly #queue: WorkQueue;
 
-  constructor({ client, resources, clock, logger }: GarbageCollectorOptions) {
-    this.#client = client;
-    this.#clock = clock;
-    this.#resources = resources;
-    const work = (uid: string, signal: AbortSignal): Promise<void> => this.#judge(uid, signal);
-    this.#queue = new WorkQueue({ clock, logger, workers: WORKERS, work });
+  constructor(context: ControllerContext) {
+    this.#context = context;
+    this.#queue = context.queue;
+    // An owner whose kind was not served could not be checked, but may be now.
+    const forget = context.resources.onChange(() => {
+      for (const { uid } of this.#graph.nodes()) this.#queue.add(uid);
+    });
+    context.signal.addEventListener('abort', forget, { once: true });
   }
 
   /** Events are skipped: they expire, are numerous, and own nothing. */
@@ -83,19 +72,10 @@ export class GarbageCollector implements Controller {
       const isOwnerMissing = owners.some(
         ({ uid: ownerUid, apiVersion, kind }) =>
           !uids.has(ownerUid) &&
-          this.#resources.ofKind(apiVersion, kind)?.keySegment === keySegment,
+          this.#context.resources.ofKind(apiVersion, kind)?.keySegment === keySegment,
       );
       if (isOwnerMissing) this.#queue.add(uid);
     }
-  }
-
-  async run(signal: AbortSignal): Promise<void> {
-    // An owner whose kind was not served could not be checked, but may be now.
-    const forget = this.#resources.onChange(() => {
-      for (const { uid } of this.#graph.nodes()) this.#queue.add(uid);
-    });
-    await this.#queue.run(signal);
-    forget();
   }
 
   #forget({ uid = '', namespace = '' }: ObjectMeta): void {
@@ -122,87 +102,83 @@ export class GarbageCollector implements Controller {
     return [node, ...orphans].map(({ resource }) => resource);
   }
 
-  async #judge(uid: string, signal: AbortSignal): Promise<void> {
+  async reconcile(uid: string): Promise<void> {
     await this.#queue.moveToLane(uid, laneOf(this.#writtenBy(uid)));
     const node = this.#graph.node(uid);
     if (node === undefined) return;
-    if (waitsFor(node.metadata, 'orphan')) await this.#orphan(node, signal);
-    else if (waitsFor(node.metadata, 'foregroundDeletion')) await this.#precede(node, signal);
-    else if (node.metadata.deletionTimestamp === undefined) await this.#collect(node, signal);
+    if (waitsFor(node.metadata, 'orphan')) await this.#orphan(node);
+    else if (waitsFor(node.metadata, 'foregroundDeletion')) await this.#precede(node);
+    else if (node.metadata.deletionTimestamp === undefined) await this.#collect(node);
   }
 
   /** Removes the owner's reference from its dependents, then the owner's finalizer. */
-  async #orphan(owner: GraphNode, signal: AbortSignal): Promise<void> {
+  async #orphan(owner: GraphNode): Promise<void> {
     await inParallel([...this.#graph.dependentsOf(owner.uid)], WORKERS, async (dependent) => {
       const ownerReferences = dependent.owners.filter(({ uid }) => uid !== owner.uid);
-      await this.#patch(dependent, { ownerReferences }, signal);
+      await this.#patch(dependent, { ownerReferences });
     });
-    await this.#removeFinalizer(owner, 'orphan', signal);
+    await this.#removeFinalizer(owner, 'orphan');
   }
 
   /** Foreground deletion: queues the blocking dependents, or removes the finalizer if none. */
-  async #precede(owner: GraphNode, signal: AbortSignal): Promise<void> {
+  async #precede(owner: GraphNode): Promise<void> {
     const blocking = [...this.#graph.dependentsOf(owner.uid)].filter(
       ({ uid, owners }) =>
         uid !== owner.uid &&
         owners.some((each) => each.uid === owner.uid && each.blockOwnerDeletion === true),
     );
-    if (blocking.length === 0) await this.#removeFinalizer(owner, 'foregroundDeletion', signal);
+    if (blocking.length === 0) await this.#removeFinalizer(owner, 'foregroundDeletion');
     for (const { uid, metadata } of blocking) {
       if (metadata.deletionTimestamp === undefined) this.#queue.add(uid);
     }
   }
 
   /** Deletes an object if none of its owners is left, or else drops the dangling references. */
-  async #collect(node: GraphNode, signal: AbortSignal): Promise<void> {
+  async #collect(node: GraphNode): Promise<void> {
     const states = new Map<OwnerReference, OwnerState>();
     for (const owner of node.owners) {
-      states.set(owner, await this.#stateOf(owner, node, signal));
+      states.set(owner, await this.#stateOf(owner, node));
     }
     const ownerReferences = node.owners.filter((owner) => states.get(owner) === 'present');
     if (ownerReferences.length > 0) {
       if (ownerReferences.length === node.owners.length) return;
-      await this.#patch(node, { ownerReferences }, signal);
+      await this.#patch(node, { ownerReferences });
       return;
     }
     const dependents = [...this.#graph.dependentsOf(node.uid)];
     const isBefore = [...states.values()].includes('waiting') && dependents.length > 0;
     if (!isBefore) {
-      await this.#delete(node, policyOf(node.metadata), signal);
+      await this.#delete(node, policyOf(node.metadata));
       return;
     }
     // k8s: in a cycle each object would wait for the next, so this one stops blocking its owners.
     const isCircle = dependents.some(({ metadata }) => waitsFor(metadata, 'foregroundDeletion'));
     const unblocked = node.owners.map((owner) => ({ ...owner, blockOwnerDeletion: false }));
     const current = isCircle
-      ? await this.#patch(node, { ownerReferences: unblocked }, signal)
+      ? await this.#patch(node, { ownerReferences: unblocked })
       : node.metadata;
-    await this.#delete({ ...node, metadata: current }, 'Foreground', signal);
+    await this.#delete({ ...node, metadata: current }, 'Foreground');
   }
 
-  async #stateOf(
-    owner: OwnerReference,
-    dependent: GraphNode,
-    signal: AbortSignal,
-  ): Promise<OwnerState> {
+  async #stateOf(owner: OwnerReference, dependent: GraphNode): Promise<OwnerState> {
     const { namespace = '' } = dependent.metadata;
     if (this.#graph.isGone(owner.uid, namespace)) return 'absent';
-    const resource = this.#resources.ofKind(owner.apiVersion, owner.kind);
+    const resource = this.#context.resources.ofKind(owner.apiVersion, owner.kind);
     // An owner of a kind that is not served cannot be shown to be absent.
     if (resource === undefined) return 'present';
-    const context = { client: this.#client, clock: this.#clock };
     const reference = { dependent, owner, resource };
     // Neither can a namespaced owner of a cluster-scoped dependent.
     if (resource.isNamespaced && namespace === '') {
-      if (await reportMisplacedOwner(context, reference, signal)) this.#recheck(owner, namespace);
+      if (await reportMisplacedOwner(this.#context, reference)) this.#recheck(owner, namespace);
       return 'present';
     }
     const place = resource.isNamespaced ? { namespace } : {};
-    const found = await this.#read(resource, { ...place, name: owner.name }, signal);
+    const path = objectPath(resource, { ...place, name: owner.name });
+    const found = (await this.#context.client.find(path, UNCONVERTED))?.metadata;
     if (found?.uid === owner.uid) {
       return waitsFor(found, 'foregroundDeletion') ? 'waiting' : 'present';
     }
-    await reportMisplacedOwner(context, reference, signal);
+    await reportMisplacedOwner(this.#context, reference);
     this.#recheck(owner, namespace);
     return 'absent';
   }
@@ -213,52 +189,31 @@ export class GarbageCollector implements Controller {
     for (const { uid } of this.#graph.dependentsOf(owner.uid)) this.#queue.add(uid);
   }
 
-  async #read(
-    resource: ResourceDefinition,
-    at: Pick<ObjectMeta, 'namespace' | 'name'>,
-    signal: AbortSignal,
-  ): Promise<ObjectMeta | undefined> {
-    try {
-      const path = objectPath(resource, at);
-      const object = await this.#client.send({ method: 'GET', path, query: UNCONVERTED, signal });
-      return (object as KubernetesObject).metadata;
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
-  }
-
-  async #removeFinalizer(node: GraphNode, finalizer: string, signal: AbortSignal): Promise<void> {
+  async #removeFinalizer(node: GraphNode, finalizer: string): Promise<void> {
     const finalizers = (node.metadata.finalizers ?? []).filter((each) => each !== finalizer);
-    await this.#patch(node, { finalizers }, signal);
+    await this.#patch(node, { finalizers });
   }
 
   /** Patches metadata, provided that the object is unchanged since it was checked. */
   async #patch(
     { resource, metadata }: GraphNode,
     changes: { readonly [field: string]: Json },
-    signal: AbortSignal,
   ): Promise<ObjectMeta> {
     const { uid = '', resourceVersion = '' } = metadata;
     const body = { metadata: { uid, resourceVersion, ...changes } };
     const path = objectPath(resource, metadata);
-    const object = await this.#client.send({ method: 'PATCH', path, body, signal });
+    const object = await this.#context.client.send({ method: 'PATCH', path, body });
     return (object as KubernetesObject).metadata;
   }
 
   /** Deletes the object, provided that it is unchanged since it was checked. */
-  async #delete(
-    { resource, uid, metadata }: GraphNode,
-    propagationPolicy: string,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #delete({ resource, uid, metadata }: GraphNode, propagationPolicy: string): Promise<void> {
     const { resourceVersion = '' } = metadata;
     const body = { propagationPolicy, preconditions: { uid, resourceVersion } };
-    await this.#client.send({
+    await this.#context.client.send({
       method: 'DELETE',
       path: objectPath(resource, metadata),
       body,
-      signal,
     });
   }
 }

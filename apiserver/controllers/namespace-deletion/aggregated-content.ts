@@ -1,5 +1,4 @@
 /** Deletes the objects that aggregated API servers hold in a namespace. */
-import type { Loopback } from '../../loopback';
 import { isTrueAt, objectsAt, textAt, textsAt, valueAt } from '../../machinery/fields';
 import {
   apiVersionOf,
@@ -9,6 +8,7 @@ import {
 } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
 import { AUTOMANAGED_LABEL } from '../../registry';
+import type { Client } from '../framework';
 import { collectionPath, objectPath } from '../resource-table';
 import type { RemainingContent } from './remaining-content';
 
@@ -20,9 +20,8 @@ interface AggregatedResource extends GroupVersionResource {
 }
 
 interface Deletion {
-  readonly client: Loopback;
+  readonly client: Client;
   readonly namespace: string;
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -34,13 +33,10 @@ const AWAITED_REASONS = ['Passed', 'FailedDiscoveryCheck', ''];
 const DELETE_OPTIONS = { kind: 'DeleteOptions', apiVersion: 'v1', propagationPolicy: 'Background' };
 
 /** The group versions that namespace deletion waits for. */
-export async function aggregatedVersions(
-  client: Loopback,
-  signal: AbortSignal,
-): Promise<readonly AggregatedVersion[]> {
+export async function aggregatedVersions(client: Client): Promise<readonly AggregatedVersion[]> {
   const path = '/apis/apiregistration.k8s.io/v1/apiservices';
   const query = { labelSelector: `${AUTOMANAGED_LABEL}!=onstart` };
-  return objectsAt(await client.send({ method: 'GET', path, query, signal }), 'items')
+  return (await client.items(path, query))
     .filter(isAwaited)
     .map(({ spec }) => ({ group: textAt(spec, 'group'), version: textAt(spec, 'version') }));
 }
@@ -65,11 +61,11 @@ export async function deleteAggregated(
 }
 
 async function deletableResources(
-  { client, signal }: Deletion,
+  { client }: Deletion,
   version: AggregatedVersion,
 ): Promise<readonly AggregatedResource[]> {
   const path = `/apis/${apiVersionOf(version)}`;
-  return objectsAt(await client.send({ method: 'GET', path, mayProxy: true, signal }), 'resources')
+  return objectsAt(await client.send({ method: 'GET', path, mayProxy: true }), 'resources')
     .filter((each) => isTrueAt(each, 'namespaced'))
     .map((each) => ({ ...version, resource: textAt(each, 'name'), verbs: textsAt(each, 'verbs') }))
     .filter(({ resource, verbs }) => !resource.includes('/') && verbs.includes('delete'));
@@ -96,11 +92,11 @@ async function deleteObjects(
 
 /** Returns undefined if the backend lacks the object or the verb. */
 async function send(
-  { client, signal }: Deletion,
+  { client }: Deletion,
   method: 'GET' | 'DELETE',
   path: string,
 ): Promise<Json | undefined> {
-  const request = { method, path, mayProxy: true, signal };
+  const request = { method, path, mayProxy: true };
   try {
     return await client.send(method === 'GET' ? request : { ...request, body: DELETE_OPTIONS });
   } catch (error) {
