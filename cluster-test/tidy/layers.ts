@@ -119,6 +119,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\/|^ui\/model\/object-yaml\.ts$/],
   [/^(preact|uplot)/, /^ui\/page\//],
+  [/^croner$/, /^apiserver\/simulation\/batch\/cron-job\/schedule\.ts$/],
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
