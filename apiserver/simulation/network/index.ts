@@ -1,0 +1,5 @@
+/** The controllers of endpoints and of external addresses. */
+export { ingressAddressController, loadBalancerController } from './addresses';
+export { endpointSliceController } from './endpoint-slices';
+export { endpointsController } from './endpoints';
+export { mirroringController } from './mirroring';
