@@ -20,6 +20,11 @@ const kubelet = (): typeof import('./kubelet') =>
   require('./kubelet') as typeof import('./kubelet');
 
 const apps = (): typeof import('./apps') => require('./apps') as typeof import('./apps');
+const batch = (): typeof import('./batch') => require('./batch') as typeof import('./batch');
+const network = (): typeof import('./network') =>
+  require('./network') as typeof import('./network');
+const storage = (): typeof import('./storage') =>
+  require('./storage') as typeof import('./storage');
 
 /**
  * By the names that turn them off. An entry reads
@@ -34,6 +39,18 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   daemonset: () => apps().daemonSetController,
 
   // Jobs, endpoints, addresses and storage.
+  job: () => batch().jobController,
+  'job-ttl': () => batch().jobTtlController,
+  cronjob: () => batch().cronJobController,
+  endpoints: () => network().endpointsController,
+  endpointslice: () => network().endpointSliceController,
+  'endpointslice-mirroring': () => network().mirroringController,
+  'load-balancer': () => network().loadBalancerController,
+  'ingress-address': () => network().ingressAddressController,
+  'storage-class': () => storage().storageClassController,
+  'volume-binder': () => storage().volumeBinderController,
+  'volume-provisioner': () => storage().volumeProvisionerController,
+  'ephemeral-volume': () => storage().ephemeralVolumeController,
 
   // Nodes and Pods.
   nodes: () => kubelet().nodesController,

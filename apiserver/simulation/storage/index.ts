@@ -1,0 +1,5 @@
+/** The controllers of PersistentVolumes, their claims and the default StorageClass. */
+export { volumeBinderController } from './binder';
+export { storageClassController } from './default-class';
+export { ephemeralVolumeController } from './ephemeral-volumes';
+export { volumeProvisionerController } from './provisioner';
