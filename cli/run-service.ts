@@ -53,7 +53,11 @@ export async function runService(
   try {
     const { random, seed } = systemRandom();
     logger.debug('random seed', { seed });
-    await serve({ clock, random, logger }, channel, start);
+    const hint = (message: string): void => {
+      logger.info(`hint: ${message}`);
+      channel.tell({ kind: 'hint', message });
+    };
+    await serve({ clock, random, logger, hint }, channel, start);
   } catch (error) {
     return fail(error);
   }

@@ -6,6 +6,7 @@ import type {
   FEATURE_SETTINGS,
   FILE_SETTINGS,
   RETENTION_SETTINGS,
+  WORKLOAD_SETTINGS,
 } from './settings';
 
 /** Log level and format. */
@@ -42,5 +43,8 @@ export interface NamedMember {
 /** Files of an API server, and how much is kept of its audit log. */
 export type ApiFileOptions = OptionsOf<typeof FILE_SETTINGS>;
 
+/** Whether workloads are simulated, and on which Nodes. */
+export type WorkloadSettings = OptionsOf<typeof WORKLOAD_SETTINGS>;
+
 /** Which admission plugins and controllers an API server runs, and the addresses of Services. */
-export type ApiFeatureOptions = OptionsOf<typeof FEATURE_SETTINGS>;
+export type ApiFeatureOptions = OptionsOf<typeof FEATURE_SETTINGS> & WorkloadSettings;

@@ -10,6 +10,8 @@ export interface ServiceContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Shows advice to the person who started the service. */
+  readonly hint?: (message: string) => void;
 }
 
 /** A service that is up. */

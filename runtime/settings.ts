@@ -97,6 +97,16 @@ export const FEATURE_SETTINGS = {
     help: 'where the Service of a webhook or APIService runs; repeatable',
     also: ['kit', 'envtest', 'library'],
   },
+} as const satisfies Settings;
+
+/** The simulation of Nodes, Pods and their controllers. See docs/workloads.md. */
+export const WORKLOAD_SETTINGS = {
+  workloads: {
+    kind: 'selection',
+    placeholder: '[parts]',
+    help: 'simulate Nodes, Pods and rollouts, without containers; --workloads=-name turns a part off',
+    also: ['kit', 'envtest'],
+  },
   skipSimulatedWebhooks: {
     kind: 'switch',
     help: 'skip admission webhooks that have no process behind them, with a warning',
@@ -135,4 +145,9 @@ export const FILE_SETTINGS = {
 } as const satisfies Settings;
 
 /** All of an API server. */
-export const API_SETTINGS = { ...ACCESS_SETTINGS, ...FEATURE_SETTINGS, ...FILE_SETTINGS };
+export const API_SETTINGS = {
+  ...ACCESS_SETTINGS,
+  ...FEATURE_SETTINGS,
+  ...WORKLOAD_SETTINGS,
+  ...FILE_SETTINGS,
+};

@@ -10,7 +10,13 @@ import {
   STRING,
   STRINGS,
 } from '../base/arguments/check-fields';
-import { offeredBy, rulesOf, type GivenOptions, type OfferedBy } from '../base/arguments/settings';
+import {
+  offeredBy,
+  rulesOf,
+  unmetRequirement,
+  type GivenOptions,
+  type OfferedBy,
+} from '../base/arguments/settings';
 import { isManifestText } from '../runtime/manifests/manifest';
 import { API_SETTINGS } from '../runtime/settings';
 
@@ -47,6 +53,13 @@ export interface UserOptions {
 /** The rules of {@link ApiOptions}. */
 export const API_OPTION_RULES = { ...rulesOf(offeredBy(API_SETTINGS, 'kit')), port: PORT };
 
+/** Throws a `TypeError` for an option that is set without the one that it requires. */
+export function checkRequirements(caller: string, options: ApiOptions): void {
+  const unmet = unmetRequirement(API_SETTINGS, options);
+  if (unmet === undefined) return;
+  throw new TypeError(`${caller}: "${unmet.name}" requires "${unmet.requires}"`);
+}
+
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(options: KeelsonOptions): string {
   checkFields('startKeelson', options, {
@@ -63,6 +76,7 @@ export function encodeOptions(options: KeelsonOptions): string {
     ...API_OPTION_RULES,
     log: FUNCTION,
   });
+  checkRequirements('startKeelson', options);
   if (typeof options.webhooks === 'object') {
     checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });
   }

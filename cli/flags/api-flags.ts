@@ -1,11 +1,17 @@
 /** Flags of an API server; `keelson up` and `serve` hand them on to each of their own. */
 import type { Option } from 'commander';
-import { ACCESS_SETTINGS, FEATURE_SETTINGS, FILE_SETTINGS } from '../../runtime/settings';
+import {
+  ACCESS_SETTINGS,
+  FEATURE_SETTINGS,
+  FILE_SETTINGS,
+  WORKLOAD_SETTINGS,
+} from '../../runtime/settings';
 import { flagsOf } from './setting-flags';
 
 /** By their heading in the help. */
 export function apiOptionGroups(): Readonly<Record<string, readonly Option[]>> {
   return {
+    Workloads: flagsOf(WORKLOAD_SETTINGS),
     Access: flagsOf(ACCESS_SETTINGS),
     'API features': flagsOf(FEATURE_SETTINGS),
     'Encryption and audit': flagsOf(FILE_SETTINGS),

@@ -4,17 +4,24 @@ import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
+import { flagName, unmetRequirement } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import type { ApiFeatureOptions, ApiFileOptions } from '../options';
+import { API_SETTINGS } from '../settings';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
-import { controllersOf } from './selected-controllers';
+import { controllersOf, workloadsOf } from './selected-controllers';
 
-/** Throws a `CommandError` for an unknown plugin or controller, or an invalid address or range. */
+/** Throws a `CommandError` for an unknown plugin, controller or part, or an invalid value. */
 export function checkApiFeatures(options: ApiFeatureOptions): void {
+  const unmet = unmetRequirement(API_SETTINGS, options);
+  if (unmet !== undefined) {
+    throw new CommandError(`--${flagName(unmet.name)} requires --${flagName(unmet.requires)}.`);
+  }
   try {
     selectPlugins(options);
     controllersOf(options);
+    workloadsOf(options);
     parseClusterIpRanges(options.serviceClusterIpRange);
     parseServiceAddresses(options.serviceAddress);
   } catch (error) {

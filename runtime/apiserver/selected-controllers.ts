@@ -1,11 +1,35 @@
 /** The controllers that an API server's options select. */
 import { selectControllers, type ControllerName } from '../../apiserver/controllers';
+import { SIMULATED_CONTROLLER_NAMES, type WorkloadOptions } from '../../apiserver/simulation';
 import { termsOf } from '../../base/arguments/settings';
-import type { ApiFeatureOptions } from '../options';
+import type { ApiFeatureOptions, WorkloadSettings } from '../options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
 export function controllersOf({
   controllers = true,
 }: ApiFeatureOptions): readonly ControllerName[] {
   return selectControllers(termsOf(controllers));
+}
+
+/** Undefined if workloads are off. Throws a `RangeError` for an unknown part. */
+export function workloadsOf(options: WorkloadSettings): WorkloadOptions | undefined {
+  const { workloads = false } = options;
+  if (workloads === false) return undefined;
+  return { controllers: selectParts(termsOf(workloads)) };
+}
+
+/** As for controllers, except that terms which only remove start from all. */
+function selectParts(terms: readonly string[]): readonly string[] {
+  for (const term of terms) {
+    const name = term.replace(/^-/, '');
+    if (term === '*' || SIMULATED_CONTROLLER_NAMES.includes(name)) continue;
+    const available = SIMULATED_CONTROLLER_NAMES.join(', ');
+    throw new RangeError(
+      `Workloads have no part ${JSON.stringify(name)}. Available: ${available}.`,
+    );
+  }
+  const isAll = terms.includes('*') || terms.every((term) => term.startsWith('-'));
+  return SIMULATED_CONTROLLER_NAMES.filter(
+    (name) => (isAll || terms.includes(name)) && !terms.includes(`-${name}`),
+  );
 }

@@ -46,8 +46,9 @@ import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
-import { controllersOf } from './selected-controllers';
+import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
+import { workloadsHint } from './workloads-hint';
 
 /** The options of an API server that do not depend on its store. */
 export interface ServeApiOptions
@@ -106,9 +107,11 @@ export async function serveApi(
 ): Promise<ServedApi> {
   const { wrapAdmission = (plugins: readonly AdmissionPlugin[]) => plugins } = backend;
   const shared = apiServerOptions(options, backend, context, defer);
+  const { hint } = context;
+  const hints = hint === undefined || shared.workloads !== undefined ? [] : [workloadsHint(hint)];
   const api = createApiServer({
     ...shared,
-    admissionPlugins: (parts) => wrapAdmission(shared.admissionPlugins(parts)),
+    admissionPlugins: (parts) => [...wrapAdmission(shared.admissionPlugins(parts)), ...hints],
     ...backend.overrides,
     control: { ...shared.control, ...backend.overrides?.control },
   });
@@ -168,10 +171,10 @@ function apiServerOptions(
     random: random.fork('apiserver'),
     logger,
     readApiFile,
-    authenticators: ({ storageOf }) => [
+    authenticators: (server) => [
       new X509Authenticator(),
       new StaticTokenAuthenticator(staticTokens),
-      new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
+      new ServiceAccountAuthenticator({ ...server, tokens }),
     ],
     allowAnonymous: options.anonymousAuth,
     authorizer: (server) => authorizerOf(options, server),
@@ -182,6 +185,7 @@ function apiServerOptions(
         options,
       ),
     controllers: controllersOf(options),
+    workloads: workloadsOf(options),
     https,
     apiserverCount: options.apiserverCount,
     frontProxy: openFrontProxy(options, frontProxy, certificates),

@@ -18,7 +18,7 @@ import {
 } from '../data-dir/data-directory';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from '../supervisor/supervisor';
-import { FEATURE_SETTINGS } from '../settings';
+import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { readUpFile } from './up-file';
 import { LOOPBACK, type ClusterOptions } from './options';
 
@@ -149,7 +149,11 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
 export function checkApiOptions(options: ClusterOptions): void {
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
-  if (file === undefined && argumentsOf(FEATURE_SETTINGS, options).length === 0) return;
+  if (
+    file === undefined &&
+    argumentsOf({ ...FEATURE_SETTINGS, ...WORKLOAD_SETTINGS }, options).length === 0
+  )
+    return;
   // Loaded only when needed: the checks bring in most of the API server.
   const checks =
     require('../apiserver/check-options') as typeof import('../apiserver/check-options');

@@ -1,7 +1,7 @@
 /**
  * How a supervised process and `keelson up` talk, over Node's channel between parent and child:
  *
- *   child -> supervisor   ready {addresses, metrics} · failed {message}
+ *   child -> supervisor   ready {addresses, metrics} · failed {message} · hint {message}
  *   supervisor -> child   stop · renewCertificates · backupStatus {status}
  *
  * The channel is also the guard against orphans: however the supervisor ends, SIGKILL included,
@@ -28,7 +28,7 @@ export interface ChildPlaces {
 /** What a child tells. */
 export type ChildMessage =
   | ({ readonly kind: 'ready' } & ChildPlaces)
-  | { readonly kind: 'failed'; readonly message: string };
+  | { readonly kind: 'failed' | 'hint'; readonly message: string };
 
 /** What a child is told. */
 export type SupervisorMessage =

@@ -61,6 +61,8 @@ export interface RunningChild {
 export interface ChildEvents {
   onReady(places: ChildPlaces): void;
   onEnd(end: ChildEnd): void;
+  /** Only for a child with a log file, where the user would not see it. */
+  onHint?(message: string): void;
 }
 
 const LOG_BYTES_MAX = 8 * 1024 * 1024;
@@ -88,12 +90,11 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
     events.onEnd({ how, lastMessage: told ?? (log && lastLine(log.path, log.start)), isFinal });
   };
   child.on('message', (message: ChildMessage) => {
-    if (message.kind === 'failed') {
-      told = message.message;
-      return;
-    }
-    const { addresses, metrics } = message;
-    events.onReady({ addresses, ...(metrics !== undefined && { metrics }) });
+    if (message.kind === 'ready') {
+      const { addresses, metrics } = message;
+      events.onReady({ addresses, ...(metrics !== undefined && { metrics }) });
+    } else if (message.kind === 'failed') told = message.message;
+    else if (log !== undefined) events.onHint?.(message.message);
   });
   child.on('error', (error) => end(`failed: ${error.message}`));
   child.on('exit', (code, signal) => {

@@ -79,6 +79,7 @@ export class Supervisor {
   readonly #children = new Map<string, Child>();
   #isStopping = false;
   #backups: BackupStatus | undefined;
+  #hasHinted = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -201,6 +202,7 @@ export class Supervisor {
       running = start(child.spec, {
         onReady: (places) => this.#ready(child, running, places),
         onEnd: (end) => this.#ended(child, end),
+        onHint: (message) => this.#hint(message),
       });
     } catch (error) {
       // No process was made: its log cannot be opened, or the system has none left.
@@ -210,6 +212,12 @@ export class Supervisor {
     }
     child.state = { kind: 'starting', running };
     this.#options.onChange();
+  }
+
+  /** Each API server finds the same cause for a hint, also after a restart. */
+  #hint(message: string): void {
+    if (!this.#hasHinted) this.#options.say(`hint: ${message}`);
+    this.#hasHinted = true;
   }
 
   #ready(child: Child, running: RunningChild, places: ChildPlaces): void {

@@ -7,7 +7,7 @@ import {
   type OfferedBy,
 } from '../../base/arguments/settings';
 import { API_SETTINGS } from '../../runtime/settings';
-import { API_OPTION_RULES, type ApiOptions } from '../options';
+import { API_OPTION_RULES, checkRequirements, type ApiOptions } from '../options';
 
 /** Options of `startCluster`. Those of the API are the same as for `startKeelson`. */
 export interface ClusterOptions
@@ -35,6 +35,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
     ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,
   });
+  checkRequirements('startCluster', options);
   if (options.enableFaults === true && (options.apiservers ?? 1) > 1) {
     throw new TypeError('startCluster: "enableFaults" requires a single API server');
   }

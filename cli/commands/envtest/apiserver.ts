@@ -13,7 +13,9 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
   const { startApiServerStandIn } =
     require('../../../runtime/envtest/start-apiserver') as typeof import('../../../runtime/envtest/start-apiserver');
   const { runService } = require('../../run-service') as typeof import('../../run-service');
-  const options = { ...standInOptionsOf(flags, warn), controllers: [], ...own };
+  // Workloads need garbage collection, service accounts and the rest.
+  const controllers = own.workloads !== undefined;
+  const options = { ...standInOptionsOf(flags, warn), controllers, ...own };
   await runService(options.name, logOptionsOf(flags), (context) =>
     startApiServerStandIn(options, context),
   );

@@ -11,6 +11,7 @@ import {
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
 import { quoteForShell } from '../../output/shell';
+import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart } from './detach';
 import { onStopRequest, stopHint } from './stopping';
 
@@ -31,12 +32,13 @@ export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void
   );
   const server = await startMemoryCluster(
     { ...flags, manifests },
-    { clock, logger, random: systemRandom().random },
+    { clock, logger, random: systemRandom().random, hint: (text) => logger.info(`hint: ${text}`) },
   );
   try {
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
       `Ready in ${process.uptime().toFixed(1)} s. Kubernetes API: ${server.url}`,
+      workloadsLine(flags),
       `${stopHint(flags.dataDir)} to stop; data is not kept. For kubectl:`,
       `export KUBECONFIG=${quoteForShell(server.kubeconfig)}`,
     ]) {

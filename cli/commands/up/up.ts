@@ -9,6 +9,7 @@ import { undecodableObjects } from '../../../runtime/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import { quoteForShell } from '../../output/shell';
 import { undecodableLines } from '../../output/undecodable';
+import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart, startDetached } from './detach';
 import { onStopRequest, stopHint } from './stopping';
 
@@ -103,6 +104,7 @@ function* banner(
   const caveat = warnings.length === 0 ? '' : ', with a warning';
   yield `Ready in ${seconds} s${caveat}. Kubernetes API: ${info.api.url}${front}`;
   yield* warnings;
+  yield workloadsLine(flags);
   yield `${stop} to stop; data is kept. For kubectl:`;
   yield `export KUBECONFIG=${quoteForShell(info.api.kubeconfig)}`;
 }
