@@ -22,6 +22,7 @@ import type { ServiceResolver, WebhookClient } from './webhook';
 
 /** The server's facilities that injected parts (RBAC, admission plugins) may use. */
 export interface ApiServerParts {
+  /** Its wall time is the cluster's; its timers are real. */
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -41,6 +42,11 @@ export type Loop = (signal: AbortSignal) => Promise<void>;
 export interface ApiServerOptions {
   readonly kv: Kv;
   readonly clock: Clock;
+  /**
+   * The cluster's time, for timestamps, token expiry and controllers; `clock` by default. Timeouts
+   * and watches always follow `clock`. The store must time its leases with this one too.
+   */
+  readonly clusterClock?: Clock | undefined;
   readonly random: Random;
   readonly logger: Logger;
   /** Reads a generated file of `dist/api/` by name: `resources.json`, `schemas.json`. */

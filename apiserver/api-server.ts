@@ -7,6 +7,7 @@
  * any may crash. `start` fills the caches and creates the bootstrap objects (K73).
  */
 import { MetricsRegistry } from '../base/metrics';
+import type { Clock } from '../base/ports/clock';
 import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-options';
 import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
@@ -73,7 +74,8 @@ export interface ApiServer {
 }
 
 /** Assembles a server; nothing runs before `start`. */
-export function createApiServer(options: ApiServerOptions): ApiServer {
+export function createApiServer(given: ApiServerOptions): ApiServer {
+  const options = { ...given, clock: requestClock(given) };
   const limits = { ...DEFAULT_API_SERVER_LIMITS, ...options.limits };
   const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
   const types = loadTypes(options);
@@ -89,7 +91,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
   const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
-  const control = new Control(forControl, controlOptions(options));
+  const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options));
   const state = { isStarted: false };
   const isReady = (): boolean =>
     state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
@@ -114,7 +116,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const background = new Background();
   const kept = keptObjectsOf(options, clusterIpRanges);
   const forControllers = { client: loopback, keptObjects: kept, resources };
-  const controllers = createControllers(options, { ...forControllers, types });
+  const controllers = createControllers(given, { ...forControllers, types });
   return {
     handle,
     metrics,
@@ -152,6 +154,16 @@ function controlOptions({ control = {}, workloads }: ApiServerOptions): ControlO
   };
 }
 
+/** Requests stamp objects with the cluster's time, but wait and time out in real time. */
+function requestClock({ clock, clusterClock }: ApiServerOptions): Clock {
+  if (clusterClock === undefined) return clock;
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    wallMs: () => clusterClock.wallMs(),
+    after: (ms, run) => clock.after(ms, run),
+  };
+}
+
 function createParts(
   { clock, random, logger, https, serviceAddress }: ApiServerOptions,
   server: {
@@ -185,7 +197,7 @@ function createControllers(
   return new Controllers({
     ...server,
     simulated: workloads ? loadSimulation({ workloads, hasFaults, kubernetesVersion }) : undefined,
-    clock: options.clock,
+    clock: options.clusterClock ?? options.clock,
     realClock: options.clock,
     random: options.random.fork('reconciles'),
     logger: options.logger,

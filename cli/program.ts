@@ -8,6 +8,7 @@ import { packageVersion } from '../base/node/package-info';
 import type { StoreOptions } from '../runtime/options';
 import { registerApiServer } from './commands/apiserver/command';
 import { registerCerts } from './commands/certs/command';
+import { registerClock } from './commands/clock/command';
 import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
@@ -66,6 +67,7 @@ export function buildProgram(): Command {
   registerPodRule(program);
   registerNode(program);
   registerReset(program);
+  registerClock(program);
   registerTransfer(program);
   registerMember(program);
   registerKv(program);

@@ -19,6 +19,7 @@ export type { FetchInit } from './client/fetch';
 export type { Cluster } from './cluster/cluster';
 export type { ClusterOptions } from './cluster/options';
 export { startCluster } from './cluster/start-cluster';
+export type { ClusterTime } from './control/clock';
 export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
 export type { WaitOptions } from './control/wait-for';

@@ -94,7 +94,9 @@ export function isControlPath(path: string): boolean {
 
 /** Whether a request is long-running, and so exempt from deadline and rate limit (K41, K71). */
 export function isLongRunning(info: RequestInfo): boolean {
-  if (info.kind === 'nonResource') return isControlPath(info.path) && info.path.endsWith('/wait');
+  if (info.kind === 'nonResource') {
+    return isControlPath(info.path) && /\/(wait|clock\/advance)$/.test(info.path);
+  }
   return info.verb === 'watch' || LONG_RUNNING_SUBRESOURCES.has(info.subresource);
 }
 

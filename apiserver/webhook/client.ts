@@ -52,7 +52,7 @@ const DEADLINE_EXCEEDED = new Error('context deadline exceeded');
 export class WebhookClient {
   readonly slowCalls: SlowCalls;
   readonly #dependencies: Dependencies;
-  readonly #inFlight = new Map<AbortController, WebhookCall>();
+  readonly #inFlight = new Map<AbortController, { call: WebhookCall; startMs: number }>();
   #closed: ApiError | undefined;
 
   constructor(dependencies: Dependencies) {
@@ -76,7 +76,7 @@ export class WebhookClient {
     const cancelTimeout = this.#dependencies.clock.after(timeoutSeconds * 1000, () =>
       controller.abort(DEADLINE_EXCEEDED),
     );
-    this.#inFlight.set(controller, call);
+    this.#inFlight.set(controller, { call, startMs: this.#dependencies.clock.monotonicMs() });
     try {
       const response = await this.#sendWithRetries({
         target,
@@ -105,9 +105,15 @@ export class WebhookClient {
     }
   }
 
+  /** The age of the oldest call in flight; 0 if there is none. */
+  get longestCallMs(): number {
+    const [oldest] = this.#inFlight.values();
+    return oldest === undefined ? 0 : this.#dependencies.clock.monotonicMs() - oldest.startMs;
+  }
+
   /** Rejects the selected calls in flight with `error`. */
   cancel(error: ApiError, selects: (call: WebhookCall) => boolean): void {
-    for (const [controller, call] of this.#inFlight) if (selects(call)) controller.abort(error);
+    for (const [controller, { call }] of this.#inFlight) if (selects(call)) controller.abort(error);
   }
 
   /** Rejects all current and future calls with a 503. */

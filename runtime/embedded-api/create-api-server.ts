@@ -74,9 +74,9 @@ export function createApiServer(given: CreateApiServerOptions): ListeningApiServ
 
 function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions {
   const { clock = new RealClock(), serviceAccountTokens: tokens = serviceAccountTokens() } = given;
-  const defaultAuthenticators: apiserver.ApiServerOptions['authenticators'] = ({ storageOf }) => [
+  const defaultAuthenticators: apiserver.ApiServerOptions['authenticators'] = (parts) => [
     new X509Authenticator(),
-    new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
+    new ServiceAccountAuthenticator({ ...parts, tokens }),
   ];
   return {
     ...given,

@@ -10,9 +10,10 @@ import {
   oneOf,
   required,
   STRING,
-  STRINGS,
   type Rule,
 } from '../../base/arguments/check-fields';
+import { offeredBy, rulesOf } from '../../base/arguments/settings';
+import { API_SETTINGS } from '../settings';
 
 /** Only the store has no default. */
 export type CreateApiServerOptions = Pick<ApiServerOptions, 'kv'> & Partial<ApiServerOptions>;
@@ -40,9 +41,12 @@ function arrayOf(...values: readonly string[]): Rule {
   };
 }
 
+const CLOCK = withMethods('a clock', 'monotonicMs', 'wallMs', 'after');
+
 const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'watch')),
-  clock: withMethods('a clock', 'monotonicMs', 'wallMs', 'after'),
+  clock: CLOCK,
+  clusterClock: CLOCK,
   random: withMethods('a random source', 'fork'),
   logger: withMethods('a logger', 'debug', 'info', 'warn', 'error'),
   readApiFile: FUNCTION,
@@ -67,16 +71,14 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   leadership: withMethods('an election', 'run'),
   whenPopulated: FUNCTION,
   bootstrap: arrayOf('defaults', 'keptObjects'),
-  serviceClusterIpRange: STRING,
   https: OBJECT,
   apiserverCount: AMOUNT,
-  serviceAddress: STRINGS,
-  skipSimulatedWebhooks: BOOLEAN,
   withoutCache: BOOLEAN,
   encryption: OBJECT,
   undecodable: oneOf('reject', 'report', 'allow'),
   auditLog: OBJECT,
   flags: OBJECT,
+  ...rulesOf(offeredBy(API_SETTINGS, 'library')),
 };
 
 /** Throws a `TypeError` that names the first wrong option. */

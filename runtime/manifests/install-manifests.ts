@@ -5,11 +5,13 @@ import { objectsAt, textAt, withoutFields } from '../../apiserver/machinery/fiel
 import { apiVersionOf, type Json } from '../../apiserver/machinery/object';
 import { isApiError, type ApiError } from '../../apiserver/machinery/status';
 import type { ResourceDefinition } from '../../apiserver/registry';
-import { settle } from '../memory/settle';
 import { installRank } from './install-order';
 import { manifestError, type Manifest } from './manifest';
 
-type Server = Pick<ControlParts, 'loopback' | 'resources' | 'clock'>;
+interface Server extends Pick<ControlParts, 'loopback' | 'resources'> {
+  /** Waits for the controllers, which later manifests may depend on. */
+  readonly settle: () => Promise<unknown>;
+}
 
 const WRITE_QUERY = { fieldValidation: 'Strict', fieldManager: 'keelson-manifests' };
 
@@ -31,7 +33,7 @@ export async function installManifests(
 }
 
 async function install(server: Server, manifest: Manifest, signal: AbortSignal): Promise<void> {
-  const { loopback, clock } = server;
+  const { loopback } = server;
   const { object } = manifest;
   const resource = resourceOf(server, manifest);
   const namespace = encodeURIComponent(textAt(object.metadata, 'namespace') || 'default');
@@ -45,7 +47,7 @@ async function install(server: Server, manifest: Manifest, signal: AbortSignal):
     if (!isApiError(error, 'AlreadyExists')) throw error;
     await loopback.send({ method: 'PATCH', path, query: WRITE_QUERY, body, signal });
   }
-  await settle(clock);
+  await server.settle();
   if (object.kind === 'CustomResourceDefinition') {
     checkEstablished(manifest, await loopback.send({ method: 'GET', path, signal }));
   }

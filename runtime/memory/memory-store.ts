@@ -3,6 +3,7 @@ import type { WhenPopulated } from '../../apiserver/controllers';
 import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
+import type { Clock } from '../../base/ports/clock';
 import { MemoryEngine } from '../../store/engine';
 import type { Operation, Revision, TxnKv } from '../../store/kv';
 import { openLocalStore, type LocalStore } from '../../store/replica/local/local-store';
@@ -24,13 +25,17 @@ export class MemoryStore {
   readonly #local: LocalStore;
 
   /** Opens an empty store, or a copy of `original` with the same revisions. */
-  static async open(context: ServiceContext, original?: MemoryStore): Promise<MemoryStore> {
+  static async open(
+    context: ServiceContext & { readonly leaseClock?: Clock },
+    original?: MemoryStore,
+  ): Promise<MemoryStore> {
     const engine = original === undefined ? new MemoryEngine() : await original.#forkEngine();
     let fail: (error: unknown) => void = () => undefined;
     const failed = new Promise<never>((_, reject) => (fail = reject));
     const local = await openLocalStore({
       engine,
       clock: context.clock,
+      leaseClock: context.leaseClock,
       random: context.random.fork('store'),
       logger: context.logger,
       historyKeptMs: HISTORY_KEPT_MS,

@@ -5,6 +5,7 @@ import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer } from '../../apiserver/auth';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
+import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/test-support/manual-clock';
@@ -12,7 +13,6 @@ import type { Revision } from '../../store';
 import { IMAGE_FILE, loadBootstrapImage } from './bootstrap-image';
 import { MemoryStore } from './memory-store';
 import type { State } from './reset/changes';
-import { settle } from './settle';
 import { SoleLeader } from './sole-leader';
 import { serviceAccountTokens } from './start-memory-server';
 
@@ -39,7 +39,7 @@ t.test('the image equals a real bootstrap, and has new uids and no credentials',
   });
   t.teardown(() => api.close().then(() => store.close()));
   await api.start();
-  await settle(clock);
+  await api.idle();
   const textOf = (state: State) =>
     [...state].map(([key, { value }]) => `${key} ${fromUtf8(value)}`).join('\n');
   const loaded = textOf(loadBootstrapImage(controllers, context));
@@ -85,7 +85,7 @@ t.test('a paused test keeps its last 1,000 revisions, however old', async (t) =>
   const none = 0 as Revision;
   for (let i = 0; i < 1_010; i++) await store.kv.optimisticPut(utf8(`${i}`), utf8(''), none);
   clock.advance(3_600_000);
-  await settle(context.clock);
+  await delay(context.clock, 0);
   const readBack = (count: number) =>
     store.kv.get(utf8('0'), { revision: (store.revision - count) as Revision });
   t.ok((await readBack(1_000)).keyValue);

@@ -24,8 +24,11 @@ import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { API_SETTINGS } from '../settings';
 import { loadBootstrapImage } from './bootstrap-image';
+import { ClusterClock } from './clock/cluster-clock';
+import { clockRoutes } from './clock/routes';
 import { createFrontProxyPki, createMemoryPki, type MemoryPki } from './credentials';
 import { MemoryStore } from './memory-store';
+import { Operations } from './operations';
 import { resetRoutes } from './reset/routes';
 import { Snapshots } from './reset/snapshots';
 import { WriteFence } from './reset/write-fence';
@@ -50,6 +53,7 @@ export interface MemoryServer extends RunningService {
   /** The generated certificates; undefined if the options had `serving`. */
   readonly pki: MemoryPki | undefined;
   readonly snapshots: Snapshots;
+  readonly operations: Operations;
   readonly ended: Promise<void>;
   /** Starts an independent copy on a free port, with the same credentials. */
   fork(context: ServiceContext): Promise<MemoryServer>;
@@ -63,7 +67,22 @@ interface Credentials extends Pick<ApiBackend, 'serving' | 'tokens' | 'frontProx
 interface Recipe {
   readonly options: MemoryServerOptions & ServeApiOptions;
   readonly credentials: Credentials;
-  readonly parent?: { readonly store: MemoryStore; readonly snapshots: Snapshots };
+  readonly parent?: Pick<Machinery, 'store' | 'clusterClock'> & { readonly snapshots: Snapshots };
+}
+
+/** What a server has before its API exists. */
+interface Machinery {
+  readonly store: MemoryStore;
+  readonly clusterClock: ClusterClock;
+  readonly leader: SoleLeader;
+  readonly fence: WriteFence;
+}
+
+/** What is built together with the control routes. */
+interface Controls {
+  readonly parts: ControlParts;
+  readonly operations: Operations;
+  readonly snapshots: Snapshots;
 }
 
 const DEFAULTS: ServeApiOptions = {
@@ -99,16 +118,17 @@ async function assemble(
   context: ServiceContext,
   defer: Defer,
 ): Promise<Omit<MemoryServer, 'close'>> {
-  const store = await MemoryStore.open(context, parent?.store);
+  const machinery = await openMachinery(context, parent);
+  const { store, clusterClock, leader, fence } = machinery;
   defer(() => store.close());
-  const leader = new SoleLeader();
-  const fence = new WriteFence();
-  const random = context.random.fork('snapshots');
-  let control: { readonly parts: ControlParts; readonly snapshots: Snapshots } | undefined;
+  let controls: Controls | undefined;
   const routes = (parts: ControlParts): readonly ControlRoute[] => {
-    const snapshots = new Snapshots({ ...parts, store, leader, fence, random }, parent?.snapshots);
-    control = { parts, snapshots };
-    return resetRoutes(snapshots);
+    const operations = new Operations({ ...parts, idle: (signal) => api.idle(signal) });
+    const random = context.random.fork('snapshots');
+    const hasWorkloads = (options.workloads ?? false) !== false;
+    const server = { ...parts, ...machinery, operations, random, hasWorkloads };
+    controls = { parts, operations, snapshots: new Snapshots(server, parent?.snapshots) };
+    return [...resetRoutes(controls.snapshots), ...clockRoutes(clusterClock, operations)];
   };
   const backend: ApiBackend = {
     ...credentials,
@@ -117,6 +137,7 @@ async function assemble(
     overrides: {
       limits: { ...LIMITS, ...options.limits },
       cacheLimits: CACHE_LIMITS,
+      clusterClock,
       leadership: leader,
       whenPopulated: store.whenPopulated,
       bootstrap: parent === undefined ? await preload(store, options, context) : [],
@@ -124,13 +145,14 @@ async function assemble(
     },
   };
   const { api, address } = await serveApi(options, backend, context, defer);
-  assert(control !== undefined, 'an API server builds its routes when it is created');
-  const { parts, snapshots } = control;
-  await snapshots.saveInitial(() => installManifests(parts, options.manifests ?? []));
+  assert(controls !== undefined, 'an API server builds its routes when it is created');
+  const { parts, operations, snapshots } = controls;
+  const installer = { ...parts, settle: () => operations.settle() };
+  await snapshots.saveInitial(() => installManifests(installer, options.manifests ?? []));
   const forked: Recipe = {
     options: { ...options, listen: address.replace(/\d+$/, '0'), manifests: [] },
     credentials,
-    parent: { store, snapshots },
+    parent: { store, clusterClock, snapshots },
   };
   return {
     addresses: [address],
@@ -138,13 +160,25 @@ async function assemble(
     api,
     pki: credentials.pki,
     snapshots,
+    operations,
     fork: (own) =>
-      snapshots.whenSettled(() =>
+      operations.runSettled(() =>
         startService(own.logger, (later) => assemble(forked, own, later)),
       ),
     ended: Promise.race([api.run(), store.failed]),
     renewCertificates: () => undefined,
   };
+}
+
+/** A fork has the data and the time of its parent, and from then on its own. */
+async function openMachinery(
+  context: ServiceContext,
+  parent: Recipe['parent'],
+): Promise<Machinery> {
+  const clusterClock = new ClusterClock(context.clock, parent?.clusterClock.position.leadMs);
+  const leaseClock = clusterClock.expiries;
+  const store = await MemoryStore.open({ ...context, leaseClock }, parent?.store);
+  return { store, clusterClock, leader: new SoleLeader(), fence: new WriteFence() };
 }
 
 /** Fills a new store from the image, and returns the bootstrap steps that remain. */

@@ -31,6 +31,8 @@ export interface AssemblyOptions {
   readonly applier: Applier;
   readonly proposer: Proposer;
   readonly clock: Clock;
+  /** Times the leases; `clock` by default. */
+  readonly leaseClock?: Clock | undefined;
   readonly random: Random;
   readonly logger: Logger;
   readonly memberId: string;
@@ -187,7 +189,7 @@ function makeLeases(
   const { state, clock, logger, proposer, electionTimeoutMs, fail } = options;
   const { reads, proposals, deadlineMs } = parts;
   return new LeaseKeeper({
-    clock,
+    clock: options.leaseClock ?? clock,
     logger,
     proposer,
     electionTimeoutMs,

@@ -11,6 +11,7 @@ import type {
 import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
 import { checkArgument, checkFields, isRecord, STRING } from '../../base/arguments/check-fields';
+import { clockOf, type ClusterTime } from './clock';
 import { faultsOf, type Faults } from './faults';
 import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
 import { queryOf } from './query';
@@ -43,6 +44,7 @@ export interface ControlApi {
   readonly faults: Faults;
   readonly pods: Pods;
   readonly nodes: Nodes;
+  readonly clock: ClusterTime;
   readonly waitFor: WaitFor;
   /** The matching ones of the last 5000 requests since the last reset, oldest first. */
   requests(filter?: RequestFilter): Promise<LoggedRequest[]>;
@@ -72,6 +74,7 @@ export function controlApi(
     faults: faultsOf(clientFor),
     pods: podsOf(clientFor),
     nodes: nodesOf(clientFor),
+    clock: clockOf(clientFor),
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),

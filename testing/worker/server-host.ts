@@ -92,12 +92,12 @@ export class ServerHost implements ServerCalls {
     return ui.link({ shared: { url: info.url, tls: info.admin } });
   }
 
-  /** Earlier resets and forks finish first. */
+  /** Earlier resets and forks finish first; an advance of the clock is cut short. */
   async stop(id: number): Promise<void> {
     const { server, ui } = this.#find(id);
     this.#hosted.delete(id);
     await ui.close();
-    await server.snapshots.whenSettled(() => server.close());
+    await server.operations.runUrgently(() => server.close());
   }
 
   #find(id: number): Hosted {

@@ -10,7 +10,6 @@ import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { IMAGE_FILE, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
 import { MemoryStore } from '../../runtime/memory/memory-store';
-import { settle } from '../../runtime/memory/settle';
 import { SoleLeader } from '../../runtime/memory/sole-leader';
 
 const TIME = '2001-01-01T00:00:00Z';
@@ -40,7 +39,7 @@ async function record(
     leadership: new SoleLeader(),
   });
   await api.start();
-  await settle(context.clock);
+  await api.idle();
   const { state } = await store.read();
   return Object.fromEntries([...state].map(([key, { value }]) => [key, fromUtf8(value)]));
 }

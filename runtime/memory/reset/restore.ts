@@ -5,6 +5,7 @@
  */
 import type { ControlParts } from '../../../apiserver/control';
 import { everything, type ListRequest } from '../../../apiserver/storage';
+import type { ClusterClock } from '../clock/cluster-clock';
 import type { MemoryStore } from '../memory-store';
 import type { SoleLeader } from '../sole-leader';
 import { changesBetween, type Changes, type State } from './changes';
@@ -13,6 +14,16 @@ import { changesBetween, type Changes, type State } from './changes';
 export interface RestoreDependencies extends ControlParts {
   readonly store: MemoryStore;
   readonly leader: SoleLeader;
+  readonly clusterClock: ClusterClock;
+}
+
+/** What to return to. */
+export interface RestoreTarget {
+  readonly state: State;
+  /** Of the cluster's clock. */
+  readonly leadMs: number;
+  /** Must be true if the lead changes, or a controller may be in the middle of a write. */
+  readonly mustRestart: boolean;
 }
 
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions';
@@ -25,19 +36,21 @@ const CONSISTENT_LIST: ListRequest = {
   continueToken: undefined,
 };
 
-/** Makes the store equal to `target`. Call it when no controller is in the middle of a write. */
-export async function restore(server: RestoreDependencies, target: State): Promise<void> {
+/** Makes the store and the clock equal to `target`. */
+export async function restore(server: RestoreDependencies, target: RestoreTarget): Promise<void> {
   const { store, leader } = server;
-  const plan = async (): Promise<Changes> => changesBetween((await store.read()).state, target);
+  const plan = async (): Promise<Changes> =>
+    changesBetween((await store.read()).state, target.state);
   const changes = await plan();
   const prefixes = doomedPrefixes(server, changes);
   const custom = changes.deletes.filter((key) => prefixes.some((each) => key.startsWith(each)));
-  if (changes.creates.size === 0 && custom.length === 0) {
+  if (!target.mustRestart && changes.creates.size === 0 && custom.length === 0) {
     await store.write(changes.deletes, changes.updates);
     return;
   }
   // Controllers take a deleted uid for gone for good, and must not act on a partial reset.
   await leader.whilePaused(async () => {
+    server.clusterClock.setLead(target.leadMs);
     // Deleting a CRD ends its watches for good, so they must have their DELETED events first.
     if (custom.length > 0) {
       await store.write(custom, new Map());

@@ -3,7 +3,8 @@ import { controlNotFound } from '../../../apiserver/control';
 import { badRequest } from '../../../apiserver/machinery/status';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import type { Random } from '../../../base/ports/random';
-import { settle } from '../settle';
+import type { ClockPosition } from '../clock/cluster-clock';
+import type { Operations } from '../operations';
 import type { State } from './changes';
 import { restore, type RestoreDependencies } from './restore';
 import type { WriteFence } from './write-fence';
@@ -18,16 +19,25 @@ export interface SnapshotInfo {
 interface SnapshotDependencies extends RestoreDependencies {
   readonly fence: WriteFence;
   readonly random: Random;
+  readonly operations: Operations;
+  readonly hasWorkloads: boolean;
+}
+
+interface Saved {
+  readonly state: State;
+  readonly time: ClockPosition;
 }
 
 const SNAPSHOTS_MAX = 10_000;
 
-/** Takes snapshots and restores them, one operation at a time. */
+/** Controllers that are busy for longer before a reset are stopped instead. */
+const BUSY_MS_MAX = 50;
+
+/** Takes snapshots and restores them. */
 export class Snapshots {
   readonly #server: SnapshotDependencies;
-  readonly #saved: Map<string, { readonly info: SnapshotInfo; readonly state: State }>;
-  #initial: State | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #saved: Map<string, Saved & { readonly info: SnapshotInfo }>;
+  #initial: Saved | undefined;
 
   /** A fork starts with the snapshots of its `parent`. */
   constructor(server: SnapshotDependencies, parent?: Snapshots) {
@@ -37,20 +47,20 @@ export class Snapshots {
 
   /** Runs `seed`, and saves the result as the state that a reset without an id returns to. */
   saveInitial(seed: () => Promise<void>): Promise<void> {
-    return this.whenSettled(async () => {
+    return this.#server.operations.runSettled(async () => {
       await seed();
-      this.#initial = (await this.#server.store.read()).state;
+      this.#initial = await this.#read();
     });
   }
 
   take(): Promise<SnapshotInfo> {
-    return this.whenSettled(async () => {
+    return this.#server.operations.runSettled(async () => {
       if (this.#saved.size >= SNAPSHOTS_MAX) {
         throw badRequest(`the limit of ${SNAPSHOTS_MAX} snapshots is reached: delete some`);
       }
-      const { revision, state } = await this.#server.store.read();
+      const { revision, ...saved } = await this.#read();
       const info = { id: randomHexId(this.#server.random), resourceVersion: String(revision) };
-      this.#saved.set(info.id, { info, state });
+      this.#saved.set(info.id, { ...saved, info });
       return info;
     });
   }
@@ -64,31 +74,43 @@ export class Snapshots {
     if (!this.#saved.delete(id)) throw unknownSnapshot(id);
   }
 
-  /** Resolves once every part of the server has the restored state. Also clears faults. */
+  /** Resolves once every part of the server has the restored state and time. Also clears faults. */
   reset(id?: string): Promise<{ readonly resourceVersion: string }> {
-    const { store, fence, clock, webhooks, resetControl } = this.#server;
-    return this.whenSettled(async () => {
-      const target = id === undefined ? this.#initial : this.#saved.get(id)?.state;
+    const { store, fence, webhooks, resetControl, operations, clusterClock, hasWorkloads } =
+      this.#server;
+    return operations.runUrgently(async () => {
+      const target = id === undefined ? this.#initial : this.#saved.get(id);
       if (target === undefined) {
         throw id === undefined ? badRequest('the server is still starting') : unknownSnapshot(id);
       }
       resetControl();
       // Requests that a fault had delayed end now, and whatever they write is undone too.
-      await settle(clock);
+      const isIdle = await operations.settle(BUSY_MS_MAX);
       fence.advance();
       await store.trimHistory();
-      await restore(this.#server, target);
+      const leadMs = this.#leadFor(target.time);
+      // A workload controller that saw its Pod go before its own object would replace the Pod.
+      const mustRestart = hasWorkloads || !isIdle || leadMs !== clusterClock.position.leadMs;
+      await restore(this.#server, { state: target.state, leadMs, mustRestart });
       fence.cancelDoomed(webhooks);
-      await settle(clock);
+      await operations.settle();
       return { resourceVersion: String(store.revision) };
     });
   }
 
-  /** Runs `job` after earlier jobs, once the controllers have reacted to all writes so far. */
-  whenSettled<Result>(job: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(() => settle(this.#server.clock)).then(job);
-    this.#queue = Promise.allSettled([result]);
-    return result;
+  async #read(): Promise<Saved & { readonly revision: number }> {
+    const { store, clusterClock } = this.#server;
+    return { time: clusterClock.position, ...(await store.read()) };
+  }
+
+  /**
+   * If workloads were waiting for a time, the clock returns to the very moment, or they would be
+   * overdue and change the restored state. Otherwise it stays in step with real time, which clients
+   * compare timestamps with.
+   */
+  #leadFor({ hasSchedule, wallMs, leadMs }: ClockPosition): number {
+    const { hasWorkloads, clock } = this.#server;
+    return hasWorkloads && hasSchedule ? wallMs - clock.wallMs() : leadMs;
   }
 }
 

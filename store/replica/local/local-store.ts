@@ -17,6 +17,8 @@ import { LocalProposer } from './local-proposer';
 export interface LocalStoreOptions {
   readonly engine: KvEngine;
   readonly clock: Clock;
+  /** Times the leases; `clock` by default. */
+  readonly leaseClock?: Clock | undefined;
   readonly random: Random;
   readonly logger?: Logger;
   readonly clusterId?: string;
@@ -61,6 +63,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     applier,
     proposer,
     clock,
+    leaseClock: options.leaseClock,
     random,
     logger,
     memberId,
