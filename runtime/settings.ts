@@ -99,6 +99,8 @@ export const FEATURE_SETTINGS = {
   },
 } as const satisfies Settings;
 
+const OF_WORKLOADS = { requires: 'workloads', also: ['kit', 'envtest'] } as const;
+
 /** The simulation of Nodes, Pods and their controllers. See docs/workloads.md. */
 export const WORKLOAD_SETTINGS = {
   workloads: {
@@ -106,6 +108,33 @@ export const WORKLOAD_SETTINGS = {
     placeholder: '[parts]',
     help: 'simulate Nodes, Pods and rollouts, without containers; --workloads=-name turns a part off',
     also: ['kit', 'envtest'],
+  },
+  nodes: {
+    kind: 'integer',
+    placeholder: '<n>',
+    help: 'number of simulated Nodes (default: 3)',
+    max: 1_000,
+    ...OF_WORKLOADS,
+  },
+  nodeCpu: {
+    kind: 'text',
+    placeholder: '<quantity>',
+    help: 'CPU of each simulated Node (default: 32)',
+    ...OF_WORKLOADS,
+  },
+  nodeMemory: {
+    kind: 'text',
+    placeholder: '<quantity>',
+    help: 'memory of each simulated Node (default: 128Gi)',
+    ...OF_WORKLOADS,
+  },
+  nodePods: {
+    kind: 'integer',
+    placeholder: '<n>',
+    help: 'Pods that fit on each simulated Node (default: 250)',
+    min: 1,
+    max: 1_000_000,
+    ...OF_WORKLOADS,
   },
   skipSimulatedWebhooks: {
     kind: 'switch',

@@ -61,9 +61,18 @@ t.test('tokens, Events and grace periods end when they are due, and no sooner', 
   await k.clock.advance(60_000);
   t.equal(await alive(), 'token first');
   await k.clock.advance('45m');
-  t.equal(await alive(), 'first');
+  await addEvent('second');
+  t.equal(await alive(), 'first second');
   await k.clock.advance('7m');
-  t.equal(await alive(), '');
+  t.equal(await alive(), 'second');
+
+  await k.reset();
+  await addEvent('third');
+  await k.clock.advance('59m');
+  await k.reset();
+  await addEvent('fourth');
+  await k.clock.advance('59m');
+  t.same(await namesIn(k, `${CORE}/events`), ['fourth'], 'a reset takes time back from TTLs');
 });
 
 t.test('a reset restores the clock, and a fork has its own', async (t) => {

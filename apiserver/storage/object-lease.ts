@@ -21,6 +21,8 @@ const DEFAULT_LIMITS: ObjectLeaseLimits = {
 
 interface SharedLease {
   readonly leaseId: Promise<string>;
+  /** In wall time, which follows a cluster clock that is advanced or reset. */
+  readonly sharedFromMs: number;
   readonly sharedUntilMs: number;
   objects: number;
 }
@@ -45,10 +47,11 @@ export class ObjectLeases {
 
   /** A lease that lasts at least `ttlSeconds` from now. */
   async leaseFor(ttlSeconds: number): Promise<string> {
-    const now = this.#clock.monotonicMs();
+    const now = this.#clock.wallMs();
     const open = this.#leases.get(ttlSeconds);
     const isUsable =
       open !== undefined &&
+      now >= open.sharedFromMs &&
       now < open.sharedUntilMs &&
       open.objects < this.#limits.objectsPerLeaseMax;
     const lease = isUsable ? open : this.#grant(ttlSeconds, now);
@@ -74,6 +77,7 @@ export class ObjectLeases {
     const shareSeconds = Math.min(Math.ceil(ttlSeconds * shareFraction), shareSecondsMax);
     const lease: SharedLease = {
       leaseId: this.#kv.grantLease(ttlSeconds + shareSeconds).then(({ leaseId }) => leaseId),
+      sharedFromMs: now,
       sharedUntilMs: now + shareSeconds * 1000,
       objects: 0,
     };

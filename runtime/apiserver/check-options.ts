@@ -2,6 +2,7 @@
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import { parseClusterIpRanges } from '../../apiserver/registry';
+import { checkNodeOptions } from '../../apiserver/simulation';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
@@ -21,7 +22,7 @@ export function checkApiFeatures(options: ApiFeatureOptions): void {
   try {
     selectPlugins(options);
     controllersOf(options);
-    workloadsOf(options);
+    checkNodeOptions(workloadsOf(options)?.nodes ?? {});
     parseClusterIpRanges(options.serviceClusterIpRange);
     parseServiceAddresses(options.serviceAddress);
   } catch (error) {

@@ -13,9 +13,15 @@ export function controllersOf({
 
 /** Undefined if workloads are off. Throws a `RangeError` for an unknown part. */
 export function workloadsOf(options: WorkloadSettings): WorkloadOptions | undefined {
-  const { workloads = false } = options;
+  const {
+    workloads = false,
+    nodes: count,
+    nodeCpu: cpu,
+    nodeMemory: memory,
+    nodePods: pods,
+  } = options;
   if (workloads === false) return undefined;
-  return { controllers: selectParts(termsOf(workloads)) };
+  return { controllers: selectParts(termsOf(workloads)), nodes: { count, cpu, memory, pods } };
 }
 
 /** As for controllers, except that terms which only remove start from all. */

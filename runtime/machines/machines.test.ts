@@ -84,7 +84,7 @@ t.test('listen addresses follow from the advertised ones, unless they are given'
 t.test("a machine's API server expects others on its store", (t) => {
   const machine = machineContext({ dataDir: '.' } as never, []);
   const spec = machineApiServer(machine, plan('a=one:1').members[0]!);
-  t.match(spec.args().join(' '), '--apiserver-count 2');
+  t.match(spec.args().join(' '), '--apiserver-count=2');
   t.end();
 });
 

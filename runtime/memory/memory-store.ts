@@ -118,6 +118,12 @@ export class MemoryStore {
     }
   };
 
+  /** Gives every lease its full TTL again. */
+  async renewLeases(): Promise<void> {
+    const leases = [...this.#local.state.leases()];
+    await Promise.all(leases.map(({ leaseId }) => this.kv.keepAliveLease(leaseId)));
+  }
+
   /** Compacts by count. Five minutes of a fast test suite are hundreds of megabytes. */
   async trimHistory(): Promise<void> {
     const target = (this.revision - REVISIONS_KEPT) as Revision;

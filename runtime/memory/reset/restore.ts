@@ -38,7 +38,7 @@ const CONSISTENT_LIST: ListRequest = {
 
 /** Makes the store and the clock equal to `target`. */
 export async function restore(server: RestoreDependencies, target: RestoreTarget): Promise<void> {
-  const { store, leader } = server;
+  const { store, leader, clusterClock } = server;
   const plan = async (): Promise<Changes> =>
     changesBetween((await store.read()).state, target.state);
   const changes = await plan();
@@ -50,7 +50,9 @@ export async function restore(server: RestoreDependencies, target: RestoreTarget
   }
   // Controllers take a deleted uid for gone for good, and must not act on a partial reset.
   await leader.whilePaused(async () => {
-    server.clusterClock.setLead(target.leadMs);
+    // The time that is taken back must not count towards any TTL.
+    if (target.leadMs !== clusterClock.position.leadMs) await store.renewLeases();
+    clusterClock.setLead(target.leadMs);
     // Deleting a CRD ends its watches for good, so they must have their DELETED events first.
     if (custom.length > 0) {
       await store.write(custom, new Map());
