@@ -1,8 +1,7 @@
 /** The real controller manager and scheduler on keelson, set up as in docs/configuration.md. */
-import { join } from 'node:path';
 import t from 'tap';
 import { eventually, ProcessCluster } from '../process/process-cluster';
-import { missingPrograms, runDuringTest } from './programs';
+import { missingPrograms, runControllerManager, runScheduler } from './programs';
 
 const NODE = `
 apiVersion: v1
@@ -21,15 +20,13 @@ t.test('workloads are created, scheduled and collected', { skip, timeout: 600_00
     '--controllers=kept-objects,pod-removal',
   ]);
   t.teardown(() => cluster.destroy());
-  const common = [`--kubeconfig=${cluster.upFile().kubeconfig}`, '--secure-port=0'];
-  const manager = [
+  const { kubeconfig } = cluster.upFile();
+  runControllerManager(t, kubeconfig, [
     '--use-service-account-credentials',
     '--controllers=*,-root-ca-certificate-publisher-controller',
     '--node-monitor-grace-period=24h',
-    `--flex-volume-plugin-dir=${join(cluster.dataDir, 'volumes')}`,
-  ];
-  runDuringTest(t, ['kube-controller-manager', ...common, ...manager], cluster.dataDir);
-  runDuringTest(t, ['kube-scheduler', ...common], cluster.dataDir);
+  ]);
+  runScheduler(t, kubeconfig);
   const client = cluster.kubectl();
   const kubectl = (line: string, input?: string) =>
     client.ok(['-n', 'app', ...line.split(' ')], input);

@@ -4,8 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import type { Test } from 'tap';
+import { join, resolve } from 'node:path';
 import { createSigningKey, publicKeyOf } from '../../base/node';
 import { startGuarded } from '../../runtime/etcd/snapshot/guarded';
 import { freePorts, waitFor } from '../harness/processes';
@@ -14,10 +13,17 @@ import type { ProcessCluster } from '../process/process-cluster';
 
 /** A running kube-apiserver, accessed as an administrator. */
 export interface KubeApiserver {
+  readonly kubeconfig: string;
   readonly kubectl: Kubectl;
   /** Sends a GET, or a POST if there is a body. The caller consumes the response. */
   send(path: string, body?: object): Promise<IncomingMessage>;
   stop(): Promise<void>;
+}
+
+/** Owns the programs that it starts: a tap test, or a benchmark's equivalent. */
+export interface Owner {
+  teardown(cleanUp: () => unknown): void;
+  fail(message: string, extra: { readonly log: string }): unknown;
 }
 
 /** The reason to skip a test that needs these programs, or false. */
@@ -28,7 +34,7 @@ export function missingPrograms(...names: readonly string[]): string | false {
 
 /** Starts a program in `cwd`, and returns how to stop it. An earlier exit fails the test. */
 export function runDuringTest(
-  t: Test,
+  t: Owner,
   command: readonly string[],
   cwd: string,
 ): () => Promise<void> {
@@ -47,7 +53,7 @@ export function runDuringTest(
 
 /** Starts kube-apiserver on the storage that `flags` name, and waits until it is ready. */
 export async function startKubeApiserver(
-  t: Test,
+  t: Owner,
   flags: readonly string[],
 ): Promise<KubeApiserver> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-kube-apiserver-'));
@@ -86,7 +92,39 @@ export async function startKubeApiserver(
     const { statusCode } = (await send('/readyz')).resume();
     if (statusCode !== 200) throw new Error(`/readyz returned ${String(statusCode)}`);
   });
-  return { kubectl: new Kubectl(join(directory, 'kubeconfig')), send, stop };
+  const kubeconfig = join(directory, 'kubeconfig');
+  return { kubeconfig, kubectl: new Kubectl(kubeconfig), send, stop };
+}
+
+/** Starts kube-controller-manager without a port, and returns how to stop it. */
+export function runControllerManager(
+  t: Owner,
+  kubeconfig: string,
+  flags: readonly string[] = [],
+): () => Promise<void> {
+  const own = ['--flex-volume-plugin-dir=volumes', ...flags];
+  return runComponent(t, 'kube-controller-manager', kubeconfig, own);
+}
+
+/** Starts kube-scheduler without a port, and returns how to stop it. */
+export function runScheduler(
+  t: Owner,
+  kubeconfig: string,
+  flags: readonly string[] = [],
+): () => Promise<void> {
+  return runComponent(t, 'kube-scheduler', kubeconfig, flags);
+}
+
+function runComponent(
+  t: Owner,
+  program: string,
+  kubeconfig: string,
+  flags: readonly string[],
+): () => Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), `keelson-${program}-`));
+  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const command = [program, `--kubeconfig=${resolve(kubeconfig)}`, '--secure-port=0', ...flags];
+  return runDuringTest(t, command, directory);
 }
 
 /** The flags with which kube-apiserver stores its objects in a cluster's replicas. */
