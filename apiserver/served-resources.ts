@@ -10,8 +10,7 @@ import type { AdmissionChain } from './admission';
 import { MergeTypes, type MergeType } from './apply';
 import { Cacher, type CacherLimits, type DecodeFailure } from './cacher';
 import { conversionCache, ConvertingStorage, type ConversionCache } from './conversion';
-import { DEFAULT_PRINTER, type ServedResource } from './http';
-import type { RoutedResource } from './http';
+import { DEFAULT_PRINTER, type RoutedResource, type ServedResource } from './http';
 import type { ApiServerLimits } from './limits';
 import { selectableFieldsOf } from './machinery/field-selector';
 import { groupResourceName, type GroupResource } from './machinery/object';
@@ -186,8 +185,12 @@ export function sharedFields(
 }
 
 function selectableOf(definition: ResourceDefinition): readonly SelectableField[] {
-  const { isNamespaced, custom } = definition;
-  return selectableFieldsOf(definition, { isNamespaced, declared: custom?.selectableFields });
+  const { isNamespaced, builtin, custom } = definition;
+  return selectableFieldsOf({
+    isNamespaced,
+    builtin: builtin?.selectableFields,
+    declared: custom?.selectableFields,
+  });
 }
 
 /** The dependencies that the registry stores of all resources share. */

@@ -1,8 +1,8 @@
 /**
- * Field selectors (K24): text to requirements, the fields each built-in resource offers, and their
- * values in an object. Which fields exist is a closed list per resource; anything else is a 400.
+ * Field selectors (K24): text to requirements, and the values of fields in an object. Which fields
+ * exist is a closed list per resource; anything else is a 400.
  */
-import type { GroupResource, Json, KubernetesObject } from './object';
+import type { Json, KubernetesObject } from './object';
 import { badRequest } from './status';
 
 /** One term of a field selector. All terms must hold. */
@@ -116,96 +116,26 @@ export function pathField(
   return { name, isIndexed: options.isIndexed ?? false, valueOf };
 }
 
-const indexed = { isIndexed: true };
-const EVENT_INDEXED = new Set(['kind', 'namespace', 'name', 'uid']);
-const EVENT_OBJECT = [
-  'kind',
-  'namespace',
-  'name',
-  'uid',
-  'apiVersion',
-  'resourceVersion',
-  'fieldPath',
-];
+/** The fields that a resource offers beside its metadata. */
+export interface OwnFields {
+  readonly isNamespaced: boolean;
+  readonly builtin?: readonly SelectableField[] | undefined;
+  /** A custom resource's `selectableFields`. */
+  readonly declared?: readonly string[] | undefined;
+}
 
-/** All addresses, joined by commas; one is usual. */
-const POD_IPS: SelectableField = {
-  name: 'status.podIPs',
-  isIndexed: false,
-  valueOf: (object) => {
-    const status = object['status'] as { readonly podIPs?: readonly { ip?: string }[] } | undefined;
-    return status?.podIPs?.map(({ ip }) => ip ?? '').join(',') ?? '';
-  },
-};
-
-/** `source` of an event is the component, or of a newer event the reporting controller. */
-const EVENT_SOURCE: SelectableField = {
-  name: 'source',
-  isIndexed: false,
-  valueOf: (object) =>
-    pathField('source', { path: 'source.component' }).valueOf(object) ||
-    pathField('reportingComponent').valueOf(object),
-};
-
-const EVENT_FIELDS: readonly SelectableField[] = [
-  ...EVENT_OBJECT.map((part) =>
-    pathField(`involvedObject.${part}`, { isIndexed: EVENT_INDEXED.has(part) }),
-  ),
-  pathField('reason'),
-  pathField('reportingComponent'),
-  EVENT_SOURCE,
-  pathField('type'),
-];
-
-/** The extra fields of built-in resources (K24), by `resource.group`. */
-const BUILT_IN: Readonly<Record<string, readonly SelectableField[]>> = {
-  pods: [
-    pathField('spec.nodeName', indexed),
-    pathField('spec.host', { path: 'spec.nodeName' }),
-    pathField('spec.restartPolicy'),
-    pathField('spec.schedulerName'),
-    pathField('spec.serviceAccountName'),
-    pathField('spec.hostNetwork', { absent: 'false' }),
-    pathField('status.phase'),
-    pathField('status.podIP'),
-    POD_IPS,
-    pathField('status.nominatedNodeName'),
-  ],
-  events: EVENT_FIELDS,
-  // Stored as core/v1 events (K78): the newer names read the older fields.
-  'events.events.k8s.io': [
-    ...EVENT_OBJECT.map((part) =>
-      pathField(`regarding.${part}`, { path: `involvedObject.${part}` }),
-    ),
-    pathField('reportingController', { path: 'reportingComponent' }),
-    pathField('reason'),
-    pathField('type'),
-  ],
-  nodes: [pathField('spec.unschedulable', { absent: 'false' })],
-  namespaces: [pathField('status.phase')],
-  secrets: [pathField('type')],
-  services: [pathField('spec.clusterIP'), pathField('spec.type')],
-  replicationcontrollers: [pathField('status.replicas', { absent: '0' })],
-  'replicasets.apps': [pathField('status.replicas', { absent: '0' })],
-  'jobs.batch': [pathField('status.successful', { path: 'status.succeeded', absent: '0' })],
-  'resourceslices.resource.k8s.io': [pathField('spec.nodeName'), pathField('spec.driver')],
-  'certificatesigningrequests.certificates.k8s.io': [pathField('spec.signerName')],
-};
-
-/** All selectable fields of a resource; `declared` are a custom resource's `selectableFields`. */
-export function selectableFieldsOf(
-  resource: GroupResource,
-  options: { readonly isNamespaced: boolean; readonly declared?: readonly string[] | undefined },
-): readonly SelectableField[] {
-  const { group, resource: plural } = resource;
-  const builtIn = BUILT_IN[group === '' ? plural : `${plural}.${group}`] ?? [];
+/** All selectable fields of a resource. */
+export function selectableFieldsOf({
+  isNamespaced,
+  builtin = [],
+  declared,
+}: OwnFields): readonly SelectableField[] {
   // Built-in kinds without fields of their own accept it even if they are cluster-scoped.
-  const hasNamespace =
-    options.isNamespaced || (builtIn.length === 0 && options.declared === undefined);
+  const hasNamespace = isNamespaced || (builtin.length === 0 && declared === undefined);
   return [
     pathField('metadata.name'),
     ...(hasNamespace ? [pathField('metadata.namespace')] : []),
-    ...builtIn,
-    ...(options.declared ?? []).map((name) => pathField(name.replace(/^\./, ''), indexed)),
+    ...builtin,
+    ...(declared ?? []).map((name) => pathField(name.replace(/^\./, ''), { isIndexed: true })),
   ];
 }

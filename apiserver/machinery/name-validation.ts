@@ -1,7 +1,7 @@
 /** Validates names, with the messages of k8s apimachinery/util/validation and api/validation. */
 
 /** The rule a resource's names follow. */
-export type NameRule = 'dnsSubdomain' | 'dnsLabel' | 'pathSegment';
+export type NameRule = 'dnsSubdomain' | 'dnsLabel' | 'dns1035Label' | 'pathSegment';
 
 /** What is wrong with a name by its rule; empty if nothing. `isPrefix`: a generateName. */
 export function nameProblems(rule: NameRule, name: string, isPrefix = false): readonly string[] {
@@ -10,6 +10,8 @@ export function nameProblems(rule: NameRule, name: string, isPrefix = false): re
       return dnsSubdomainProblems(maskTrailingDash(name, isPrefix));
     case 'dnsLabel':
       return dnsLabelProblems(maskTrailingDash(name, isPrefix));
+    case 'dns1035Label':
+      return dns1035LabelProblems(maskTrailingDash(name, isPrefix));
     case 'pathSegment':
       return pathSegmentProblems(name, isPrefix);
   }

@@ -82,7 +82,7 @@ t.test('every selector selects or is rejected with a 400 (K24)', (t) => {
   const words = ['a', 'b/c', '1', 'metadata.name', 'in', 'notin', '(', ')', ',', '!', '=', '=='];
   const part = fc.constantFrom(...words, '!=', '>', '<', ' ', '\\', '\\,', 'metadata.name=a');
   const text = fc.array(fc.oneof({ weight: 20, arbitrary: part }, fc.string()), { maxLength: 7 });
-  const fields = selectableFieldsOf({ group: '', resource: 'pods' }, { isNamespaced: true });
+  const fields = selectableFieldsOf({ isNamespaced: true });
   const used = { label: 0, field: 0 };
   const attempt = (kind: keyof typeof used, select: () => number): void => {
     try {

@@ -1,8 +1,13 @@
 /** Selectors (K24) and Status errors (K39), with their exact messages. */
 import t from 'tap';
 import { labelsSatisfy, parseLabelSelector } from './label-selector';
-import { exactName, parseFieldSelector, pathField, selectableFieldsOf } from './field-selector';
-import type { KubernetesObject } from './object';
+import {
+  exactName,
+  parseFieldSelector,
+  pathField,
+  selectableFieldsOf,
+  type OwnFields,
+} from './field-selector';
 import {
   alreadyExists,
   conflict,
@@ -134,7 +139,7 @@ t.test('K24: labels against requirements', (t) => {
 });
 
 t.test('K24: field selectors', (t) => {
-  const fields = selectableFieldsOf({ group: '', resource: 'pods' }, { isNamespaced: true });
+  const fields = selectableFieldsOf({ isNamespaced: true, builtin: [pathField('status.phase')] });
   const parsed = parseFieldSelector('status.phase!=Running,metadata.name==a\\,b\\=c\\\\', fields);
   t.same(parsed, [
     { field: 'metadata.name', operator: 'equal', value: 'a,b=c\\' },
@@ -157,35 +162,12 @@ t.test('K24: field selectors', (t) => {
 });
 
 t.test('K24: which fields a resource offers, and their values', (t) => {
-  const names = (group: string, resource: string, isNamespaced = true): string[] =>
-    selectableFieldsOf({ group, resource }, { isNamespaced }).map(({ name }) => name);
-  t.same(names('', 'nodes', false), ['metadata.name', 'spec.unschedulable']);
-  t.same(names('apps', 'deployments'), ['metadata.name', 'metadata.namespace']);
-  t.ok(names('', 'pods').includes('status.podIPs'));
-  t.ok(names('events.k8s.io', 'events').includes('regarding.name'));
-  t.notOk(names('', 'events').includes('regarding.name'));
-  const declared = selectableFieldsOf(
-    { group: 'ex.io', resource: 'foos' },
-    { isNamespaced: true, declared: ['.spec.color'] },
-  );
+  const names = (own: OwnFields): string[] => selectableFieldsOf(own).map(({ name }) => name);
+  t.same(names({ isNamespaced: false, builtin: [pathField('a')] }), ['metadata.name', 'a']);
+  t.same(names({ isNamespaced: false }), ['metadata.name', 'metadata.namespace']);
+  const declared = selectableFieldsOf({ isNamespaced: true, declared: ['.spec.color'] });
   t.match(declared.at(-1), { name: 'spec.color', isIndexed: true });
-  const object = {
-    metadata: { name: 'a' },
-    spec: { hostNetwork: true, nodeName: 'n', count: 3 },
-    status: { podIPs: [{ ip: '10.0.0.1' }, { ip: 'fd00::1' }] },
-    reportingComponent: 'kubelet',
-  } as unknown as KubernetesObject;
-  const value = (name: string, resource = 'pods'): string | undefined =>
-    selectableFieldsOf({ group: '', resource }, { isNamespaced: true })
-      .find((field) => field.name === name)
-      ?.valueOf(object);
-  t.equal(value('spec.hostNetwork'), 'true');
-  t.equal(value('spec.nodeName'), 'n');
-  t.equal(value('status.podIPs'), '10.0.0.1,fd00::1');
-  t.equal(value('status.phase'), '');
-  t.equal(value('spec.unschedulable', 'nodes'), 'false');
-  t.equal(value('source', 'events'), 'kubelet');
-  t.equal(pathField('spec.count').valueOf(object), '3');
+  t.equal(pathField('spec.count').valueOf({ metadata: {}, spec: { count: 3 } }), '3');
   t.end();
 });
 

@@ -4,8 +4,6 @@
  */
 import { isJsonObject } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
-import { isNamespaceResource } from './finalizers';
-import { NAMESPACE_NAME_LABEL } from './before-create';
 import { withMetadata } from './object-meta';
 import { normalized, type ResourceDefinition } from './resource';
 import type { ObjectPart, StrategyContext } from './strategy';
@@ -65,30 +63,9 @@ function prepare(
       return { ...old, metadata: object.metadata, ...pickSpec(object, old) };
     case 'binding':
       return object;
-    case 'object': {
-      const prepared = definition.strategy.prepareForUpdate(object, old, context);
-      return isNamespaceResource(definition) ? asUpdatedNamespace(prepared, old) : prepared;
-    }
+    case 'object':
+      return definition.strategy.prepareForUpdate(object, old, context);
   }
-}
-
-/** A plain write cannot touch spec.finalizers or status of a namespace; its name label stays. */
-function asUpdatedNamespace(object: KubernetesObject, old: KubernetesObject): KubernetesObject {
-  const labels = {
-    ...object.metadata.labels,
-    [NAMESPACE_NAME_LABEL]: object.metadata.name ?? '',
-  };
-  const status = old['status'];
-  return {
-    ...keepSpecFinalizers(withMetadata(object, { labels }), old),
-    ...(status === undefined ? {} : { status }),
-  };
-}
-
-function keepSpecFinalizers(object: KubernetesObject, old: KubernetesObject): KubernetesObject {
-  const spec = isJsonObject(object['spec']) ? object['spec'] : {};
-  const oldSpec = isJsonObject(old['spec']) ? old['spec'] : {};
-  return { ...object, spec: { ...spec, finalizers: oldSpec['finalizers'] } };
 }
 
 /** `/finalize` changes the finalizers of the spec. */

@@ -12,13 +12,7 @@ import {
 } from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
 import { admitDeletion } from './admit';
-import {
-  isDefinitionResource,
-  isNamespaceResource,
-  mayBeRemoved,
-  namespaceFinalizers,
-  type PropagationPolicy,
-} from './finalizers';
+import { mayBeRemoved, specFinalizers, type PropagationPolicy } from './finalizers';
 import { cannotMark, isStoreFull } from './full-store';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { isMarkedDeleted } from './object-meta';
@@ -118,9 +112,9 @@ async function removeOrMark(
   }
 }
 
-/** The request that marks a namespace never removes it. */
+/** The request that marks an object for cleanup never removes it. */
 function isRemovedWhenMarked({ definition }: StoreParts, marked: KubernetesObject): boolean {
-  return !isNamespaceResource(definition) && mayBeRemoved(definition, marked);
+  return definition.strategy.cleanup === undefined && mayBeRemoved(definition, marked);
 }
 
 /** Removes an object that was just marked with a grace of 0, unless another request was faster. */
@@ -160,9 +154,9 @@ function checkPreconditions(
   { uid, resourceVersion }: Preconditions,
   current: StoredObject,
 ): void {
-  // K39: these conflicts name the stored Kind, except for the two resources that Kubernetes
-  // deletes with code of their own.
-  const namesResource = isNamespaceResource(definition) || isDefinitionResource(definition);
+  // K39: these conflicts name the stored Kind, except for resources with a cleanup, which
+  // Kubernetes deletes with code of their own.
+  const namesResource = definition.strategy.cleanup !== undefined;
   const { group, storageGroup = group, kind, resource } = definition;
   const subject = { group: storageGroup, resource: namesResource ? resource : kind };
   const storedUid = current.object.metadata.uid ?? '';
@@ -203,7 +197,7 @@ function decider(
 
 /** Kubernetes does not admit a repeated deletion during a grace period or a namespace's cleanup. */
 function isWindingDown({ definition }: StoreParts, object: KubernetesObject): boolean {
-  if (isNamespaceResource(definition)) return namespaceFinalizers(object).length > 0;
+  if (specFinalizers(definition, object).length > 0) return true;
   return (object.metadata.deletionGracePeriodSeconds ?? 0) > 0;
 }
 

@@ -1,37 +1,21 @@
 /** The finalizers that delay an object's removal, and the rules for adding them (K48). */
-import { isEventResource, type GroupResource, type KubernetesObject } from '../machinery/object';
-import { isJsonObject } from '../machinery/json';
+import type { KubernetesObject } from '../machinery/object';
 import type { ResourceDefinition } from './resource';
 
-/** The finalizer that only the namespace controller removes, through `/finalize`. */
-export const NAMESPACE_FINALIZER = 'kubernetes';
-
-/**
- * All finalizers that hold the object: those of its metadata and, for a namespace, those of its
- * spec, which clients do not reach with a plain update.
- */
+/** All finalizers that hold the object: those of its metadata and of its spec. */
 export function pendingFinalizers(
   definition: ResourceDefinition,
   object: KubernetesObject,
 ): readonly string[] {
-  const own = object.metadata.finalizers ?? [];
-  return isNamespaceResource(definition) ? [...own, ...namespaceFinalizers(object)] : own;
+  return [...(object.metadata.finalizers ?? []), ...specFinalizers(definition, object)];
 }
 
-/** A namespace's `spec.finalizers`. */
-export function namespaceFinalizers(namespace: KubernetesObject): readonly string[] {
-  const spec = namespace['spec'];
-  const finalizers = isJsonObject(spec) ? spec['finalizers'] : undefined;
-  if (!Array.isArray(finalizers)) return [];
-  return finalizers.filter((each): each is string => typeof each === 'string');
-}
-
-/** Blocks the removal of a CRD until its custom resources are deleted (K87). */
-export const DEFINITION_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
-
-/** Whether the resource is `customresourcedefinitions`. */
-export function isDefinitionResource({ group, resource }: GroupResource): boolean {
-  return group === 'apiextensions.k8s.io' && resource === 'customresourcedefinitions';
+/** The finalizers that clients reach only through `/finalize`. */
+export function specFinalizers(
+  { strategy }: ResourceDefinition,
+  object: KubernetesObject,
+): readonly string[] {
+  return strategy.cleanup?.specFinalizers?.(object) ?? [];
 }
 
 /** What happens to the dependents of a deleted object (K47). */
@@ -44,14 +28,6 @@ const COLLECTOR_FINALIZERS: Readonly<Record<PropagationPolicy, readonly string[]
   Orphan: ['orphan'],
 };
 
-/** k8s: these orphan their dependents by default, as they did before garbage collection existed. */
-const ORPHANED_BY_DEFAULT: ReadonlySet<string> = new Set(['/replicationcontrollers', 'batch/jobs']);
-
-/** Whether a deletion without a policy orphans the dependents of this resource's objects. */
-export function isOrphanedByDefault({ group, resource }: GroupResource): boolean {
-  return ORPHANED_BY_DEFAULT.has(`${group}/${resource}`);
-}
-
 /**
  * The finalizers of an object being deleted with this policy. Without a policy, the object's own
  * garbage collection finalizers apply, and failing that the default for its kind.
@@ -61,28 +37,17 @@ export function deletionFinalizers(
   { metadata }: KubernetesObject,
   policy: PropagationPolicy | undefined,
 ): readonly string[] {
-  const isHeldFromNow =
-    isDefinitionResource(definition) && metadata.deletionTimestamp === undefined;
-  const finalizers = [
-    ...(metadata.finalizers ?? []),
-    ...(isHeldFromNow ? [DEFINITION_FINALIZER] : []),
-  ];
-  // The garbage collector ignores Events, so it would never remove the finalizer.
-  if (isEventResource(definition)) return finalizers;
+  const { cleanup, garbageCollection } = definition.strategy;
+  const added = metadata.deletionTimestamp === undefined ? cleanup?.addedFinalizer : undefined;
+  const finalizers = [...(metadata.finalizers ?? []), ...(added === undefined ? [] : [added])];
+  // The garbage collector ignores such objects, so it would never remove its finalizer.
+  if (garbageCollection === 'unsupported') return finalizers;
   const collectors = Object.values(COLLECTOR_FINALIZERS).flat();
   const others = finalizers.filter((each) => !collectors.includes(each));
   if (policy !== undefined) return [...others, ...COLLECTOR_FINALIZERS[policy]];
   const saysItself = others.length < finalizers.length;
-  if (saysItself || !isOrphanedByDefault(definition)) return finalizers;
+  if (saysItself || garbageCollection !== 'orphanDependents') return finalizers;
   return [...finalizers, ...COLLECTOR_FINALIZERS.Orphan];
-}
-
-/** Whether the resource is `namespaces`. */
-export function isNamespaceResource(definition: {
-  readonly group: string;
-  readonly resource: string;
-}): boolean {
-  return definition.group === '' && definition.resource === 'namespaces';
 }
 
 /** Whether a marked object can be removed now: it has no finalizers and no grace period. */

@@ -5,7 +5,7 @@
 import { hasCode } from '../../base/error';
 import type { KubernetesObject } from '../machinery/object';
 import { internalError, isApiError, type ApiError } from '../machinery/status';
-import { isDefinitionResource, isNamespaceResource, pendingFinalizers } from './finalizers';
+import { pendingFinalizers } from './finalizers';
 import type { ResourceDefinition } from './resource';
 
 /** Whether a write was rejected because the store is full. */
@@ -28,16 +28,8 @@ export function cannotMark(
 }
 
 function remedy(definition: ResourceDefinition, marked: KubernetesObject): string {
-  const { name = '' } = marked.metadata;
-  if (isNamespaceResource(definition)) {
-    return (
-      'Delete its contents first, for example: ' +
-      `kubectl delete configmaps,secrets,events,pods --all --force --namespace ${name}`
-    );
-  }
-  if (isDefinitionResource(definition)) {
-    return `Delete its objects first: kubectl delete ${name} --all --all-namespaces`;
-  }
+  const { cleanup } = definition.strategy;
+  if (cleanup !== undefined) return cleanup.manualAdvice(marked.metadata.name ?? '');
   const finalizers = pendingFinalizers(definition, marked);
   return finalizers.length === 0
     ? 'Delete it without a grace period: kubectl delete --force --grace-period=0'

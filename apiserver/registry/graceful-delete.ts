@@ -8,16 +8,9 @@
  *                              └─ DELETE again: keep, unless it shortens the grace or changes
  *                                 the propagation policy
  */
-import { withCondition, type DefinitionCondition } from '../crd/schema';
-import { isJsonObject, sameJson } from '../machinery/json';
+import { sameJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
-import {
-  deletionFinalizers,
-  isDefinitionResource,
-  isNamespaceResource,
-  pendingFinalizers,
-  type PropagationPolicy,
-} from './finalizers';
+import { deletionFinalizers, pendingFinalizers, type PropagationPolicy } from './finalizers';
 import { isMarkedDeleted, withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
 import { formatTime, parseTime } from '../machinery/time';
@@ -50,17 +43,17 @@ export function decideDeletion(
   const finalized = withMetadata(object, { resourceVersion: undefined, finalizers });
   const isHeld = pendingFinalizers(definition, finalized).length > 0;
   if (isMarkedDeleted(object)) return decideAgain(object, { finalized, requested, grace, isHeld });
+  const { cleanup } = definition.strategy;
+  const isTimestampOnly = cleanup !== undefined;
   // Pods and namespaces are always marked first, so that watchers see the deletionTimestamp.
-  if (period === undefined && !isHeld && !isNamespaceResource(definition))
-    return { kind: 'remove' };
-  // Namespaces and CRDs get only the timestamp.
-  const isTimestampOnly = isNamespaceResource(definition) || isDefinitionResource(definition);
+  if (period === undefined && !isHeld && cleanup === undefined) return { kind: 'remove' };
   const marked = withMetadata(finalized, {
     deletionTimestamp: formatTime(nowMs + grace * 1000),
     deletionGracePeriodSeconds: isTimestampOnly ? undefined : grace,
     generation: isTimestampOnly ? object.metadata.generation : nextGeneration(object),
   });
-  return { kind: 'mark', object: withTerminatingStatus(definition, marked, formatTime(nowMs)) };
+  const terminating = cleanup?.withTerminatingStatus(marked, formatTime(nowMs));
+  return { kind: 'mark', object: terminating ?? marked };
 }
 
 /** An object that is already marked changes only for a shorter grace period or another policy. */
@@ -92,22 +85,3 @@ function decideAgain(
 function nextGeneration({ metadata }: KubernetesObject): number | undefined {
   return metadata.generation === undefined ? undefined : metadata.generation + 1;
 }
-
-/** Namespaces and CRDs also report the deletion in their status. */
-function withTerminatingStatus(
-  definition: ResourceDefinition,
-  marked: KubernetesObject,
-  now: string,
-): KubernetesObject {
-  if (isDefinitionResource(definition)) return withCondition(marked, deletionPending, now);
-  if (!isNamespaceResource(definition)) return marked;
-  const status = isJsonObject(marked['status']) ? marked['status'] : {};
-  return { ...marked, status: { ...status, phase: 'Terminating' } };
-}
-
-const deletionPending: DefinitionCondition = {
-  type: 'Terminating',
-  status: 'True',
-  reason: 'InstanceDeletionPending',
-  message: 'CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon',
-};

@@ -1,7 +1,6 @@
 /** The verbs of resources (layer 6): definitions, strategies, stores. */
 export { singleVersion } from './admission-versions';
 export { NO_ADMISSION, operationOptions } from './admit';
-export { NAMESPACE_NAME_LABEL } from './before-create';
 export type { UpdateTarget } from './before-update';
 export type { Application } from './apply-object';
 export {
@@ -23,14 +22,7 @@ export {
 } from './bootstrap/objects';
 export type { BeginClaims } from './claims';
 export type { DeletionRequest, DeletionResult } from './delete-object';
-export {
-  DEFINITION_FINALIZER,
-  isDefinitionResource,
-  isOrphanedByDefault,
-  NAMESPACE_FINALIZER,
-  namespaceFinalizers,
-  type PropagationPolicy,
-} from './finalizers';
+export type { PropagationPolicy } from './finalizers';
 export { newUid } from '../machinery/uid';
 export {
   checkName,
@@ -53,6 +45,11 @@ export type {
 } from './resource';
 export {
   builtinResources,
+  DEFINITION_FINALIZER,
+  isDefinitionResource,
+  NAMESPACE_FINALIZER,
+  NAMESPACE_NAME_LABEL,
+  namespaceFinalizers,
   parseClusterIpRanges,
   ClaimRepair,
   ClaimStore,
@@ -65,6 +62,6 @@ export { strategyOf, type Strategy, type StrategyContext } from './strategy';
 export type { ObjectChange, UpdateResult } from './update-object';
 export { builtinConversion, builtinVersions, type ResourceVersions } from './versions';
 export { containerNames } from './resources/workloads/pod/container-lists';
-export { scalePrinter } from './resources/printers';
+export { scalePrinter } from './resources/printers/scale';
 export { isExcusable } from './validate-object';
 export { conversionCaErrors } from './resources';

@@ -53,8 +53,8 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
       ? {}
       : replicasFieldSet(custom?.scale);
   };
-  const { hasStatus, unownedFields } = definition.strategy;
-  const isStatus = subresource === 'status' || subresource === 'approval';
+  const { hasStatus, unownedFields, parts: objectParts } = definition.strategy;
+  const isStatus = subresource === 'status' || objectParts[subresource]?.isOfStatus === true;
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);

@@ -9,6 +9,7 @@ import { newUid } from '../machinery/uid';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import type { ResourceDefinition } from './resource';
 import { applyScale, scaleOf } from './scale';
+import { coreEventKind, jobKind } from './resources/kinds';
 import { strategyOf, type Strategy } from './strategy';
 import { validateMetadata } from './validate-metadata';
 
@@ -110,7 +111,8 @@ t.test('finalizers and the grace period decide what a deletion does (K48)', (t) 
 t.test(
   'a propagation policy is recorded as a finalizer for the garbage collector (K47, K48)',
   (t) => {
-    const jobs = { group: 'batch', resource: 'jobs' };
+    const jobs = { garbageCollection: jobKind.garbageCollection };
+    const events = { garbageCollection: coreEventKind.garbageCollection };
     const table: readonly [string, object, string[], PropagationPolicy | undefined, string][] = [
       ['nothing said', {}, [], undefined, 'remove'],
       ['background', {}, ['orphan'], 'Background', 'remove'],
@@ -118,12 +120,12 @@ t.test(
       ['orphan', {}, [], 'Orphan', 'orphan'],
       ['the object says it itself', jobs, ['foregroundDeletion'], undefined, 'foregroundDeletion'],
       ['jobs leave their pods', jobs, [], undefined, 'orphan'],
-      ['the collector skips events', { resource: 'events' }, [], 'Foreground', 'remove'],
+      ['the collector skips events', events, [], 'Foreground', 'remove'],
     ];
-    for (const [name, names, finalizers, propagationPolicy, expected] of table) {
+    for (const [name, strategy, finalizers, propagationPolicy, expected] of table) {
       const wish = { requestedSeconds: undefined, propagationPolicy, nowMs: 0 };
       const decide = (object: KubernetesObject): DeletionDecision =>
-        decideDeletion({ ...definition(), ...names }, object, wish);
+        decideDeletion(definition(strategy), object, wish);
       const decision = decide(thing({ finalizers }));
       const found = decision.kind === 'mark' ? decision.object.metadata.finalizers : undefined;
       t.equal(found?.join() ?? decision.kind, expected, name);

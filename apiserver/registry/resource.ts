@@ -1,8 +1,9 @@
 /**
  * The definition of an API resource: names, scope, verbs, versions, key segment and strategy.
- * Built-in definitions come from the generated tables and the hand-written ones in `resources/`; a
+ * Built-in definitions come from the generated tables and the descriptions in `resources/`; a
  * custom resource's is derived from its CRD.
  */
+import type { SelectableField } from '../machinery/field-selector';
 import type {
   GroupResource,
   GroupVersionKind,
@@ -57,6 +58,8 @@ export interface BuiltinVersion {
   readonly served: KindCodec;
   readonly stored: KindCodec;
   readonly format: ValueFormat;
+  /** The fields that selectors may name beside the metadata. */
+  readonly selectableFields: readonly SelectableField[];
 }
 
 /** A resource in one served version. */

@@ -19,6 +19,8 @@ export interface StrategyContext {
 
 /** A subresource that writes a part of an object and leaves the rest as it is (K46). */
 export interface ObjectPart {
+  /** The part lies in the status, so the writer owns fields there and none of the spec. */
+  readonly isOfStatus?: true;
   /** The old object with that part of the new one. */
   prepare(
     object: KubernetesObject,
@@ -27,6 +29,21 @@ export interface ObjectPart {
   ): KubernetesObject;
   /** Validates the change, in addition to `validate`. */
   errors(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
+}
+
+/**
+ * The deletion of an object that contains others, which a controller deletes first (K87). A DELETE
+ * always marks it, with a timestamp but no grace period and no new generation.
+ */
+export interface Cleanup {
+  /** The finalizer that the first DELETE adds. */
+  readonly addedFinalizer?: string;
+  /** The finalizers that hold the object beside those of its metadata. */
+  readonly specFinalizers?: (object: KubernetesObject) => readonly string[];
+  /** The marked object, with a status that reports the deletion. */
+  withTerminatingStatus(marked: KubernetesObject, now: string): KubernetesObject;
+  /** How to delete the contents by hand, for when a full store rejects the mark. */
+  manualAdvice(name: string): string;
 }
 
 /** How one resource differs from the generic behaviour. */
@@ -43,6 +60,12 @@ export interface Strategy {
   readonly hasStatus: boolean;
   /** DELETE responds with the object instead of a Status (K47). */
   readonly returnsDeletedObject: boolean;
+  /** What a DELETE without a propagation policy does to dependents (K47). */
+  readonly garbageCollection: 'deleteDependents' | 'orphanDependents' | 'unsupported';
+  /** The warning for a DELETE without a propagation policy. */
+  readonly missingPolicyWarning: string | undefined;
+  /** Set for a resource whose objects contain others. */
+  readonly cleanup: Cleanup | undefined;
   /** Which names are valid. */
   readonly nameRule: NameRule;
   /** An object without a name or generateName is named by a new UUID. */
@@ -110,6 +133,9 @@ const commonStrategy: Strategy = {
   hasGeneration: false,
   hasStatus: false,
   returnsDeletedObject: false,
+  garbageCollection: 'deleteDependents',
+  missingPolicyWarning: undefined,
+  cleanup: undefined,
   nameRule: 'dnsSubdomain',
   defaultsName: false,
   requiresQualifiedFinalizers: false,

@@ -10,7 +10,7 @@ import type { FieldError } from '../machinery/field-error';
 import type { KubernetesObject } from '../machinery/object';
 import { invalid } from '../machinery/status';
 import type { BeforeUpdateInput } from './before-update';
-import { namespaceFinalizers } from './finalizers';
+import { specFinalizers } from './finalizers';
 import type { ResourceDefinition } from './resource';
 import { specFinalizerErrors, validateMetadata, validateMetadataUpdate } from './validate-metadata';
 
@@ -81,16 +81,17 @@ function allErrors(definition: ResourceDefinition, update: BeforeUpdateInput): F
 }
 
 function targetErrors(
-  { strategy }: ResourceDefinition,
+  definition: ResourceDefinition,
   { object, old, target }: BeforeUpdateInput,
 ): FieldErrors {
+  const { strategy } = definition;
   switch (target) {
     case 'object':
       return [...strategy.validate(object, old), ...strategy.validateUpdate(object, old)];
     case 'status':
       return strategy.validateStatusUpdate(object, old);
     case 'finalize':
-      return namespaceFinalizers(object).flatMap((finalizer, i) =>
+      return specFinalizers(definition, object).flatMap((finalizer, i) =>
         specFinalizerErrors(finalizer, `spec.finalizers[${i}]`),
       );
     case 'binding':

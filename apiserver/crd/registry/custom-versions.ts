@@ -73,7 +73,7 @@ export class CustomVersions implements ResourceVersions {
         return this.#pruned(await this.#convert(asStored(object), this.#storageApiVersion, signal));
       },
       webhook: webhook && {
-        selectable: selectableFieldsOf(version, { isNamespaced, declared }),
+        selectable: selectableFieldsOf({ isNamespaced, declared }),
         convert: async (objects, signal) => {
           const request = { crd: this.#crd, objects: objects.map(asStored), apiVersion, signal };
           return (await this.#webhooks.convert(request)).map((each) => this.#pruned(each));

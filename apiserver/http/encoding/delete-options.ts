@@ -1,9 +1,9 @@
 /** DeleteOptions, from the body or else from the query (K47). */
 import { invalidField, unsupportedField, type FieldError } from '../../machinery/field-error';
 import { isJsonObject } from '../../machinery/json';
-import type { GroupResource, Json, JsonObject } from '../../machinery/object';
+import type { Json, JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
-import { isOrphanedByDefault, type PropagationPolicy } from '../../registry';
+import type { PropagationPolicy, ResourceDefinition } from '../../registry';
 import type { Preconditions } from '../../storage';
 import { readOptionalObject } from './body';
 import type { RequestContext } from '../request-context';
@@ -84,17 +84,12 @@ function checkKind(body: JsonObject): void {
   );
 }
 
-/** k8s: deleting a Job without a propagation policy warns that its pods are preserved. */
+/** The kind's warning for a deletion without a propagation policy. */
 export function policyWarning(
-  resource: GroupResource,
+  { strategy }: ResourceDefinition,
   { propagationPolicy }: DeleteOptions,
 ): string | undefined {
-  if (propagationPolicy !== undefined || resource.group !== 'batch') return undefined;
-  if (!isOrphanedByDefault(resource)) return undefined;
-  return (
-    'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background ' +
-    'to remove them or set propagationPolicy=Orphan to suppress this warning'
-  );
+  return propagationPolicy === undefined ? strategy.missingPolicyWarning : undefined;
 }
 
 const POLICIES = ['Foreground', 'Background', 'Orphan'] as const;

@@ -1,16 +1,18 @@
 /**
- * The built-in resources: generated names, scopes and verbs joined with hand-written tables (K93).
- * One definition per served version; versions that share storage share the key segment.
+ * The built-in resources: generated names, scopes and verbs joined with each kind's description
+ * (K93). One definition per served version; versions that share storage share the key segment.
  */
+import { compareVersions } from '../../crd/schema';
+import { apiVersionOf } from '../../machinery/object';
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
-import type { BuiltinVersion, ResourceDefinition } from '../resource';
-import type { Strategy } from '../strategy';
-import { conversionOf, storageOf } from './conversion';
-import { categoriesOf, deprecationOf, keySegmentOf, shortNamesOf } from './names';
-import { printerOf } from './printers';
+import type { ResourceDefinition } from '../resource';
+import { builtinStrategy, otherVersion, type BuiltinKind } from './builtin-kind';
+import * as kinds from './kinds';
 import { storedFormat } from './stored-format';
-import { builtinStrategy } from './strategies';
 
+export { NAMESPACE_FINALIZER, NAMESPACE_NAME_LABEL, namespaceFinalizers } from './core/namespaces';
+export { conversionCaErrors } from './extensions/conversion-ca';
+export { DEFINITION_FINALIZER, isDefinitionResource } from './extensions/crds';
 export { ClaimRepair } from './networking/service/claim-repair';
 export { ClaimStore } from './networking/service/claim-store';
 export { ServiceClaims } from './networking/service/claims';
@@ -25,7 +27,14 @@ export function builtinResources(types: BuiltinTypes): readonly ResourceDefiniti
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
   return types.resources
     .map((resource) => definitionOf(types, resource, hashes))
-    .sort((a, b) => rankOf(a) - rankOf(b));
+    .sort((a, b) => rankOf(a) - rankOf(b) || compareVersions(a.version, b.version));
+}
+
+const descriptions: readonly BuiltinKind[] = Object.values(kinds);
+
+/** Bindings and reviews have no description, because they have nothing of their own. */
+function describe({ group, kind }: BuiltinResource): BuiltinKind {
+  return descriptions.find((each) => each.kind === kind && each.group === group) ?? { group, kind };
 }
 
 function definitionOf(
@@ -34,12 +43,13 @@ function definitionOf(
   hashes: ReadonlyMap<string, string>,
 ): ResourceDefinition {
   const { group, version, resource, kind } = found;
-  const storage = storageOf(found);
-  const conversion = conversionOf(found);
-  const printer = printerOf(found);
-  const deprecation = deprecationOf(resource);
-  const strategy = builtinStrategy(found);
-  const hash = hashes.get(idOf({ ...storage, resource }));
+  const described = describe(found);
+  const { printer, deprecation } = described;
+  const storage = { ...found, ...described.storedAs };
+  const { toStored, fromStored } = otherVersion(described, apiVersionOf(found)) ?? {};
+  const strategy = builtinStrategy(described, found);
+  const stored = new KindCodec(types, storage);
+  const hash = hashes.get(idOf(storage));
   return {
     group,
     version,
@@ -49,32 +59,23 @@ function definitionOf(
     singular: kind.toLowerCase(),
     isNamespaced: found.isNamespaced,
     verbs: found.verbs,
-    shortNames: shortNamesOf(resource),
-    categories: categoriesOf(resource),
+    shortNames: described.shortNames ?? [],
+    categories: described.categories ?? [],
     subresources: found.subresources,
     storageVersion: storage.version,
     ...(storage.group === group ? {} : { storageGroup: storage.group }),
     ...(hash === undefined || !strategy.isStored ? {} : { storageVersionHash: hash }),
-    keySegment: keySegmentOf(resource),
+    keySegment: described.keySegment ?? resource,
     strategy,
-    builtin: builtinVersion(types, found, strategy),
-    ...(conversion === undefined ? {} : { conversion }),
+    builtin: {
+      served: new KindCodec(types, found),
+      stored,
+      format: storedFormat({ ...described, apiVersion: apiVersionOf(storage) }, stored, strategy),
+      selectableFields: described.selectableFields ?? [],
+    },
+    ...(toStored && fromStored && { conversion: { toStored, fromStored } }),
     ...(printer === undefined ? {} : { printer }),
     ...(deprecation === undefined ? {} : { deprecation }),
-  };
-}
-
-function builtinVersion(
-  types: BuiltinTypes,
-  found: BuiltinResource,
-  strategy: Strategy,
-): BuiltinVersion {
-  const storage = { ...found, ...storageOf(found) };
-  const stored = new KindCodec(types, storage);
-  return {
-    served: new KindCodec(types, found),
-    stored,
-    format: storedFormat(storage, stored, strategy),
   };
 }
 
@@ -113,10 +114,7 @@ const groupOrder: readonly string[] = [
   'flowcontrol.apiserver.k8s.io',
 ];
 
-function rankOf({ group, version }: ResourceDefinition): number {
+function rankOf({ group }: ResourceDefinition): number {
   const index = groupOrder.indexOf(group);
-  const ofGroup = index === -1 ? groupOrder.length : index;
-  // The newest version comes first: it is the group's preferred one.
-  return ofGroup * 100 - Number(version.slice(1));
+  return index === -1 ? groupOrder.length : index;
 }
-export { conversionCaErrors } from './extensions/conversion-ca';

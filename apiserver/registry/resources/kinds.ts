@@ -1,87 +1,43 @@
-/** The rules of each built-in kind, except for those of `workloads/`. */
-import type { GroupResource } from '../../machinery/object';
-import { certificateRequestRules } from './access/certificate-requests';
-import {
-  clusterRoleBindingRules,
-  clusterRoleRules,
-  roleBindingRules,
-  roleRules,
-} from './access/rbac';
-import { serviceAccountRules } from './access/service-accounts';
-import { configMapRules, secretRules } from './core/config-data';
-import { coreEventRules, eventRules } from './core/events';
-import { leaseRules } from './core/leases';
-import { limitRangeRules } from './core/limit-ranges';
-import { namespaceRules } from './core/namespaces';
-import { nodeRules } from './core/nodes';
-import { priorityClassRules, runtimeClassRules } from './core/pod-classes';
-import { resourceQuotaRules } from './core/resource-quotas';
-import { mutatingBindingRules, validatingBindingRules } from './extensions/admission-bindings';
-import { mutatingPolicyRules, validatingPolicyRules } from './extensions/admission-policies';
-import { apiServiceRules } from './extensions/api-services';
-import { crdRules } from './extensions/crds';
-import { flowSchemaRules } from './extensions/flow-schemas';
-import { priorityLevelRules } from './extensions/priority-levels';
-import { mutatingWebhookRules, validatingWebhookRules } from './extensions/webhooks';
-import type { KindRules } from './kind-rules';
-import { endpointSliceRules, endpointsRules } from './networking/endpoints';
-import { ingressClassRules, ingressRules } from './networking/ingresses';
-import { ipAddressRules, serviceCidrRules } from './networking/ip-allocation';
-import { networkPolicyRules } from './networking/network-policies';
-import { serviceRules } from './networking/service/rules';
-import { attributesClassRules, storageClassRules } from './storage/classes';
-import { csiDriverRules, csiNodeRules, storageCapacityRules } from './storage/csi';
-import { persistentVolumeRules } from './storage/persistent-volumes';
-import { volumeAttachmentRules } from './storage/volume-attachments';
-import { volumeClaimRules } from './storage/volume-claims';
-
-const RULES: Readonly<Record<string, KindRules>> = {
-  apiservices: apiServiceRules,
-  certificatesigningrequests: certificateRequestRules,
-  clusterrolebindings: clusterRoleBindingRules,
-  clusterroles: clusterRoleRules,
-  configmaps: configMapRules,
-  csidrivers: csiDriverRules,
-  csinodes: csiNodeRules,
-  csistoragecapacities: storageCapacityRules,
-  customresourcedefinitions: crdRules,
-  endpoints: endpointsRules,
-  endpointslices: endpointSliceRules,
-  events: coreEventRules,
-  flowschemas: flowSchemaRules,
-  ingressclasses: ingressClassRules,
-  ingresses: ingressRules,
-  ipaddresses: ipAddressRules,
-  leases: leaseRules,
-  limitranges: limitRangeRules,
-  mutatingadmissionpolicies: mutatingPolicyRules,
-  mutatingadmissionpolicybindings: mutatingBindingRules,
-  mutatingwebhookconfigurations: mutatingWebhookRules,
-  namespaces: namespaceRules,
-  networkpolicies: networkPolicyRules,
-  nodes: nodeRules,
-  persistentvolumeclaims: volumeClaimRules,
-  persistentvolumes: persistentVolumeRules,
-  priorityclasses: priorityClassRules,
-  prioritylevelconfigurations: priorityLevelRules,
-  resourcequotas: resourceQuotaRules,
-  rolebindings: roleBindingRules,
-  roles: roleRules,
-  runtimeclasses: runtimeClassRules,
-  secrets: secretRules,
-  serviceaccounts: serviceAccountRules,
-  servicecidrs: serviceCidrRules,
-  services: serviceRules,
-  storageclasses: storageClassRules,
-  validatingadmissionpolicies: validatingPolicyRules,
-  validatingadmissionpolicybindings: validatingBindingRules,
-  validatingwebhookconfigurations: validatingWebhookRules,
-  volumeattachments: volumeAttachmentRules,
-  volumeattributesclasses: attributesClassRules,
-};
-
-/** Empty for a resource without rules of its own. */
-export function rulesOf({ group, resource }: GroupResource): KindRules {
-  if (group === 'events.k8s.io') return eventRules;
-  return RULES[resource] ?? {};
-}
+/** Registers the description of each built-in kind: every export is a `BuiltinKind`. */
+export { certificateSigningRequestKind } from './access/certificate-requests';
+export { clusterRoleBindingKind, clusterRoleKind, roleBindingKind, roleKind } from './access/rbac';
+export { serviceAccountKind } from './access/service-accounts';
+export { componentStatusKind } from './core/component-statuses';
+export { configMapKind, secretKind } from './core/config-data';
+export { coreEventKind, eventKind } from './core/events';
+export { leaseKind } from './core/leases';
+export { limitRangeKind } from './core/limit-ranges';
+export { namespaceKind } from './core/namespaces';
+export { nodeKind } from './core/nodes';
+export { priorityClassKind, runtimeClassKind } from './core/pod-classes';
+export { resourceQuotaKind } from './core/resource-quotas';
+export { mutatingBindingKind, validatingBindingKind } from './extensions/admission-bindings';
+export { mutatingPolicyKind, validatingPolicyKind } from './extensions/admission-policies';
+export { apiServiceKind } from './extensions/api-services';
+export { crdKind } from './extensions/crds';
+export { flowSchemaKind } from './extensions/flow-schemas';
+export { priorityLevelKind } from './extensions/priority-levels';
+export { mutatingWebhookKind, validatingWebhookKind } from './extensions/webhooks';
+export { endpointSliceKind, endpointsKind } from './networking/endpoints';
+export { ingressClassKind, ingressKind } from './networking/ingresses';
+export { ipAddressKind, serviceCidrKind } from './networking/ip-allocation';
+export { networkPolicyKind } from './networking/network-policies';
+export { serviceKind } from './networking/service/kind';
+export { storageClassKind, volumeAttributesClassKind } from './storage/classes';
+export { csiDriverKind, csiNodeKind, csiStorageCapacityKind } from './storage/csi';
+export { persistentVolumeKind } from './storage/persistent-volumes';
+export { volumeAttachmentKind } from './storage/volume-attachments';
+export { persistentVolumeClaimKind } from './storage/volume-claims';
+export { controllerRevisionKind } from './workloads/apps/controller-revision';
+export { daemonSetKind } from './workloads/apps/daemon-set';
+export { deploymentKind } from './workloads/apps/deployment';
+export { replicaSetKind, replicationControllerKind } from './workloads/apps/replica-set';
+export { statefulSetKind } from './workloads/apps/stateful-set';
+export { autoscalerKind } from './workloads/autoscaling/autoscaler';
+export { cronJobKind } from './workloads/batch/cron-job';
+export { jobKind } from './workloads/batch/job';
+export { deviceClassKind } from './workloads/devices/device-class';
+export { resourceClaimKind, resourceClaimTemplateKind } from './workloads/devices/resource-claim';
+export { resourceSliceKind } from './workloads/devices/resource-slice';
+export { podKind, podTemplateKind } from './workloads/pod/kinds';
+export { podDisruptionBudgetKind } from './workloads/policy/disruption-budget';

@@ -1,10 +1,15 @@
 /** CertificateSigningRequests (k8s: certificates/validation, registry/certificates). */
 import { invalidField } from '../../../machinery/field-error';
-import { objectAt, textAt, withoutFields } from '../../../machinery/fields';
+import { pathField } from '../../../machinery/field-selector';
+import { numberAt, objectAt, textAt, withoutFields } from '../../../machinery/fields';
 import { dnsLabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
-import type { JsonObject } from '../../../machinery/object';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
+import { humanDuration } from '../../../machinery/time';
 import type { StrategyContext } from '../../strategy';
-import type { KindRules } from '../kind-rules';
+import type { BuiltinKind } from '../builtin-kind';
+import { ageColumn, ageOf, column, conditionOf, nameColumn, none } from '../printers/columns';
+import { onCreate } from '../validation/change';
 import {
   all,
   each,
@@ -100,22 +105,62 @@ function withRequester(spec: JsonObject, { user }: StrategyContext): JsonObject 
   };
 }
 
+const requestPrinter: TablePrinter = {
+  columns: [
+    nameColumn,
+    ageColumn,
+    column('SignerName'),
+    column('Requestor'),
+    column('RequestedDuration'),
+    column('Condition'),
+  ],
+  cells: (object, nowMs) => {
+    const seconds = numberAt(object, 'spec', 'expirationSeconds');
+    return [
+      object.metadata.name ?? '',
+      ageOf(object, nowMs),
+      textAt(object, 'spec', 'signerName') || none,
+      textAt(object, 'spec', 'username'),
+      seconds === undefined ? none : humanDuration(seconds * 1000),
+      signingCondition(object),
+    ];
+  },
+};
+
+function signingCondition(object: KubernetesObject): string {
+  const has = (type: string): boolean => conditionOf(object, type) !== undefined;
+  const states = [['Denied', 'Approved'].find(has) ?? 'Pending'];
+  if (has('Failed')) states.push('Failed');
+  if (textAt(object, 'status', 'certificate') !== '') states.push('Issued');
+  return states.join(',');
+}
+
 /** An update cannot change the spec. */
-export const certificateRequestRules: KindRules = {
+export const certificateSigningRequestKind: BuiltinKind = {
+  group: 'certificates.k8s.io',
+  kind: 'CertificateSigningRequest',
+  shortNames: ['csr'],
+  nameRule: 'pathSegment',
   prepare: (request, old, context) => ({
     ...request,
     spec: old?.['spec'] ?? withRequester(objectAt(request, 'spec'), context),
   }),
-  checkNew: fields({
-    spec: fields({
-      request: orEmpty(pemRequest),
-      usages: required(all(each(oneOf(...USAGES)), uniqueItems)),
-      signerName: required(all(notLegacy, signerName)),
-      expirationSeconds: number(
-        (seconds) => seconds >= 600,
-        'may not specify a duration less than 600 seconds (10 minutes)',
-      ),
+  validate: onCreate(
+    fields({
+      spec: fields({
+        request: orEmpty(pemRequest),
+        usages: required(all(each(oneOf(...USAGES)), uniqueItems)),
+        signerName: required(all(notLegacy, signerName)),
+        expirationSeconds: number(
+          (seconds) => seconds >= 600,
+          'may not specify a duration less than 600 seconds (10 minutes)',
+        ),
+      }),
     }),
-  }),
-  overrides: { ...signing, parts: { approval } },
+  ),
+  ...signing,
+  parts: { approval },
+  unownedFields: { '': ['spec'], approval: ['status.certificate'], status: ['status.conditions'] },
+  selectableFields: [pathField('spec.signerName')],
+  printer: requestPrinter,
 };

@@ -26,6 +26,7 @@ const ofType = (request: KubernetesObject, type: string): readonly JsonObject[] 
 
 /** `/approval` writes only the conditions. */
 export const approval: ObjectPart = {
+  isOfStatus: true,
   prepare: (request, old, { now }) => {
     const conditions = timed(request, old, now);
     return withStatus(request, old, { ...objectAt(old, 'status'), conditions });

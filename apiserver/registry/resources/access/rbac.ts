@@ -4,8 +4,10 @@ import { listAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { KubernetesObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, printer, wide } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   alwaysOneOf,
   each,
@@ -80,7 +82,36 @@ const bindingDefaults = fill.all(
   ),
 );
 
-function binding(isNamespaced: boolean, ...kinds: readonly string[]): KindRules {
+const bindingPrinter = printer(
+  [column('Role')],
+  (object) => [`${textAt(object, 'roleRef', 'kind')}/${textAt(object, 'roleRef', 'name')}`],
+  [wide('Users'), wide('Groups'), wide('ServiceAccounts')],
+  (object) => [
+    subjectNames(object, 'User'),
+    subjectNames(object, 'Group'),
+    serviceAccountNames(object),
+  ],
+);
+
+function subjectNames(object: KubernetesObject, kind: string): string {
+  const found = listAt(object, 'subjects').filter((each) => textAt(each, 'kind') === kind);
+  return found.map((each) => textAt(each, 'name')).join(', ');
+}
+
+function serviceAccountNames(object: KubernetesObject): string {
+  const found = listAt(object, 'subjects').filter(
+    (each) => textAt(each, 'kind') === 'ServiceAccount',
+  );
+  return found.map((each) => `${textAt(each, 'namespace')}/${textAt(each, 'name')}`).join(', ');
+}
+
+const common: Omit<BuiltinKind, 'kind'> = {
+  group: rbacGroup,
+  nameRule: 'pathSegment',
+  allowCreateOnUpdate: true,
+};
+
+function binding(isNamespaced: boolean, ...kinds: readonly string[]): Omit<BuiltinKind, 'kind'> {
   const roleRef = fields({
     apiGroup: alwaysOneOf(rbacGroup),
     kind: alwaysOneOf(...kinds),
@@ -90,7 +121,13 @@ function binding(isNamespaced: boolean, ...kinds: readonly string[]): KindRules 
     ...roleRef(found['roleRef'] ?? {}, 'roleRef'),
     ...each(subject(isNamespaced))(found['subjects'], 'subjects'),
   ]);
-  return { defaults: bindingDefaults, check, change: roleChange };
+  return {
+    ...common,
+    defaults: bindingDefaults,
+    validate: always(check),
+    validateUpdate: roleChange,
+    printer: bindingPrinter,
+  };
 }
 
 /** `roleRef` is immutable, since changing it would silently turn one grant into another. */
@@ -117,16 +154,28 @@ const aggregationRule = fields({
   ),
 });
 
-/** Validates a Role's rules, which may not name non-resource URLs. */
-export const roleRules: KindRules = { check: fields({ rules: each(policyRule(true)) }) };
-
-/** Validates a ClusterRole's rules and aggregation rule. */
-export const clusterRoleRules: KindRules = {
-  check: fields({ rules: each(policyRule(false)), aggregationRule }),
+/** Describes Roles. */
+export const roleKind: BuiltinKind = {
+  ...common,
+  kind: 'Role',
+  validate: always(fields({ rules: each(policyRule(true)) })),
 };
 
-/** A RoleBinding may refer to a Role or a ClusterRole. */
-export const roleBindingRules = binding(true, 'Role', 'ClusterRole');
+/** Describes ClusterRoles. */
+export const clusterRoleKind: BuiltinKind = {
+  ...common,
+  kind: 'ClusterRole',
+  validate: always(fields({ rules: each(policyRule(false)), aggregationRule })),
+};
 
-/** A ClusterRoleBinding may refer only to a ClusterRole. */
-export const clusterRoleBindingRules = binding(false, 'ClusterRole');
+/** A RoleBinding refers to a Role or a ClusterRole. */
+export const roleBindingKind: BuiltinKind = {
+  kind: 'RoleBinding',
+  ...binding(true, 'Role', 'ClusterRole'),
+};
+
+/** A ClusterRoleBinding refers to a ClusterRole. */
+export const clusterRoleBindingKind: BuiltinKind = {
+  kind: 'ClusterRoleBinding',
+  ...binding(false, 'ClusterRole'),
+};

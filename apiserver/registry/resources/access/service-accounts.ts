@@ -1,7 +1,8 @@
 /** ServiceAccounts (k8s: registry/core/serviceaccount). */
 import type { KubernetesObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { ageOnly } from '../printers/columns';
 
 const ENFORCE_ANNOTATION = 'kubernetes.io/enforce-mountable-secrets';
 
@@ -10,11 +11,16 @@ function hasEnforceAnnotation(account: KubernetesObject | undefined): boolean {
 }
 
 /** Keeps only the name of each Secret reference. */
-export const serviceAccountRules: KindRules = {
-  prepare: fill.each('secrets', ({ name }) => (name === undefined ? {} : { name })),
+export const serviceAccountKind: BuiltinKind = {
+  group: '',
+  kind: 'ServiceAccount',
+  shortNames: ['sa'],
+  returnsDeletedObject: true,
+  prepare: fill.ofObject(fill.each('secrets', ({ name }) => (name === undefined ? {} : { name }))),
   warnings(account, old) {
     if (!hasEnforceAnnotation(account) || hasEnforceAnnotation(old)) return [];
     const advice = 'prefer separate namespaces to isolate access to mounted secrets';
     return [`metadata.annotations[${ENFORCE_ANNOTATION}]: deprecated in v1.32+; ${advice}`];
   },
+  printer: ageOnly,
 };

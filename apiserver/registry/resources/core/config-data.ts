@@ -6,13 +6,15 @@ import {
   requiredField,
   tooLongField,
 } from '../../../machinery/field-error';
+import { pathField } from '../../../machinery/field-selector';
 import { isTrueAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
 import { isJsonObject, parseJsonText, sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, immutable } from '../validation/change';
+import { column, printer } from '../printers/columns';
+import { allChanges, always, immutable } from '../validation/change';
 import { eachEntry, object, required, type FieldErrors } from '../validation/check';
 import { configKeyProblems } from '../validation/formats';
 
@@ -121,13 +123,33 @@ function tlsWarnings({ type, data }: KubernetesObject): readonly string[] {
   return problem === undefined ? [] : [problem];
 }
 
-/** Validates a ConfigMap's keys and size, and enforces `immutable`. */
-export const configMapRules: KindRules = { check: configMap, change: frozen };
+function sizeOf(object: KubernetesObject, field: string): number {
+  return Object.keys(objectAt(object, field)).length;
+}
 
-/** The defaults, validation and TLS warnings of Secrets. */
-export const secretRules: KindRules = {
+/** Describes ConfigMaps. */
+export const configMapKind: BuiltinKind = {
+  group: '',
+  kind: 'ConfigMap',
+  shortNames: ['cm'],
+  validate: always(configMap),
+  validateUpdate: frozen,
+  printer: printer([column('Data')], (object) => [
+    sizeOf(object, 'data') + sizeOf(object, 'binaryData'),
+  ]),
+};
+
+/** Describes Secrets. */
+export const secretKind: BuiltinKind = {
+  group: '',
+  kind: 'Secret',
   defaults: fill.all(fill.emptyText({ type: 'Opaque' }), mergeStringData),
-  check: secret,
-  change: allChanges(immutable('type'), frozen),
+  validate: always(secret),
+  validateUpdate: allChanges(immutable('type'), frozen),
   warnings: tlsWarnings,
+  selectableFields: [pathField('type')],
+  printer: printer([column('Type'), column('Data')], (object) => [
+    textAt(object, 'type'),
+    sizeOf(object, 'data'),
+  ]),
 };

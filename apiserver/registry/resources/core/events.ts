@@ -1,10 +1,19 @@
 /** Events. Both groups validate core's form; events.k8s.io adds rules (k8s: core/validation). */
 import { invalidField } from '../../../machinery/field-error';
+import { pathField, type SelectableField } from '../../../machinery/field-selector';
 import { numberAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
-import type { KindRules } from '../kind-rules';
-import { allChanges, immutable, immutableValue, onChange } from '../validation/change';
+import type { BuiltinKind } from '../builtin-kind';
+import {
+  allChanges,
+  always,
+  immutable,
+  immutableValue,
+  onChange,
+  onCreate,
+  validations,
+} from '../validation/change';
 import {
   all,
   fields,
@@ -17,6 +26,8 @@ import {
   type Check,
 } from '../validation/check';
 import { qualifiedName } from '../validation/formats';
+import { eventFromCore, eventToCore } from './event-conversion';
+import { eventPrinter } from './event-printer';
 
 /** k8s shows no value in these messages. */
 function unless(isValid: (value: Json | undefined) => boolean, detail: string): Check {
@@ -61,10 +72,46 @@ function commonCheck(reporterField: string): Check {
   );
 }
 
+const INDEXED_PARTS = ['kind', 'namespace', 'name', 'uid'];
+const REFERENCE_PARTS = [...INDEXED_PARTS, 'apiVersion', 'resourceVersion', 'fieldPath'];
+
+/** The component, or for a newer event the reporting controller. */
+const sourceField: SelectableField = {
+  name: 'source',
+  isIndexed: false,
+  valueOf: (event) => textAt(event, 'source', 'component') || textAt(event, 'reportingComponent'),
+};
+
+const common: Omit<BuiltinKind, 'group'> = {
+  kind: 'Event',
+  shortNames: ['ev'],
+  storedAs: { group: '', version: 'v1' },
+  otherVersions: [
+    { apiVersion: 'events.k8s.io/v1', toStored: eventToCore, fromStored: eventFromCore },
+  ],
+  allowCreateOnUpdate: true,
+  // k8s: --event-ttl
+  ttlSeconds: 3600,
+  garbageCollection: 'unsupported',
+  printer: eventPrinter,
+};
+
 /** Events of core/v1, which take any name and finalizer. */
-export const coreEventRules: KindRules = {
-  check: commonCheck('reportingComponent'),
-  overrides: { nameRule: 'pathSegment', requiresQualifiedFinalizers: false },
+export const coreEventKind: BuiltinKind = {
+  ...common,
+  group: '',
+  nameRule: 'pathSegment',
+  requiresQualifiedFinalizers: false,
+  validate: always(commonCheck('reportingComponent')),
+  selectableFields: [
+    ...REFERENCE_PARTS.map((part) =>
+      pathField(`involvedObject.${part}`, { isIndexed: INDEXED_PARTS.includes(part) }),
+    ),
+    pathField('reason'),
+    pathField('reportingComponent'),
+    sourceField,
+    pathField('type'),
+  ],
 };
 
 const series = fields({
@@ -75,20 +122,26 @@ const series = fields({
 const deprecated = unless((value) => isUnset(value) || sameJson(value, {}), 'needs to be unset');
 
 /** Events of events.k8s.io/v1, of which only the series may change. */
-export const eventRules: KindRules = {
-  check: all(commonCheck('reportingController'), fields({ series })),
-  checkNew: fields({
-    eventTime: required(),
-    type: (value, at) =>
-      value === 'Normal' || value === 'Warning'
-        ? []
-        : [invalidField(at, '', `has invalid value: ${textAt(value)}`)],
-    firstTimestamp: deprecated,
-    lastTimestamp: deprecated,
-    count: deprecated,
-    source: deprecated,
-  }),
-  change: allChanges(
+export const eventKind: BuiltinKind = {
+  ...common,
+  group: 'events.k8s.io',
+  validate: validations(
+    always(commonCheck('reportingController'), fields({ series })),
+    onCreate(
+      fields({
+        eventTime: required(),
+        type: (value, at) =>
+          value === 'Normal' || value === 'Warning'
+            ? []
+            : [invalidField(at, '', `has invalid value: ${textAt(value)}`)],
+        firstTimestamp: deprecated,
+        lastTimestamp: deprecated,
+        count: deprecated,
+        source: deprecated,
+      }),
+    ),
+  ),
+  validateUpdate: allChanges(
     immutable(
       'involvedObject',
       'reason',
@@ -105,4 +158,13 @@ export const eventRules: KindRules = {
     onChange('reportingComponent', immutableValue, 'reportingController'),
     immutable('reportingInstance'),
   ),
+  // The selectors have this group's names, and read the stored form.
+  selectableFields: [
+    ...REFERENCE_PARTS.map((part) =>
+      pathField(`regarding.${part}`, { path: `involvedObject.${part}` }),
+    ),
+    pathField('reportingController', { path: 'reportingComponent' }),
+    pathField('reason'),
+    pathField('type'),
+  ],
 };

@@ -1,21 +1,31 @@
 /** Leases (k8s: coordination/validation). */
-import { valueAt } from '../../../machinery/fields';
+import { textAt } from '../../../machinery/fields';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { dropping, gated } from '../feature-gates';
+import { column, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import { atLeast, fields, number } from '../validation/check';
 
-/** The CoordinatedLeaderElection gate is off, so its fields are dropped unless already stored. */
-export const leaseRules: KindRules = {
-  prepare(lease, old) {
-    const unused = ['strategy', 'preferredHolder'].filter(
-      (name) => valueAt(old, 'spec', name) === undefined,
-    );
-    return fill.inside('spec', fill.without(...unused))(lease);
-  },
-  check: fields({
-    spec: fields({
-      leaseDurationSeconds: number((seconds) => seconds > 0, 'must be greater than 0'),
-      leaseTransitions: atLeast(0),
+/** Describes Leases. */
+export const leaseKind: BuiltinKind = {
+  group: 'coordination.k8s.io',
+  kind: 'Lease',
+  requiresQualifiedFinalizers: false,
+  allowCreateOnUpdate: true,
+  allowUnconditionalUpdate: false,
+  prepare: dropping(
+    ['strategy', 'preferredHolder'].map((name) =>
+      gated('CoordinatedLeaderElection', fill.inside('spec', fill.without(name))),
+    ),
+  ),
+  validate: always(
+    fields({
+      spec: fields({
+        leaseDurationSeconds: number((seconds) => seconds > 0, 'must be greater than 0'),
+        leaseTransitions: atLeast(0),
+      }),
     }),
-  }),
+  ),
+  printer: printer([column('Holder')], (object) => [textAt(object, 'spec', 'holderIdentity')]),
 };

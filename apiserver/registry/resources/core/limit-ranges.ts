@@ -1,9 +1,10 @@
 /** LimitRanges (k8s: core/validation, core/v1/defaults.go). */
 import { invalidField, requiredField } from '../../../machinery/field-error';
 import { objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { always } from '../validation/change';
 import {
   all,
   each,
@@ -152,9 +153,13 @@ const itemDefaults = fill.all(
   ...LISTS.map((list) => fill.inside(list, fill.roundedAmounts)),
 );
 
-/** The defaults and validation of LimitRanges. */
-export const limitRangeRules: KindRules = {
+/** Describes LimitRanges. */
+export const limitRangeKind: BuiltinKind = {
+  group: '',
+  kind: 'LimitRange',
+  shortNames: ['limits'],
+  allowCreateOnUpdate: true,
   defaults: fill.inside('spec', fill.each('limits', itemDefaults)),
-  overrides: { defaultsName: true },
-  check: fields({ spec: fields({ limits: all(each(limitItem), uniqueBy('type')) }) }),
+  defaultsName: true,
+  validate: always(fields({ spec: fields({ limits: all(each(limitItem), uniqueBy('type')) }) })),
 };

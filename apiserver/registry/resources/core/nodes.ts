@@ -1,7 +1,9 @@
 /** Nodes (k8s: core/validation, registry/core/node). */
 import { duplicateField, invalidField, requiredField } from '../../../machinery/field-error';
+import { pathField } from '../../../machinery/field-selector';
 import {
   isTrueAt,
+  listAt,
   objectAt,
   textAt,
   textsAt,
@@ -9,11 +11,29 @@ import {
   withoutFields,
 } from '../../../machinery/fields';
 import { parseJsonText } from '../../../machinery/json';
-import type { JsonObject } from '../../../machinery/object';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, forbiddenValue, onChange, type ChangeCheck } from '../validation/change';
+import {
+  ageColumn,
+  ageOf,
+  column,
+  conditionOf,
+  joined,
+  nameColumn,
+  none,
+  unknown,
+  wide,
+} from '../printers/columns';
+import {
+  allChanges,
+  always,
+  forbiddenValue,
+  onChange,
+  type ChangeCheck,
+} from '../validation/change';
 import {
   all,
   each,
@@ -143,8 +163,62 @@ function statusOf(node: JsonObject): JsonObject {
   return isEmpty ? allocatableByDefault(withoutFields(status, 'allocatable')) : status;
 }
 
+const nodePrinter: TablePrinter = {
+  columns: [
+    nameColumn,
+    column('Status'),
+    column('Roles'),
+    ageColumn,
+    column('Version'),
+    ...['Internal-IP', 'External-IP', 'OS-Image', 'Kernel-Version', 'Container-Runtime'].map(wide),
+  ],
+  cells: (node, nowMs) => {
+    const info = objectAt(node, 'status', 'nodeInfo');
+    const kernel = textAt(info, 'kernelVersion') || unknown;
+    const architecture = textAt(info, 'architecture');
+    return [
+      node.metadata.name ?? '',
+      statusText(node),
+      joined(nodeRoles(node)),
+      ageOf(node, nowMs),
+      textAt(info, 'kubeletVersion'),
+      nodeAddress(node, 'InternalIP'),
+      nodeAddress(node, 'ExternalIP'),
+      textAt(info, 'osImage') || unknown,
+      architecture === '' ? kernel : `${kernel} (${architecture})`,
+      textAt(info, 'containerRuntimeVersion') || unknown,
+    ];
+  },
+};
+
+function statusText(node: KubernetesObject): string {
+  const ready = textAt(conditionOf(node, 'Ready'), 'status');
+  const parts = [ready === '' ? 'Unknown' : ready === 'True' ? 'Ready' : 'NotReady'];
+  if (isTrueAt(node, 'spec', 'unschedulable')) parts.push('SchedulingDisabled');
+  return parts.join(',');
+}
+
+const rolePrefix = 'node-role.kubernetes.io/';
+
+function nodeRoles(node: KubernetesObject): readonly string[] {
+  const roles = Object.entries(node.metadata.labels ?? {}).map(([label, value]) => {
+    if (label.startsWith(rolePrefix)) return label.slice(rolePrefix.length);
+    return label === 'kubernetes.io/role' ? value : '';
+  });
+  return [...new Set(roles.filter(Boolean))].sort();
+}
+
+function nodeAddress(node: KubernetesObject, type: string): string {
+  const found = listAt(node, 'status', 'addresses').find((each) => textAt(each, 'type') === type);
+  return textAt(found, 'address') || none;
+}
+
 /** A kubelet registers its Node with a status, so that is kept on create. */
-export const nodeRules: KindRules = {
+export const nodeKind: BuiltinKind = {
+  group: '',
+  kind: 'Node',
+  shortNames: ['no'],
+  keySegment: 'minions',
   defaults: fill.all(
     fill.inside('spec', syncPodCidrs),
     fill.inside(
@@ -154,9 +228,9 @@ export const nodeRules: KindRules = {
       allocatableByDefault,
     ),
   ),
-  prepare: fill.inside('spec', fill.without('configSource')),
+  prepare: fill.ofObject(fill.inside('spec', fill.without('configSource'))),
   initialStatus: statusOf,
-  check: all(
+  validate: always(
     annotations,
     // k8s reports taints under metadata.
     object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
@@ -164,23 +238,27 @@ export const nodeRules: KindRules = {
     swap,
     fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
   ),
-  change: allChanges(
+  validateUpdate: allChanges(
     setOnce('podCIDRs', 'podCIDR'),
     setOnce('providerID', 'providerID'),
     onChange('spec.externalID', forbiddenValue('may not be updated')),
   ),
-  checkStatus: all(annotations, nodeStatus, fields({ status: fields({ addresses: uniqueItems }) })),
+  validateStatusUpdate: always(
+    annotations,
+    nodeStatus,
+    fields({ status: fields({ addresses: uniqueItems }) }),
+  ),
   warnings: (node) => [
     ...warningsAt(node, 'spec.externalID', (_, at) => [
       `${at}: this field is deprecated, and is unused by Kubernetes`,
     ]),
     ...warningsAt(node, 'spec.podCIDRs', cidrWarnings),
   ],
-  overrides: {
-    prepareForStatusUpdate: (node, old) => ({
-      ...old,
-      metadata: node.metadata,
-      status: statusOf(node),
-    }),
-  },
+  prepareForStatusUpdate: (node, old) => ({
+    ...old,
+    metadata: node.metadata,
+    status: statusOf(node),
+  }),
+  selectableFields: [pathField('spec.unschedulable', { absent: 'false' })],
+  printer: nodePrinter,
 };

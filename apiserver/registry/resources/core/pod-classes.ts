@@ -3,9 +3,18 @@ import { forbiddenField } from '../../../machinery/field-error';
 import { isTrueAt, numberAt, objectAt, textAt, withoutFields } from '../../../machinery/fields';
 import { labelErrors } from '../../../machinery/label-validation';
 import type { JsonObject } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, forbiddenValue, immutable, onChange } from '../validation/change';
+import { ageColumn, ageOf, column, countAt, nameColumn, printer } from '../printers/columns';
+import {
+  allChanges,
+  always,
+  forbiddenValue,
+  immutable,
+  onChange,
+  onCreate,
+} from '../validation/change';
 import { all, fields, object, oneOf, required } from '../validation/check';
 import { dnsLabel } from '../validation/formats';
 import { repeats } from '../validation/lists';
@@ -43,43 +52,71 @@ const priority = object((found) => {
     : [];
 });
 
-/** The defaults and validation of PriorityClasses. */
-export const priorityClassRules: KindRules = {
+const priorityClassPrinter: TablePrinter = {
+  columns: [
+    nameColumn,
+    column('Value', 'integer'),
+    column('Global-Default', 'boolean'),
+    ageColumn,
+    column('PreemptionPolicy'),
+  ],
+  cells: (object, nowMs) => [
+    object.metadata.name ?? '',
+    countAt(object, 'value'),
+    isTrueAt(object, 'globalDefault'),
+    ageOf(object, nowMs),
+    textAt(object, 'preemptionPolicy'),
+  ],
+};
+
+/** Describes PriorityClasses. */
+export const priorityClassKind: BuiltinKind = {
+  group: 'scheduling.k8s.io',
+  kind: 'PriorityClass',
+  shortNames: ['pc'],
+  generationFields: [],
   defaults: fill.absent({ value: 0, preemptionPolicy: 'PreemptLowerPriority' }),
-  checkNew: all(
+  validate: onCreate(
     priority,
     fields({ preemptionPolicy: required(oneOf('PreemptLowerPriority', 'Never')) }),
   ),
-  change: allChanges(
+  validateUpdate: allChanges(
     onChange('value', forbiddenValue('may not be changed in an update.')),
     immutable('preemptionPolicy'),
   ),
-  overrides: {
-    deletionDenial: (name) =>
-      SYSTEM_PRIORITIES.has(name)
-        ? 'this is a system priority class and cannot be deleted'
-        : undefined,
-  },
+  deletionDenial: (name) =>
+    SYSTEM_PRIORITIES.has(name)
+      ? 'this is a system priority class and cannot be deleted'
+      : undefined,
+  printer: priorityClassPrinter,
 };
 
 const containerResources = resourceRequirements(containerResourceName);
 
-/** Validates a RuntimeClass's handler, overhead and scheduling. */
-export const runtimeClassRules: KindRules = {
-  check: fields({
-    handler: required(dnsLabel),
-    overhead: object(({ podFixed }, at) => containerResources({ limits: podFixed }, at)),
-    scheduling: fields({
-      nodeSelector: labelErrors,
-      tolerations: all(
-        tolerations,
-        repeats((item) => withoutFields(objectAt(item), 'tolerationSeconds')),
-      ),
+/** Describes RuntimeClasses. */
+export const runtimeClassKind: BuiltinKind = {
+  group: 'node.k8s.io',
+  kind: 'RuntimeClass',
+  requiresQualifiedFinalizers: false,
+  allowCreateOnUpdate: true,
+  allowUnconditionalUpdate: false,
+  validate: always(
+    fields({
+      handler: required(dnsLabel),
+      overhead: object(({ podFixed }, at) => containerResources({ limits: podFixed }, at)),
+      scheduling: fields({
+        nodeSelector: labelErrors,
+        tolerations: all(
+          tolerations,
+          repeats((item) => withoutFields(objectAt(item), 'tolerationSeconds')),
+        ),
+      }),
     }),
-  }),
-  change: immutable('handler'),
+  ),
+  validateUpdate: immutable('handler'),
   warnings: (found) =>
     Object.keys(objectAt(found, 'scheduling', 'nodeSelector')).flatMap((label) =>
       labelNotice(label, 'scheduling.nodeSelector'),
     ),
+  printer: printer([column('Handler')], (object) => [textAt(object, 'handler')]),
 };

@@ -2,10 +2,11 @@
 import { invalidField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
-import type { JsonObject } from '../../../machinery/object';
+import type { Json, JsonObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { immutableValue, type ChangeCheck } from '../validation/change';
+import { column, printer, scalarText } from '../printers/columns';
+import { always, immutableValue, type ChangeCheck } from '../validation/change';
 import {
   all,
   eachEntry,
@@ -137,24 +138,46 @@ const rounded = fill.all(
   fill.inside('used', fill.roundedAmounts),
 );
 
-/** The defaults and validation of ResourceQuotas. */
-export const resourceQuotaRules: KindRules = {
+const quotaPrinter = printer([column('Request'), column('Limit')], (object) => {
+  const used = objectAt(object, 'status', 'used');
+  const hard = Object.entries(objectAt(object, 'status', 'hard')).sort();
+  const text = ([name, most]: [string, Json | undefined]): string =>
+    `${name}: ${scalarText(used[name]) || '0'}/${scalarText(most)}`;
+  const isLimit = ([name]: [string, unknown]): boolean => name.startsWith('limits.');
+  return [
+    hard
+      .filter((each) => !isLimit(each))
+      .map(text)
+      .join(', '),
+    hard.filter(isLimit).map(text).join(', '),
+  ];
+});
+
+/** Describes ResourceQuotas. */
+export const resourceQuotaKind: BuiltinKind = {
+  group: '',
+  kind: 'ResourceQuota',
+  shortNames: ['quota'],
+  returnsDeletedObject: true,
   defaults: fill.all(fill.inside('spec', rounded), fill.inside('status', rounded)),
-  check: fields({
-    spec: all(
-      fields({
-        hard: limits,
-        scopes: listThat(
-          (scopes) => scopes.every((scope) => SCOPES.has(textAt(scope))),
-          'unsupported scope',
-        ),
-        scopeSelector: fields({ matchExpressions: eachUnindexed(scopeExpression) }),
-      }),
-      scopesFit,
-    ),
-  }),
-  change: scopesUnchanged,
-  checkStatus: fields({ status: fields({ hard: limits, used: limits }) }),
+  validate: always(
+    fields({
+      spec: all(
+        fields({
+          hard: limits,
+          scopes: listThat(
+            (scopes) => scopes.every((scope) => SCOPES.has(textAt(scope))),
+            'unsupported scope',
+          ),
+          scopeSelector: fields({ matchExpressions: eachUnindexed(scopeExpression) }),
+        }),
+        scopesFit,
+      ),
+    }),
+  ),
+  validateUpdate: scopesUnchanged,
+  validateStatusUpdate: always(fields({ status: fields({ hard: limits, used: limits }) })),
   warnings: (quota, old) =>
     old === undefined ? requestAboveLimitWarnings(objectAt(quota, 'spec', 'hard')) : [],
+  printer: quotaPrinter,
 };

@@ -99,9 +99,9 @@ export function when(condition: (object: JsonObject) => boolean, ...fills: reado
   return (object) => (condition(object) ? fill(object) : object);
 }
 
-/** Adapts a fill to a whole object, leaving its metadata unchanged. */
+/** Adapts a fill to a whole object. It may change the metadata, but must not remove it. */
 export function ofObject(fill: Fill): (object: KubernetesObject) => KubernetesObject {
-  return (object) => ({ ...fill(object), metadata: object.metadata });
+  return (object) => fill(object) as KubernetesObject;
 }
 
 function withField(object: JsonObject, name: string, value: Json): JsonObject {

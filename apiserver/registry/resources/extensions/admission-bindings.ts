@@ -1,7 +1,10 @@
 /** The bindings of admission policies (k8s: admissionregistration/validation). */
+import { objectAt, textAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   each,
@@ -17,7 +20,7 @@ import {
 } from '../validation/check';
 import { dnsSubdomain, pathSegment } from '../validation/formats';
 import { listThat, uniqueItems } from '../validation/lists';
-import { matchDefaults, matchResources, staticNameWarnings } from './admission-matching';
+import { admissionConfiguration, matchDefaults, matchResources } from './admission-matching';
 import { mutableOperations } from './admission-policies';
 
 const exclusive = forbidden('name and selector are mutually exclusive');
@@ -45,20 +48,38 @@ const actions = all(
   ),
 );
 
-function policyBinding(extra: Check): KindRules {
+const bindingPrinter = printer([column('PolicyName'), column('ParamRef')], (object) => {
+  const reference = objectAt(object, 'spec', 'paramRef');
+  const path = [textAt(reference, 'namespace') || '*', textAt(reference, 'name')];
+  return [
+    textAt(object, 'spec', 'policyName'),
+    Object.keys(reference).length === 0 ? '<unset>' : path.join('/'),
+  ];
+});
+
+function policyBinding(kind: string, extra: Check): BuiltinKind {
   return {
+    ...admissionConfiguration,
+    kind,
+    generationFields: ['spec'],
     defaults: fill.inside('spec', fill.inside('matchResources', matchDefaults)),
-    check: fields({
-      spec: all(fields({ policyName: required(dnsSubdomain), paramRef, matchResources }), extra),
-    }),
-    warnings: staticNameWarnings,
+    validate: always(
+      fields({
+        spec: all(fields({ policyName: required(dnsSubdomain), paramRef, matchResources }), extra),
+      }),
+    ),
+    printer: bindingPrinter,
   };
 }
 
-/** The defaults and validation of ValidatingAdmissionPolicyBindings. */
-export const validatingBindingRules = policyBinding(
+/** Describes ValidatingAdmissionPolicyBindings. */
+export const validatingBindingKind = policyBinding(
+  'ValidatingAdmissionPolicyBinding',
   fields({ validationActions: required(actions, 'at least one validation action is required') }),
 );
 
-/** The defaults and validation of MutatingAdmissionPolicyBindings. */
-export const mutatingBindingRules = policyBinding(fields({ matchResources: mutableOperations }));
+/** Describes MutatingAdmissionPolicyBindings. */
+export const mutatingBindingKind = policyBinding(
+  'MutatingAdmissionPolicyBinding',
+  fields({ matchResources: mutableOperations }),
+);

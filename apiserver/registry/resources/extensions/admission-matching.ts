@@ -4,6 +4,7 @@ import { invalidField } from '../../../machinery/field-error';
 import { textAt, textsAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { KubernetesObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import {
   all,
@@ -98,10 +99,19 @@ export function matchConditions(environment: AdmissionEnvironment): Check {
 }
 
 /** Warns of a name that is reserved for configurations loaded from files. */
-export function staticNameWarnings({ metadata }: KubernetesObject): readonly string[] {
+function staticNameWarnings({ metadata }: KubernetesObject): readonly string[] {
   if (!textAt(metadata, 'name').endsWith('.static.k8s.io')) return [];
   return [
     'metadata.name: names ending with ".static.k8s.io" are reserved for static ' +
       'manifest-based configurations and cannot be managed via the API',
   ];
 }
+
+/** What the kinds of admissionregistration.k8s.io have in common. */
+export const admissionConfiguration: Omit<BuiltinKind, 'kind'> = {
+  group: 'admissionregistration.k8s.io',
+  categories: ['api-extensions'],
+  requiresQualifiedFinalizers: false,
+  allowUnconditionalUpdate: false,
+  warnings: staticNameWarnings,
+};

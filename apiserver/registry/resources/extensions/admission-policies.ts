@@ -4,8 +4,11 @@ import { requiredField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { Json } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   each,
@@ -27,10 +30,10 @@ import { qualifiedName } from '../validation/formats';
 import { listThat, uniqueBy } from '../validation/lists';
 import { celExpression, nonBlank, typeOfVariable } from './admission-expressions';
 import {
+  admissionConfiguration,
   matchConditions,
   matchDefaults,
   matchResources,
-  staticNameWarnings,
 } from './admission-matching';
 
 const CEL_KEYWORDS = [...RESERVED_WORDS, 'false', 'in', 'null', 'true'];
@@ -165,20 +168,37 @@ const fieldRef = textThat(
   'invalid JSONPath',
 );
 
-/** The defaults and validation of ValidatingAdmissionPolicies. */
-export const validatingPolicyRules: KindRules = {
+function policyPrinter(name: string, field: string): TablePrinter {
+  return printer([column(name, 'integer'), column('ParamKind')], (object) => {
+    const kind = objectAt(object, 'spec', 'paramKind');
+    const version = textAt(kind, 'apiVersion');
+    const hasKind = textAt(kind, 'kind') !== '';
+    return [
+      listAt(object, 'spec', field).length,
+      hasKind ? `${version}/${textAt(kind, 'kind')}` : '<unset>',
+    ];
+  });
+}
+
+/** Describes ValidatingAdmissionPolicies. */
+export const validatingPolicyKind: BuiltinKind = {
+  ...admissionConfiguration,
+  kind: 'ValidatingAdmissionPolicy',
+  generationFields: ['spec'],
   defaults,
-  check: validatingPolicy,
-  checkStatus: fields({
-    status: fields({
-      typeChecking: fields({
-        expressionWarnings: each(fields({ warning: required(), fieldRef: nonBlank(fieldRef) })),
+  validate: always(validatingPolicy),
+  validateStatusUpdate: always(
+    fields({
+      status: fields({
+        typeChecking: fields({
+          expressionWarnings: each(fields({ warning: required(), fieldRef: nonBlank(fieldRef) })),
+        }),
+        conditions,
       }),
-      conditions,
     }),
-  }),
+  ),
   statusKeepsMetadata: true,
-  warnings: staticNameWarnings,
+  printer: policyPrinter('Validations', 'validations'),
 };
 
 function patchOfType(type: string, field: string, other: string, expression: Check): Check {
@@ -222,9 +242,12 @@ const mutatingSpec = object((spec, at) => {
   return all(commonSpec(base), own)(spec, at);
 });
 
-/** The defaults and validation of MutatingAdmissionPolicies. */
-export const mutatingPolicyRules: KindRules = {
+/** Describes MutatingAdmissionPolicies. */
+export const mutatingPolicyKind: BuiltinKind = {
+  ...admissionConfiguration,
+  kind: 'MutatingAdmissionPolicy',
+  generationFields: ['spec'],
   defaults,
-  check: fields({ spec: mutatingSpec }),
-  warnings: staticNameWarnings,
+  validate: always(fields({ spec: mutatingSpec })),
+  printer: policyPrinter('Mutations', 'mutations'),
 };

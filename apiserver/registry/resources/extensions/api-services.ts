@@ -2,8 +2,10 @@
 import { invalidField } from '../../../machinery/field-error';
 import { objectAt, textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, conditionOf, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -71,18 +73,43 @@ const AVAILABLE = {
   message: 'Local APIServices are always available',
 };
 
-/** The defaults and validation of APIServices. A local one is Available from the start. */
-export const apiServiceRules: KindRules = {
+const apiServicePrinter = printer([column('Service'), column('Available')], (object) => {
+  const service = objectAt(object, 'spec', 'service');
+  const hasService = textAt(service, 'name') !== '';
+  const available = conditionOf(object, 'Available');
+  const isAvailable = textAt(available, 'status') === 'True';
+  const state = textAt(available, 'status') || 'Unknown';
+  const reason = textAt(available, 'reason');
+  return [
+    hasService ? `${textAt(service, 'namespace')}/${textAt(service, 'name')}` : 'Local',
+    isAvailable || reason === '' ? state : `${state} (${reason})`,
+  ];
+});
+
+/** Describes APIServices. */
+export const apiServiceKind: BuiltinKind = {
+  group: 'apiregistration.k8s.io',
+  kind: 'APIService',
+  categories: ['api-extensions'],
+  keySegment: 'apiregistration.k8s.io/apiservices',
+  // Names are `version.group`, so the core group's is `v1.`, which is no DNS name.
+  nameRule: 'pathSegment',
+  requiresQualifiedFinalizers: false,
+  allowUnconditionalUpdate: false,
   defaults: fill.inside('spec', servicePortDefault),
   initialStatus: (service, { now }) =>
     isLocal(objectAt(service, 'spec'))
       ? { conditions: [{ ...AVAILABLE, lastTransitionTime: now }] }
       : {},
-  check: all(nameMatchesSpec, fields({ spec: serviceSpec })),
-  checkStatus: fields({
-    status: fields({
-      conditions: each(fields({ status: alwaysOneOf('True', 'False', 'Unknown') })),
+  validate: always(nameMatchesSpec, fields({ spec: serviceSpec })),
+  validateStatusUpdate: always(
+    fields({
+      status: fields({
+        conditions: each(fields({ status: alwaysOneOf('True', 'False', 'Unknown') })),
+      }),
     }),
-  }),
+  ),
   statusKeepsMetadata: true,
+  otherVersions: [{ apiVersion: 'apiregistration.k8s.io/v1beta1', toStored: (same) => same }],
+  printer: apiServicePrinter,
 };

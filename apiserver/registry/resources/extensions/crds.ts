@@ -1,13 +1,23 @@
 /** CustomResourceDefinitions as a built-in kind. Most of their validation is in `crd/schema`. */
-import { definitionErrors, definitionWarnings, nameErrors } from '../../../crd/schema';
+import {
+  definitionErrors,
+  definitionWarnings,
+  nameErrors,
+  withCondition,
+  type DefinitionCondition,
+} from '../../../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
+import type { GroupResource, KubernetesObject } from '../../../machinery/object';
 import { withOwnersOf } from '../../object-meta';
+import type { Cleanup } from '../../strategy';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { always } from '../validation/change';
 import { all, fields, misplaced, object, required, when } from '../validation/check';
 import { listThat } from '../validation/lists';
 import { conversionCaUpdateErrors } from './conversion-ca';
+import { crdFromV1beta1 } from './crd-v1beta1';
 import { clientConfig, reviewVersions, servicePortDefault } from './webhooks';
 
 const derivedNames: Fill = (names) => {
@@ -18,7 +28,7 @@ const derivedNames: Fill = (names) => {
 };
 
 /** Adds the storage version to those in which objects may still be stored. */
-const recordStoredVersion: Fill = (crd) => {
+function recordStoredVersion(crd: KubernetesObject): KubernetesObject {
   const storage = objectsAt(crd, 'spec', 'versions').find((version) =>
     isTrueAt(version, 'storage'),
   );
@@ -28,7 +38,7 @@ const recordStoredVersion: Fill = (crd) => {
     ...new Set([...textsAt(status, 'storedVersions'), textAt(storage, 'name')]),
   ];
   return { ...crd, status: { ...status, storedVersions } };
-};
+}
 
 const conversionWebhook = all(
   misplaced('clientConfig', clientConfig, 'webhookClientConfig'),
@@ -50,8 +60,37 @@ const webhookAndVersions = fields({
   }),
 });
 
-/** The defaults and validation of CustomResourceDefinitions. */
-export const crdRules: KindRules = {
+/** Blocks the removal of a CRD until its custom resources are deleted (K87). */
+export const DEFINITION_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
+
+/** Whether the resource is `customresourcedefinitions`. */
+export function isDefinitionResource({ group, resource }: GroupResource): boolean {
+  return group === 'apiextensions.k8s.io' && resource === 'customresourcedefinitions';
+}
+
+const deletionPending: DefinitionCondition = {
+  type: 'Terminating',
+  status: 'True',
+  reason: 'InstanceDeletionPending',
+  message: 'CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon',
+};
+
+const cleanup: Cleanup = {
+  addedFinalizer: DEFINITION_FINALIZER,
+  withTerminatingStatus: (crd, now) => withCondition(crd, deletionPending, now),
+  manualAdvice: (name) => `Delete its objects first: kubectl delete ${name} --all --all-namespaces`,
+};
+
+/** Describes CustomResourceDefinitions. */
+export const crdKind: BuiltinKind = {
+  group: 'apiextensions.k8s.io',
+  kind: 'CustomResourceDefinition',
+  shortNames: ['crd', 'crds'],
+  categories: ['api-extensions'],
+  keySegment: 'apiextensions.k8s.io/customresourcedefinitions',
+  requiresQualifiedFinalizers: false,
+  allowUnconditionalUpdate: false,
+  generationFields: ['spec'],
   defaults: fill.ensured(
     'spec',
     fill.inside('names', derivedNames),
@@ -62,18 +101,18 @@ export const crdRules: KindRules = {
     ),
   ),
   prepare: recordStoredVersion,
-  checkStatus: fields({ status: fields({ acceptedNames: nameErrors }) }),
+  validateStatusUpdate: always(fields({ status: fields({ acceptedNames: nameErrors }) })),
   warnings: definitionWarnings,
-  overrides: {
-    prepareForStatusUpdate(crd, old) {
-      const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
-      const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
-      return isEmptied ? fill.ofObject(recordStoredVersion)(updated) : updated;
-    },
-    validate: (crd, old) => [
-      ...definitionErrors(crd, old),
-      ...webhookAndVersions(crd, ''),
-      ...conversionCaUpdateErrors(crd, old),
-    ],
+  prepareForStatusUpdate(crd, old) {
+    const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
+    const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
+    return isEmptied ? recordStoredVersion(updated) : updated;
   },
+  validate: (crd, old) => [
+    ...definitionErrors(crd, old),
+    ...webhookAndVersions(crd, ''),
+    ...conversionCaUpdateErrors(crd, old),
+  ],
+  otherVersions: [{ apiVersion: 'apiextensions.k8s.io/v1beta1', toStored: crdFromV1beta1 }],
+  cleanup,
 };

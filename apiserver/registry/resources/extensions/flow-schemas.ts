@@ -3,9 +3,19 @@ import { invalidField, unsupportedField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt, textsAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import { dnsLabelProblems } from '../../../machinery/name-validation';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import type { ChangeCheck } from '../validation/change';
+import {
+  ageColumn,
+  ageOf,
+  column,
+  conditionOf,
+  countAt,
+  nameColumn,
+  none,
+} from '../printers/columns';
+import { always, type ChangeCheck } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -168,17 +178,40 @@ export const flowControlStatus = fields({
   status: fields({ conditions: all(uniqueBy('type'), each(fields({ type: required() }))) }),
 });
 
-/** The defaults and validation of FlowSchemas. */
-export const flowSchemaRules: KindRules = {
+const schemaPrinter: TablePrinter = {
+  columns: [
+    nameColumn,
+    column('PriorityLevel'),
+    column('MatchingPrecedence'),
+    column('DistinguisherMethod'),
+    ageColumn,
+    column('MissingPL'),
+  ],
+  cells: (object, nowMs) => [
+    object.metadata.name ?? '',
+    textAt(object, 'spec', 'priorityLevelConfiguration', 'name'),
+    countAt(object, 'spec', 'matchingPrecedence'),
+    textAt(object, 'spec', 'distinguisherMethod', 'type') || none,
+    ageOf(object, nowMs),
+    textAt(conditionOf(object, 'Dangling'), 'status') || '?',
+  ],
+};
+
+/** Describes FlowSchemas. */
+export const flowSchemaKind: BuiltinKind = {
+  group: 'flowcontrol.apiserver.k8s.io',
+  kind: 'FlowSchema',
+  generationFields: ['spec'],
   defaults: fill.inside('spec', fill.nonzero({ matchingPrecedence: 1000 })),
-  check: all(
+  validate: always(
     fields({ spec: schemaSpec }),
     when(
       (schema) => textAt(schema, 'metadata', 'name') !== 'exempt',
       fields({ spec: fields({ matchingPrecedence: notFirst }) }),
     ),
   ),
-  change: mandatorySpecUnchanged,
-  checkStatus: flowControlStatus,
+  validateUpdate: mandatorySpecUnchanged,
+  validateStatusUpdate: always(flowControlStatus),
   statusKeepsMetadata: true,
+  printer: schemaPrinter,
 };

@@ -1,8 +1,12 @@
 /** PriorityLevelConfigurations (k8s: flowcontrol/validation). */
 import { invalidField } from '../../../machinery/field-error';
-import { numberAt, textAt } from '../../../machinery/fields';
+import { numberAt, objectAt, textAt } from '../../../machinery/fields';
+import type { KubernetesObject } from '../../../machinery/object';
+import type { TableCells } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, none, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -88,8 +92,28 @@ const exemptByName = object((level) => {
   return [invalidField('spec.type', type, "must be 'Exempt' if and only if `name` is 'exempt'")];
 });
 
-/** The defaults and validation of PriorityLevelConfigurations. */
-export const priorityLevelRules: KindRules = {
+const levelPrinter = printer(
+  ['Type', 'NominalConcurrencyShares', 'Queues', 'HandSize', 'QueueLengthLimit'].map((name) =>
+    column(name),
+  ),
+  priorityLevelCells,
+);
+
+function priorityLevelCells(object: KubernetesObject): TableCells {
+  const limited = objectAt(object, 'spec', 'limited');
+  const queuing = objectAt(limited, 'limitResponse', 'queuing');
+  return [
+    textAt(object, 'spec', 'type'),
+    numberAt(limited, 'nominalConcurrencyShares') ?? none,
+    ...['queues', 'handSize', 'queueLengthLimit'].map((name) => numberAt(queuing, name) ?? none),
+  ];
+}
+
+/** Describes PriorityLevelConfigurations. */
+export const priorityLevelKind: BuiltinKind = {
+  group: 'flowcontrol.apiserver.k8s.io',
+  kind: 'PriorityLevelConfiguration',
+  generationFields: ['spec'],
   defaults: fill.inside(
     'spec',
     fill.when(
@@ -105,8 +129,9 @@ export const priorityLevelRules: KindRules = {
       ),
     ),
   ),
-  check: all(exemptByName, fields({ spec: levelSpec })),
-  change: mandatorySpecUnchanged,
-  checkStatus: flowControlStatus,
+  validate: always(exemptByName, fields({ spec: levelSpec })),
+  validateUpdate: mandatorySpecUnchanged,
+  validateStatusUpdate: always(flowControlStatus),
   statusKeepsMetadata: true,
+  printer: levelPrinter,
 };

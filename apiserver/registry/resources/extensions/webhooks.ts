@@ -1,9 +1,11 @@
 /** Webhook configurations (k8s: admissionregistration/validation, apiserver/util/webhook). */
 import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
-import { textAt } from '../../../machinery/fields';
+import { listAt, textAt } from '../../../machinery/fields';
 import { dnsSubdomainProblems } from '../../../machinery/name-validation';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, printer } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   distinct,
@@ -24,11 +26,11 @@ import {
 import { dns1035Label } from '../validation/formats';
 import { listThat, repeats } from '../validation/lists';
 import {
+  admissionConfiguration,
   matchConditions,
   matchDefaults,
   matchSelectors,
   operationRule,
-  staticNameWarnings,
 } from './admission-matching';
 
 const fullName = text((name) => {
@@ -149,15 +151,21 @@ const webhookDefaults = fill.all(
   fill.inside('clientConfig', servicePortDefault),
 );
 
-/** The defaults and validation of ValidatingWebhookConfigurations. */
-export const validatingWebhookRules: KindRules = {
+/** Describes ValidatingWebhookConfigurations. */
+export const validatingWebhookKind: BuiltinKind = {
+  ...admissionConfiguration,
+  kind: 'ValidatingWebhookConfiguration',
+  generationFields: ['webhooks'],
   defaults: fill.each('webhooks', webhookDefaults),
-  check: fields({ webhooks: all(each(webhook), distinct('name')) }),
-  warnings: staticNameWarnings,
+  validate: always(fields({ webhooks: all(each(webhook), distinct('name')) })),
+  printer: printer([column('Webhooks', 'integer')], (object) => [
+    listAt(object, 'webhooks').length,
+  ]),
 };
 
 /** The rules of validating webhooks, plus a default `reinvocationPolicy`. */
-export const mutatingWebhookRules: KindRules = {
-  ...validatingWebhookRules,
+export const mutatingWebhookKind: BuiltinKind = {
+  ...validatingWebhookKind,
+  kind: 'MutatingWebhookConfiguration',
   defaults: fill.each('webhooks', webhookDefaults, fill.absent({ reinvocationPolicy: 'Never' })),
 };

@@ -1,16 +1,17 @@
 /** Endpoints and EndpointSlices (k8s: core/validation, discovery/validation). */
 import { requiredField } from '../../../machinery/field-error';
-import { listAt, textAt } from '../../../machinery/fields';
+import { listAt, numberAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   labelValueProblems,
 } from '../../../machinery/name-validation';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { atMostThree, column, countAt, none, printer, scalarText } from '../printers/columns';
 import { familyOf, ipAddress, ipWarnings, reachableAddress } from '../validation/addresses';
-import { immutable } from '../validation/change';
+import { always, immutable } from '../validation/change';
 import {
   all,
   each,
@@ -55,14 +56,37 @@ const subset = all(
   fields({ addresses, notReadyAddresses: addresses, ports: namedPorts() }),
 );
 
-/** The defaults, validation and warnings of Endpoints. */
-export const endpointsRules: KindRules = {
+const endpointsPrinter = printer([column('Endpoints')], (object) => {
+  const texts = listAt(object, 'subsets').flatMap((subset) => {
+    const addresses = listAt(subset, 'addresses').map((each) => textAt(each, 'ip'));
+    const ports = listAt(subset, 'ports');
+    if (ports.length === 0) return addresses;
+    return ports.flatMap((port) =>
+      addresses.map((address) => joinHostPort(address, countAt(port, 'port'))),
+    );
+  });
+  return [atMostThree(texts, none)];
+});
+
+function joinHostPort(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${String(port)}` : `${host}:${String(port)}`;
+}
+
+/** Describes Endpoints. */
+export const endpointsKind: BuiltinKind = {
+  group: '',
+  kind: 'Endpoints',
+  shortNames: ['ep'],
+  deprecation: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
+  keySegment: 'services/endpoints',
+  allowCreateOnUpdate: true,
   defaults: fill.each('subsets', fill.each('ports', fill.emptyText({ protocol: 'TCP' }))),
-  check: fields({ subsets: each(subset) }),
+  validate: always(fields({ subsets: each(subset) })),
   warnings: (found) => [
     ...warningsAt(found, 'subsets.addresses.ip', ipWarnings),
     ...warningsAt(found, 'subsets.notReadyAddresses.ip', ipWarnings),
   ],
+  printer: endpointsPrinter,
 };
 
 /** k8s reports an address of the other family at the list. */
@@ -116,23 +140,45 @@ const slicePort = fields({
 });
 const dropTopology = fill.each('endpoints', fill.without('deprecatedTopology'));
 
+const slicePrinter = printer(
+  [column('AddressType'), column('Ports'), column('Endpoints')],
+  (object) => {
+    const ports = listAt(object, 'ports').map((port) => {
+      const number = numberAt(port, 'port');
+      return number === undefined ? textAt(port, 'name') : String(number);
+    });
+    const addresses = listAt(object, 'endpoints').flatMap((each) =>
+      listAt(each, 'addresses').map(scalarText),
+    );
+    return [
+      textAt(object, 'addressType'),
+      atMostThree(ports, '<unset>'),
+      atMostThree(addresses, '<unset>'),
+    ];
+  },
+);
+
 /** EndpointSlice. Its labels tie it to a Service, so they count towards its generation. */
-export const endpointSliceRules: KindRules = {
+export const endpointSliceKind: BuiltinKind = {
+  group: 'discovery.k8s.io',
+  kind: 'EndpointSlice',
+  generationFields: ['addressType', 'endpoints', 'ports', 'metadata.labels'],
   defaults: fill.each('ports', fill.absent({ name: '', protocol: 'TCP' })),
   prepare: (slice, old) =>
-    sameJson(slice['endpoints'], old?.['endpoints']) ? slice : dropTopology(slice),
-  check: all(
+    sameJson(slice['endpoints'], old?.['endpoints']) ? slice : fill.ofObject(dropTopology)(slice),
+  validate: always(
     fields({
       addressType: required(oneOf(...ADDRESS_CHECKS.keys())),
       ports: untilError(maxItems(20_000), all(each(slicePort), uniqueBy('name'))),
     }),
     sliceEndpoints,
   ),
-  change: immutable('addressType'),
+  validateUpdate: immutable('addressType'),
   warnings: (slice, old) => [
     ...(old === undefined && slice['addressType'] === 'FQDN'
       ? ['spec.addressType: FQDN endpoints are deprecated']
       : []),
     ...warningsAt(slice, 'endpoints.addresses', ipWarnings),
   ],
+  printer: slicePrinter,
 };

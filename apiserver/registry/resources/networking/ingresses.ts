@@ -1,9 +1,11 @@
 /** Ingresses and IngressClasses (k8s: networking/validation). */
 import { invalidField, requiredField } from '../../../machinery/field-error';
-import { numberAt, textAt, valueAt } from '../../../machinery/fields';
+import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { immutable } from '../validation/change';
+import { atMostThree, column, none, printer } from '../printers/columns';
+import { always, immutable, onCreate, validations } from '../validation/change';
 import {
   all,
   each,
@@ -31,7 +33,13 @@ import {
   portNumber,
   wildcardSubdomain,
 } from '../validation/formats';
-import { ingressPoint, ingressPoints, loadBalancerWarnings, notAnAddress } from './load-balancer';
+import {
+  ingressPoint,
+  ingressPoints,
+  loadBalancerAddresses,
+  loadBalancerWarnings,
+  notAnAddress,
+} from './load-balancer';
 
 const objectReference = fields({
   apiGroup: dnsSubdomain,
@@ -115,19 +123,38 @@ const ingressClassErrors = object((found) => {
   return [invalidField(`annotations.${oldClassAnnotation}`, annotation, detail)];
 });
 
-/** The validation and warnings of Ingresses. */
-export const ingressRules: KindRules = {
+const ingressPrinter = printer(
+  [column('Class'), column('Hosts'), column('Address'), column('Ports')],
+  (ingress) => {
+    const rules = listAt(ingress, 'spec', 'rules');
+    const hosts = rules.map((rule) => textAt(rule, 'host')).filter(Boolean);
+    return [
+      textAt(ingress, 'spec', 'ingressClassName') || none,
+      atMostThree(hosts, '*'),
+      loadBalancerAddresses(ingress).join(','),
+      listAt(ingress, 'spec', 'tls').length > 0 ? '80, 443' : '80',
+    ];
+  },
+);
+
+/** Describes Ingresses. */
+export const ingressKind: BuiltinKind = {
+  group: 'networking.k8s.io',
+  kind: 'Ingress',
+  shortNames: ['ing'],
+  keySegment: 'ingress',
+  generationFields: ['spec'],
   initialStatus: () => ({ loadBalancer: {} }),
-  check: fields({ spec: ingressSpec }),
-  checkNew: ingressClassErrors,
-  checkStatus: ingressPoints(each(ingressPoint)),
+  validate: validations(always(fields({ spec: ingressSpec })), onCreate(ingressClassErrors)),
+  validateStatusUpdate: always(ingressPoints(each(ingressPoint))),
   warnings(ingress, old) {
     if (old !== undefined || valueAt(ingress, 'spec', 'ingressClassName') !== undefined) return [];
     if (ingress.metadata.annotations?.[oldClassAnnotation] === undefined) return [];
     const advice = "please use 'spec.ingressClassName' instead";
     return [`annotation "${oldClassAnnotation}" is deprecated, ${advice}`];
   },
-  overrides: { statusWarnings: loadBalancerWarnings },
+  statusWarnings: loadBalancerWarnings,
+  printer: ingressPrinter,
 };
 
 const parameters = all(
@@ -145,11 +172,41 @@ const parameters = all(
   ),
 );
 
-/** The defaults and validation of IngressClasses. The controller is immutable. */
-export const ingressClassRules: KindRules = {
+const plainClassPrinter = printer([column('Controller'), column('Parameters')], (object) => {
+  const parameters = objectAt(object, 'spec', 'parameters');
+  const group = textAt(parameters, 'apiGroup');
+  const kind = textAt(parameters, 'kind');
+  const owner = group === '' ? kind : `${kind}.${group}`;
+  const isSet = kind !== '';
+  return [
+    textAt(object, 'spec', 'controller'),
+    isSet ? `${owner}/${textAt(parameters, 'name')}` : none,
+  ];
+});
+
+const classPrinter: TablePrinter = {
+  columns: plainClassPrinter.columns,
+  cells: (object, nowMs) => {
+    const { name = '', annotations } = object.metadata;
+    const isDefault = annotations?.['ingressclass.kubernetes.io/is-default-class'] === 'true';
+    return [
+      isDefault ? `${name} (default)` : name,
+      ...plainClassPrinter.cells(object, nowMs).slice(1),
+    ];
+  },
+};
+
+/** Describes IngressClasses. */
+export const ingressClassKind: BuiltinKind = {
+  group: 'networking.k8s.io',
+  kind: 'IngressClass',
+  generationFields: ['spec'],
   defaults: fill.inside('spec', fill.inside('parameters', fill.absent({ scope: 'Cluster' }))),
-  check: fields({
-    spec: fields({ controller: required(all(maxBytes(250), domainPrefixedPath)), parameters }),
-  }),
-  change: immutable('spec.controller'),
+  validate: always(
+    fields({
+      spec: fields({ controller: required(all(maxBytes(250), domainPrefixedPath)), parameters }),
+    }),
+  ),
+  validateUpdate: immutable('spec.controller'),
+  printer: classPrinter,
 };

@@ -1,7 +1,15 @@
 /** IPAddresses and ServiceCIDRs (k8s: networking/validation). */
-import { listAt, textAt } from '../../../machinery/fields';
-import type { KindRules } from '../kind-rules';
-import { immutable, immutableValue, type ChangeCheck } from '../validation/change';
+import { listAt, objectAt, textAt } from '../../../machinery/fields';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
+import { ageOf, column, nameColumn, printer, scalarText } from '../printers/columns';
+import {
+  always,
+  immutable,
+  immutableValue,
+  onCreate,
+  type ChangeCheck,
+} from '../validation/change';
 import { all, each, fields, present, required, untilError } from '../validation/check';
 import { canonicalAddress, canonicalCidr, parseCidr } from '../validation/cidrs';
 import { dnsSubdomain, pathSegment } from '../validation/formats';
@@ -14,13 +22,33 @@ const parentRef = fields({
   namespace: pathSegment,
 });
 
+const addressPrinter: TablePrinter = {
+  columns: [nameColumn, column('ParentRef')],
+  // k8s sends the age as a cell without a column.
+  cells: (object, nowMs) => {
+    const parent = objectAt(object, 'spec', 'parentRef');
+    const resource = [textAt(parent, 'resource'), textAt(parent, 'group')]
+      .filter(Boolean)
+      .join('.');
+    const path = [resource.toLowerCase(), textAt(parent, 'namespace'), textAt(parent, 'name')];
+    return [object.metadata.name ?? '', path.filter(Boolean).join('/'), ageOf(object, nowMs)];
+  },
+};
+
 /** An IPAddress is named by its canonical address, and its parent is immutable. */
-export const ipAddressRules: KindRules = {
-  check: fields({
-    metadata: fields({ name: canonicalAddress }),
-    spec: fields({ parentRef: required(parentRef) }),
-  }),
-  change: immutable('spec.parentRef'),
+export const ipAddressKind: BuiltinKind = {
+  group: 'networking.k8s.io',
+  kind: 'IPAddress',
+  shortNames: ['ip'],
+  nameRule: 'pathSegment',
+  validate: always(
+    fields({
+      metadata: fields({ name: canonicalAddress }),
+      spec: fields({ parentRef: required(parentRef) }),
+    }),
+  ),
+  validateUpdate: immutable('spec.parentRef'),
+  printer: addressPrinter,
 };
 
 const onePerFamily = listThat((ranges) => {
@@ -45,9 +73,14 @@ const cidrsChange: ChangeCheck = (found, old) => {
   return isUpgrade ? [...errors, ...cidrs(ranges, 'spec.cidrs')] : errors;
 };
 
-/** Validates a ServiceCIDR's ranges on create, and restricts later changes to them. */
-export const serviceCidrRules: KindRules = {
-  checkNew: fields({ spec: fields({ cidrs }) }),
-  change: cidrsChange,
+/** Describes ServiceCIDRs. */
+export const serviceCidrKind: BuiltinKind = {
+  group: 'networking.k8s.io',
+  kind: 'ServiceCIDR',
+  validate: onCreate(fields({ spec: fields({ cidrs }) })),
+  validateUpdate: cidrsChange,
   statusKeepsMetadata: true,
+  printer: printer([column('CIDRs')], (object) => [
+    listAt(object, 'spec', 'cidrs').map(scalarText).join(','),
+  ]),
 };

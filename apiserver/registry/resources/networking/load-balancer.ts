@@ -1,6 +1,6 @@
 /** `status.loadBalancer`, which Services and Ingresses share. */
 import { listAt, textAt } from '../../../machinery/fields';
-import type { JsonObject } from '../../../machinery/object';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import { canonicalIp, ipAddress, ipWarnings } from '../validation/addresses';
 import { all, fields, textThat, type Check } from '../validation/check';
 import { dnsSubdomain } from '../validation/formats';
@@ -24,4 +24,11 @@ export function loadBalancerWarnings(found: JsonObject): readonly string[] {
   return listAt(found, 'status', 'loadBalancer', 'ingress').flatMap((point, i) =>
     ipWarnings(textAt(point, 'ip'), `status.loadBalancer.ingress[${i}]`),
   );
+}
+
+/** The addresses in the status, sorted, for a table cell. */
+export function loadBalancerAddresses(object: KubernetesObject): readonly string[] {
+  const ingress = listAt(object, 'status', 'loadBalancer', 'ingress');
+  const addresses = ingress.map((each) => textAt(each, 'ip') || textAt(each, 'hostname'));
+  return [...new Set(addresses)].filter(Boolean).sort();
 }

@@ -1,10 +1,12 @@
 /** NetworkPolicies (k8s: networking/validation). */
 import { forbiddenField, invalidField, requiredField } from '../../../machinery/field-error';
-import { numberAt, textAt } from '../../../machinery/fields';
+import { numberAt, textAt, valueAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { column, printer, selectorText } from '../printers/columns';
+import { always } from '../validation/change';
 import {
   all,
   each,
@@ -79,28 +81,37 @@ const defaultTypes: Fill = (spec) =>
 
 const portDefaults = fill.each('ports', fill.absent({ protocol: 'TCP' }));
 
-/** The defaults and validation of NetworkPolicies. */
-export const networkPolicyRules: KindRules = {
+/** Describes NetworkPolicies. */
+export const networkPolicyKind: BuiltinKind = {
+  group: 'networking.k8s.io',
+  kind: 'NetworkPolicy',
+  shortNames: ['netpol'],
+  generationFields: ['spec'],
   defaults: fill.ensured(
     'spec',
     defaultTypes,
     fill.each('ingress', portDefaults),
     fill.each('egress', portDefaults),
   ),
-  check: fields({
-    spec: fields({
-      podSelector: labelSelectorErrors,
-      ingress: each(fields({ ports: each(policyPort), from: each(policyPeer) })),
-      egress: each(fields({ ports: each(policyPort), to: each(policyPeer) })),
-      policyTypes: untilError(
-        listThat((types) => types.length <= 2, 'may not specify more than two policyTypes'),
-        each(oneOf('Ingress', 'Egress')),
-      ),
+  validate: always(
+    fields({
+      spec: fields({
+        podSelector: labelSelectorErrors,
+        ingress: each(fields({ ports: each(policyPort), from: each(policyPeer) })),
+        egress: each(fields({ ports: each(policyPort), to: each(policyPeer) })),
+        policyTypes: untilError(
+          listThat((types) => types.length <= 2, 'may not specify more than two policyTypes'),
+          each(oneOf('Ingress', 'Egress')),
+        ),
+      }),
     }),
-  }),
+  ),
   warnings: (policy) =>
     ['spec.ingress.from', 'spec.egress.to'].flatMap((peers) => [
       ...warningsAt(policy, `${peers}.ipBlock.cidr`, cidrWarnings),
       ...warningsAt(policy, `${peers}.ipBlock.except`, cidrWarnings),
     ]),
+  printer: printer([column('Pod-Selector')], (object) => [
+    selectorText(valueAt(object, 'spec', 'podSelector')),
+  ]),
 };

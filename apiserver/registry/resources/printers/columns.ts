@@ -9,6 +9,8 @@ import { listAt, objectAt, textAt, valueAt } from '../fields';
 export const none = '<none>';
 /** The cell for an unknown time. */
 export const unknown = '<unknown>';
+/** The cell for an absent optional field. */
+export const unset = '<unset>';
 
 /** One column; `wide` ones show with `-o wide` only. */
 export function column(
@@ -69,6 +71,9 @@ export function printer(
   };
 }
 
+/** Name and Age. */
+export const ageOnly = printer([], () => []);
+
 /** An object's age, such as `5m`. */
 export function ageOf(object: KubernetesObject, nowMs: number): string {
   return since(object.metadata.creationTimestamp ?? undefined, nowMs);
@@ -89,6 +94,13 @@ export function between(start: string, end: string): string {
 /** `a,b`, or `<none>`. */
 export function joined(items: readonly string[]): string {
   return items.length === 0 ? none : items.join(',');
+}
+
+/** Lists the first three items and counts the rest. */
+export function atMostThree(texts: readonly string[], ifNone: string): string {
+  if (texts.length === 0) return ifNone;
+  const shown = texts.slice(0, 3).join(',');
+  return texts.length > 3 ? `${shown} + ${String(texts.length - 3)} more...` : shown;
 }
 
 /** Labels as `kubectl` shows a selector of them: `a=b,c=d`. */

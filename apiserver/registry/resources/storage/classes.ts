@@ -1,10 +1,12 @@
 /** StorageClasses and VolumeAttributesClasses (k8s: storage/validation). */
 import { duplicateField, invalidField, tooLongField } from '../../../machinery/field-error';
-import { listAt, textAt, textsAt } from '../../../machinery/fields';
+import { isTrueAt, listAt, textAt, textsAt } from '../../../machinery/fields';
 import { canonicalJson } from '../../../machinery/json';
+import type { TablePrinter } from '../../../machinery/table';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, forbiddenValue, immutable, onChange } from '../validation/change';
+import { ageColumn, ageOf, column, nameColumn, printer } from '../printers/columns';
+import { allChanges, always, forbiddenValue, immutable, onChange } from '../validation/change';
 import {
   all,
   each,
@@ -63,29 +65,72 @@ const distinctTerms: Check = (value, at) => {
   });
 };
 
-/** The defaults and validation of StorageClasses. */
-export const storageClassRules: KindRules = {
+const defaultClassAnnotations = [
+  'storageclass.kubernetes.io/is-default-class',
+  'storageclass.beta.kubernetes.io/is-default-class',
+];
+
+const storageClassPrinter: TablePrinter = {
+  columns: [
+    nameColumn,
+    column('Provisioner'),
+    column('ReclaimPolicy'),
+    column('VolumeBindingMode'),
+    column('AllowVolumeExpansion'),
+    ageColumn,
+  ],
+  cells: (object, nowMs) => {
+    const { annotations } = object.metadata;
+    const isDefault = defaultClassAnnotations.some((name) => annotations?.[name] === 'true');
+    const name = object.metadata.name ?? '';
+    return [
+      isDefault ? `${name} (default)` : name,
+      textAt(object, 'provisioner'),
+      textAt(object, 'reclaimPolicy') || 'Delete',
+      textAt(object, 'volumeBindingMode') || 'Immediate',
+      isTrueAt(object, 'allowVolumeExpansion'),
+      ageOf(object, nowMs),
+    ];
+  },
+};
+
+/** Describes StorageClasses. */
+export const storageClassKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'StorageClass',
+  shortNames: ['sc'],
+  returnsDeletedObject: true,
   defaults: fill.absent({ reclaimPolicy: 'Delete', volumeBindingMode: 'Immediate' }),
-  check: fields({
-    provisioner,
-    parameters,
-    reclaimPolicy: present(oneOf('Delete', 'Retain')),
-    volumeBindingMode: oneOf('Immediate', 'WaitForFirstConsumer'),
-    allowedTopologies: all(each(topologyTerm), distinctTerms),
-  }),
-  change: immutable('parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'),
+  validate: always(
+    fields({
+      provisioner,
+      parameters,
+      reclaimPolicy: present(oneOf('Delete', 'Retain')),
+      volumeBindingMode: oneOf('Immediate', 'WaitForFirstConsumer'),
+      allowedTopologies: all(each(topologyTerm), distinctTerms),
+    }),
+  ),
+  validateUpdate: immutable('parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'),
   warnings: (found) =>
     warningsAt(found, 'allowedTopologies.matchLabelExpressions.key', labelNotice),
+  printer: storageClassPrinter,
 };
 
 /** A VolumeAttributesClass needs a driver and parameters, and neither may change. */
-export const attributesClassRules: KindRules = {
-  check: fields({
-    driverName: provisioner,
-    parameters: required(parameters, 'must contain at least one key/value pair'),
-  }),
-  change: allChanges(
+export const volumeAttributesClassKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'VolumeAttributesClass',
+  shortNames: ['vac'],
+  returnsDeletedObject: true,
+  validate: always(
+    fields({
+      driverName: provisioner,
+      parameters: required(parameters, 'must contain at least one key/value pair'),
+    }),
+  ),
+  validateUpdate: allChanges(
     onChange('driverName', forbiddenValue('updates to driverName are forbidden.')),
     onChange('parameters', forbiddenValue('updates to parameters are forbidden.')),
   ),
+  printer: printer([column('DriverName')], (object) => [textAt(object, 'driverName')]),
 };

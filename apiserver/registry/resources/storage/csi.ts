@@ -1,14 +1,25 @@
 /** What CSI drivers register: CSIDriver, CSINode, CSIStorageCapacity (k8s: storage/validation). */
 import { duplicateField } from '../../../machinery/field-error';
-import { listAt, objectAt, objectsAt, textsAt, valueAt } from '../../../machinery/fields';
+import {
+  isTrueAt,
+  listAt,
+  objectAt,
+  objectsAt,
+  textAt,
+  textsAt,
+  valueAt,
+} from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { JsonObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
+import { dropping, gated } from '../feature-gates';
+import { column, none, printer, scalarText, unset } from '../printers/columns';
 import {
   allChanges,
+  always,
   immutable,
   immutableValue,
   onChange,
@@ -73,8 +84,40 @@ const tokenWarnings: Strategy['warnings'] = (driver, old) => {
   ];
 };
 
+const driverPrinter = printer(
+  [
+    column('AttachRequired', 'boolean'),
+    column('PodInfoOnMount', 'boolean'),
+    column('StorageCapacity', 'boolean'),
+    column('TokenRequests'),
+    column('RequiresRepublish', 'boolean'),
+    column('Modes'),
+  ],
+  (object) => {
+    const audiences = listAt(object, 'spec', 'tokenRequests').map((each) =>
+      textAt(each, 'audience'),
+    );
+    const modes = listAt(object, 'spec', 'volumeLifecycleModes').map(scalarText);
+    return [
+      valueAt(object, 'spec', 'attachRequired') !== false,
+      isTrueAt(object, 'spec', 'podInfoOnMount'),
+      isTrueAt(object, 'spec', 'storageCapacity'),
+      audiences.length === 0 ? unset : audiences.join(','),
+      isTrueAt(object, 'spec', 'requiresRepublish'),
+      modes.length === 0 ? none : modes.join(','),
+    ];
+  },
+);
+
 /** A CSIDriver has no generation until its spec first changes. */
-export const csiDriverRules: KindRules = {
+export const csiDriverKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'CSIDriver',
+  allowUnconditionalUpdate: false,
+  returnsDeletedObject: true,
+  generationFields: ['spec'],
+  // k8s increments the generation, but does not start it at 1.
+  hasGeneration: false,
   defaults: fill.ensured(
     'spec',
     fill.absent({
@@ -87,18 +130,16 @@ export const csiDriverRules: KindRules = {
       volumeLifecycleModes: ['Persistent'],
     }),
   ),
-  // The VolumeLimitScaling gate is off.
-  prepare: (driver, old) =>
-    valueAt(old, 'spec', 'preventPodSchedulingIfMissing') === undefined
-      ? fill.inside('spec', fill.without('preventPodSchedulingIfMissing'))(driver)
-      : driver,
-  check: fields({ spec: driverSpec }),
-  change: allChanges(
+  prepare: dropping([
+    gated('VolumeLimitScaling', fill.inside('spec', fill.without('preventPodSchedulingIfMissing'))),
+  ]),
+  validate: always(fields({ spec: driverSpec })),
+  validateUpdate: allChanges(
     onChange('spec.attachRequired', immutableValue, 'spec.attachedRequired'),
     immutable('spec.volumeLifecycleModes'),
   ),
   warnings: tokenWarnings,
-  overrides: { changesGeneration: (driver, old) => !sameJson(driver['spec'], old['spec']) },
+  printer: driverPrinter,
 };
 
 const topologyKeys: Check = (value, at) => {
@@ -135,20 +176,32 @@ const driversChange: ChangeCheck = (node, old) => {
     .flatMap((driver) => immutableValue(driver, 'spec.drivers'));
 };
 
-/** Validates a CSINode's drivers and changes to them. */
-export const csiNodeRules: KindRules = {
-  check: fields({ spec: fields({ drivers: all(each(nodeDriver), uniqueBy('name')) }) }),
-  change: driversChange,
+/** Describes CSINodes. */
+export const csiNodeKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'CSINode',
+  allowUnconditionalUpdate: false,
+  returnsDeletedObject: true,
+  validate: always(fields({ spec: fields({ drivers: all(each(nodeDriver), uniqueBy('name')) }) })),
+  validateUpdate: driversChange,
+  printer: printer([column('Drivers', 'integer')], (object) => [
+    listAt(object, 'spec', 'drivers').length,
+  ]),
 };
 
-/** Validates a CSIStorageCapacity's topology, storage class and capacity. */
-export const storageCapacityRules: KindRules = {
-  check: fields({
-    nodeTopology: labelSelectorErrors,
-    storageClassName: orEmpty(dnsSubdomain),
-    capacity: notNegative,
-  }),
-  change: immutable('nodeTopology', 'storageClassName'),
+/** Describes CSIStorageCapacities. */
+export const csiStorageCapacityKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'CSIStorageCapacity',
+  allowUnconditionalUpdate: false,
+  validate: always(
+    fields({
+      nodeTopology: labelSelectorErrors,
+      storageClassName: orEmpty(dnsSubdomain),
+      capacity: notNegative,
+    }),
+  ),
+  validateUpdate: immutable('nodeTopology', 'storageClassName'),
   warnings: ({ nodeTopology }) => [
     ...nodeTermWarnings(nodeTopology, 'nodeTopology'),
     ...Object.keys(objectAt(nodeTopology, 'matchLabels')).flatMap((label) =>

@@ -9,9 +9,23 @@ import { listAt, objectAt, objectsAt, textAt, valueAt } from '../../../machinery
 import { sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
+import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, immutableValue, onChange, type ChangeCheck } from '../validation/change';
+import { column, printer, scalarText, unset } from '../printers/columns';
+import {
+  accessModesText,
+  phaseText,
+  storageClassText,
+  volumeModeCells,
+  volumeModeColumns,
+} from '../printers/volumes';
+import {
+  allChanges,
+  always,
+  immutableValue,
+  onChange,
+  type ChangeCheck,
+} from '../validation/change';
 import {
   all,
   eachEntry,
@@ -192,8 +206,41 @@ const stampPhase: Strategy['prepareForStatusUpdate'] = (volume, old, { now }) =>
   };
 };
 
-/** The defaults, validation and warnings of PersistentVolumes. */
-export const persistentVolumeRules: KindRules = {
+const volumePrinter = printer(
+  [
+    column('Capacity'),
+    column('Access Modes'),
+    column('Reclaim Policy'),
+    column('Status'),
+    column('Claim'),
+    column('StorageClass'),
+    column('VolumeAttributesClass'),
+    column('Reason'),
+  ],
+  (object) => {
+    const claim = objectAt(object, 'spec', 'claimRef');
+    const hasClaim = textAt(claim, 'name') !== '';
+    return [
+      scalarText(valueAt(object, 'spec', 'capacity', 'storage')),
+      accessModesText(listAt(object, 'spec', 'accessModes')),
+      textAt(object, 'spec', 'persistentVolumeReclaimPolicy'),
+      phaseText(object),
+      hasClaim ? `${textAt(claim, 'namespace')}/${textAt(claim, 'name')}` : '',
+      storageClassText(object),
+      textAt(object, 'spec', 'volumeAttributesClassName') || unset,
+      textAt(object, 'status', 'reason'),
+    ];
+  },
+  volumeModeColumns,
+  volumeModeCells,
+);
+
+/** Describes PersistentVolumes. */
+export const persistentVolumeKind: BuiltinKind = {
+  group: '',
+  kind: 'PersistentVolume',
+  shortNames: ['pv'],
+  returnsDeletedObject: true,
   defaults: fill.all(
     fill.inside(
       'spec',
@@ -205,8 +252,8 @@ export const persistentVolumeRules: KindRules = {
     fill.inside('status', fill.emptyText({ phase: 'Pending' })),
   ),
   initialStatus: (_, { now }) => ({ phase: 'Pending', lastPhaseTransitionTime: now }),
-  check: all(fields({ spec: volumeSpec }), iscsiInterface, mountOptionsAnnotation),
-  change: allChanges(
+  validate: always(fields({ spec: volumeSpec }), iscsiInterface, mountOptionsAnnotation),
+  validateUpdate: allChanges(
     sourceChange,
     onChange('spec.volumeMode', immutableValue, 'volumeMode'),
     affinityChange,
@@ -217,5 +264,6 @@ export const persistentVolumeRules: KindRules = {
     ),
   ),
   warnings: volumeWarnings,
-  overrides: { prepareForStatusUpdate: stampPhase },
+  prepareForStatusUpdate: stampPhase,
+  printer: volumePrinter,
 };

@@ -1,7 +1,9 @@
 /** VolumeAttachments (k8s: storage/validation). */
 import { forbiddenField, requiredField } from '../../../machinery/field-error';
-import type { KindRules } from '../kind-rules';
-import { immutable } from '../validation/change';
+import { isTrueAt, textAt } from '../../../machinery/fields';
+import type { BuiltinKind } from '../builtin-kind';
+import { column, printer } from '../printers/columns';
+import { always, immutable } from '../validation/change';
 import {
   all,
   between,
@@ -63,19 +65,43 @@ const source = untilError(
 
 const volumeError = fields({ message: maxBytes(1024), errorCode: between(0, 2 ** 31 - 1) });
 
+const attachmentPrinter = printer(
+  [
+    column('Attacher', 'string', { format: 'name' }),
+    column('PV'),
+    column('Node'),
+    column('Attached', 'boolean'),
+  ],
+  (object) => [
+    textAt(object, 'spec', 'attacher'),
+    textAt(object, 'spec', 'source', 'persistentVolumeName'),
+    textAt(object, 'spec', 'nodeName'),
+    isTrueAt(object, 'status', 'attached'),
+  ],
+);
+
 /** A VolumeAttachment starts detached, and its spec is immutable. */
-export const volumeAttachmentRules: KindRules = {
+export const volumeAttachmentKind: BuiltinKind = {
+  group: 'storage.k8s.io',
+  kind: 'VolumeAttachment',
+  allowUnconditionalUpdate: false,
+  returnsDeletedObject: true,
   initialStatus: () => ({ attached: false }),
-  check: fields({
-    spec: fields({ attacher: driverName, source, nodeName: orEmpty(dnsSubdomain) }),
-  }),
-  change: immutable('spec'),
-  checkStatus: fields({
-    status: fields({
-      attachmentMetadata: boundedMap,
-      attachError: volumeError,
-      detachError: volumeError,
+  validate: always(
+    fields({
+      spec: fields({ attacher: driverName, source, nodeName: orEmpty(dnsSubdomain) }),
     }),
-  }),
+  ),
+  validateUpdate: immutable('spec'),
+  validateStatusUpdate: always(
+    fields({
+      status: fields({
+        attachmentMetadata: boundedMap,
+        attachError: volumeError,
+        detachError: volumeError,
+      }),
+    }),
+  ),
   statusKeepsMetadata: true,
+  printer: attachmentPrinter,
 };

@@ -1,12 +1,27 @@
 /** PersistentVolumeClaims (k8s: core/validation, api/persistentvolumeclaim). */
 import { forbiddenField, invalidField, unsupportedField } from '../../../machinery/field-error';
-import { objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
+import { listAt, objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../machinery/object';
+import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import type { KindRules } from '../kind-rules';
-import { allChanges, immutableValue, onChange, type ChangeCheck } from '../validation/change';
+import { gated } from '../feature-gates';
+import { column, printer, scalarText, unset } from '../printers/columns';
+import {
+  accessModesText,
+  phaseText,
+  storageClassText,
+  volumeModeCells,
+  volumeModeColumns,
+} from '../printers/volumes';
+import {
+  allChanges,
+  always,
+  immutableValue,
+  onChange,
+  type ChangeCheck,
+} from '../validation/change';
 import {
   eachEntry,
   fields,
@@ -44,11 +59,14 @@ function isClassicSource(source: Json | undefined): boolean {
   return CLASSIC_SOURCES.includes(`${textAt(source, 'apiGroup')}/${textAt(source, 'kind')}`);
 }
 
-/** Other namespaces are behind a gate that is off, and other kinds need `dataSourceRef`. */
+/** Other kinds than the classic ones need `dataSourceRef`. */
 const dropUnsupportedSources = fill.all(
-  fill.when(
-    (spec) => textAt(spec, 'dataSourceRef', 'namespace') !== '',
-    fill.without('dataSourceRef'),
+  gated(
+    'CrossNamespaceVolumeDataSource',
+    fill.when(
+      (spec) => textAt(spec, 'dataSourceRef', 'namespace') !== '',
+      fill.without('dataSourceRef'),
+    ),
   ),
   fill.when(
     (spec) => spec['dataSourceRef'] === undefined && !isClassicSource(spec['dataSource']),
@@ -142,8 +160,37 @@ const claimStatus = fields({
   ),
 });
 
-/** The defaults, validation and warnings of PersistentVolumeClaims. */
-export const volumeClaimRules: KindRules = {
+const claimPrinter = printer(
+  [
+    column('Status'),
+    column('Volume'),
+    column('Capacity'),
+    column('Access Modes'),
+    column('StorageClass'),
+    column('VolumeAttributesClass'),
+  ],
+  (object) => {
+    const volume = textAt(object, 'spec', 'volumeName');
+    const isBound = volume !== '';
+    return [
+      phaseText(object),
+      volume,
+      isBound ? scalarText(valueAt(object, 'status', 'capacity', 'storage')) || '0' : '',
+      isBound ? accessModesText(listAt(object, 'status', 'accessModes')) : '',
+      storageClassText(object),
+      textAt(object, 'spec', 'volumeAttributesClassName') || unset,
+    ];
+  },
+  volumeModeColumns,
+  volumeModeCells,
+);
+
+/** Describes PersistentVolumeClaims. */
+export const persistentVolumeClaimKind: BuiltinKind = {
+  group: '',
+  kind: 'PersistentVolumeClaim',
+  shortNames: ['pvc'],
+  returnsDeletedObject: true,
   defaults: fill.all(
     fill.inside('spec', fill.absent({ volumeMode: 'Filesystem' }), fill.roundedResources),
     fill.inside(
@@ -161,7 +208,7 @@ export const volumeClaimRules: KindRules = {
     return { ...claim, spec: mirrorDataSources(hadSource ? spec : dropUnsupportedSources(spec)) };
   },
   initialStatus: () => ({ phase: 'Pending' }),
-  change: allChanges(
+  validateUpdate: allChanges(
     annotationChange,
     specChange,
     sizeChange,
@@ -171,10 +218,11 @@ export const volumeClaimRules: KindRules = {
         ? []
         : attributesClassKept(claim, old),
   ),
-  overrides: { validate: specErrors },
-  checkStatus: fields({ status: claimStatus }),
+  validate: specErrors,
+  validateStatusUpdate: always(fields({ status: claimStatus })),
   warnings: (claim) => [
     ...classAnnotationWarnings(claim),
     ...claimSpecWarnings(claim['spec'], 'spec'),
   ],
+  printer: claimPrinter,
 };

@@ -1,9 +1,29 @@
-/** Checks of what an update changes. */
+/** Checks of a write as a whole, and of what an update changes. */
 import { forbiddenField, invalidField } from '../../../machinery/field-error';
 import { valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
-import type { Check, FieldErrors } from './check';
+import { all, type Check, type FieldErrors } from './check';
+
+/** Validates an object. `old` is the one that it replaces, and undefined on create. */
+export type Validation = (object: KubernetesObject, old?: KubernetesObject) => FieldErrors;
+
+/** Runs checks on the whole object. */
+export function always(...checks: readonly Check[]): Validation {
+  const check = all(...checks);
+  return (object) => check(object, '');
+}
+
+/** Runs checks on the whole object, if it is new. */
+export function onCreate(...checks: readonly Check[]): Validation {
+  const check = always(...checks);
+  return (object, old) => (old === undefined ? check(object) : []);
+}
+
+/** Runs validations in order and collects their errors. */
+export function validations(...parts: readonly Validation[]): Validation {
+  return (object, old) => parts.flatMap((part) => part(object, old));
+}
 
 /** Validates an update against the stored object. */
 export type ChangeCheck = (object: KubernetesObject, old: KubernetesObject) => FieldErrors;

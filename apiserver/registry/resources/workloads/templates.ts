@@ -5,6 +5,7 @@ import { isJsonObject } from '../../../machinery/json';
 import { labelSelectorErrors, selectorMatches } from '../../../machinery/label-validation';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import { absent, inside, type Fill } from '../defaults/fill';
+import { dropping } from '../feature-gates';
 import {
   all,
   alwaysOneOf,
@@ -15,12 +16,25 @@ import {
   when,
   type Check,
 } from '../validation/check';
-import { dropping, podSpecGatesAt } from './gated-fields';
+import { podSpecGatesAt } from './pod/gated-fields';
+import { podOptions, type PodOptions } from './pod/spec/options';
 import { hostNameWarnings, podWarnings } from './pod/warnings/pod-warnings';
-import { isNewGeneration } from './rules';
 
 /** Drops the gated fields of `spec.template`. */
 export const dropGatedTemplateFields = dropping(podSpecGatesAt('spec', 'template', 'spec'));
+
+/** How to validate `spec.template` of an object that replaces `old`. */
+export function templateOptions(old: KubernetesObject | undefined): PodOptions {
+  return podOptions(valueAt(old, 'spec', 'template', 'spec'));
+}
+
+/** Warnings about a spec are not repeated while it stays the same. */
+export function isNewGeneration(
+  object: KubernetesObject,
+  old: KubernetesObject | undefined,
+): boolean {
+  return old === undefined || object.metadata.generation !== old.metadata.generation;
+}
 
 /** Warnings about `spec.template`, if the spec is new. */
 export function templateWarnings(

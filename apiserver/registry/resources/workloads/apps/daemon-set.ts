@@ -1,22 +1,26 @@
 /** DaemonSets (k8s: apps/validation, registry/apps/daemonset). */
 import { invalidField, requiredField, unsupportedField } from '../../../../machinery/field-error';
-import { valueAt } from '../../../../machinery/fields';
+import { objectAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { badRequest } from '../../../../machinery/status';
 import { withMetadata } from '../../../object-meta';
+import type { BuiltinKind } from '../../builtin-kind';
+import { column, countAt, labelsText, printer } from '../../printers/columns';
+import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import { all, atLeast, fields, object, when } from '../../validation/check';
+import { all, atLeast, fields, object, when, type Check } from '../../validation/check';
 import { isZeroCount } from '../../validation/formats';
 import { countOrShare } from '../counts';
+import type { PodOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
-import type { WorkloadRules } from '../rules';
 import {
   dropGatedTemplateFields,
   hasUsableSelector,
   narrowSelector,
   neverEnding,
   selectsTemplate,
+  templateOptions,
   templateWarnings,
 } from '../templates';
 import { daemonSetDefaults, TEMPLATE_GENERATION } from './defaults';
@@ -41,16 +45,18 @@ const updateStrategy = object((strategy, at) => {
     : [unsupportedField(at, strategy, ['RollingUpdate', 'OnDelete'])];
 });
 
-const daemonSetSpec = all(
-  when(hasUsableSelector, selectsTemplate),
-  fields({
-    selector: narrowSelector('daemonset'),
-    template: all(podTemplate, neverEnding('DaemonSet')),
-    minReadySeconds: atLeast(0),
-    updateStrategy,
-    revisionHistoryLimit: atLeast(0),
-  }),
-);
+function daemonSetSpec(options: PodOptions): Check {
+  return all(
+    when(hasUsableSelector, selectsTemplate),
+    fields({
+      selector: narrowSelector('daemonset'),
+      template: all(podTemplate(options), neverEnding('DaemonSet')),
+      minReadySeconds: atLeast(0),
+      updateStrategy,
+      revisionHistoryLimit: atLeast(0),
+    }),
+  );
+}
 
 /** Undefined if the annotation is not an integer. */
 function templateGeneration({ metadata }: KubernetesObject): bigint | undefined {
@@ -85,13 +91,37 @@ function prepare(sent: KubernetesObject, old: KubernetesObject | undefined): Kub
   return withTemplateGeneration(set, hasNewTemplate(set, old) ? generation + 1n : generation);
 }
 
-/** The defaults, validation and template generation of DaemonSets. */
-export const daemonSets: WorkloadRules = {
+const daemonSetCounts: readonly (readonly [string, string])[] = [
+  ['Desired', 'desiredNumberScheduled'],
+  ['Current', 'currentNumberScheduled'],
+  ['Ready', 'numberReady'],
+  ['Up-to-date', 'updatedNumberScheduled'],
+  ['Available', 'numberAvailable'],
+];
+
+const daemonSetPrinter = printer(
+  [...daemonSetCounts.map(([name]) => column(name, 'integer')), column('Node Selector')],
+  (object) => [
+    ...daemonSetCounts.map(([, field]) => countAt(object, 'status', field)),
+    labelsText(objectAt(object, 'spec', 'template', 'spec', 'nodeSelector')),
+  ],
+  templateColumns,
+  templateCells,
+);
+
+/** Describes DaemonSets. */
+export const daemonSetKind: BuiltinKind = {
+  group: 'apps',
+  kind: 'DaemonSet',
+  shortNames: ['ds'],
+  categories: ['all'],
+  generationFields: ['spec'],
   defaults: daemonSetDefaults,
   prepare,
   prepareForStatusUpdate: (set, old) => prepare({ ...set, spec: old['spec'] }, old),
-  validate: ({ spec }) => daemonSetSpec(spec, 'spec'),
+  validate: ({ spec }, old) => daemonSetSpec(templateOptions(old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: daemonSetStatusErrors,
   warnings: (set, old) => (hasNewTemplate(set, old) ? templateWarnings(set) : []),
+  printer: daemonSetPrinter,
 };

@@ -2,12 +2,23 @@
 import { unsupportedField } from '../../../../machinery/field-error';
 import { numberAt } from '../../../../machinery/fields';
 import { withMetadata } from '../../../object-meta';
+import type { BuiltinKind } from '../../builtin-kind';
+import { column, countAt, printer } from '../../printers/columns';
+import { readyText, templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import { all, fields, forbidden, invalidIfSet, object, when } from '../../validation/check';
+import {
+  all,
+  fields,
+  forbidden,
+  invalidIfSet,
+  object,
+  when,
+  type Check,
+} from '../../validation/check';
 import { countOrPercent, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
-import type { WorkloadRules } from '../rules';
-import { dropGatedTemplateFields, nameAndTemplateWarnings } from '../templates';
+import type { PodOptions } from '../pod/spec/options';
+import { dropGatedTemplateFields, nameAndTemplateWarnings, templateOptions } from '../templates';
 import { deploymentDefaults } from './defaults';
 import { replicaSetSpec } from './replica-set';
 import { deploymentStatusErrors } from './status';
@@ -31,25 +42,47 @@ const strategy = object((found, at) => {
   return [unsupportedField(at, found, ['Recreate', 'RollingUpdate'])];
 });
 
-const deploymentSpec = all(
-  replicaSetSpec,
-  fields({ strategy }),
-  counts('revisionHistoryLimit', 'progressDeadlineSeconds'),
-  when(
-    (spec) =>
-      (numberAt(spec, 'progressDeadlineSeconds') ?? 0) <= (numberAt(spec, 'minReadySeconds') ?? 0),
-    fields({ progressDeadlineSeconds: invalidIfSet('must be greater than minReadySeconds') }),
-  ),
+function deploymentSpec(options: PodOptions): Check {
+  return all(
+    replicaSetSpec(options),
+    fields({ strategy }),
+    counts('revisionHistoryLimit', 'progressDeadlineSeconds'),
+    when(
+      (spec) =>
+        (numberAt(spec, 'progressDeadlineSeconds') ?? 0) <=
+        (numberAt(spec, 'minReadySeconds') ?? 0),
+      fields({ progressDeadlineSeconds: invalidIfSet('must be greater than minReadySeconds') }),
+    ),
+  );
+}
+
+const deploymentPrinter = printer(
+  [column('Ready'), column('Up-to-date'), column('Available')],
+  (object) => [
+    readyText(object),
+    countAt(object, 'status', 'updatedReplicas'),
+    countAt(object, 'status', 'availableReplicas'),
+  ],
+  templateColumns,
+  templateCells,
 );
 
-/** The defaults, validation and warnings of Deployments. */
-export const deployments: WorkloadRules = {
+/** Describes Deployments. */
+export const deploymentKind: BuiltinKind = {
+  group: 'apps',
+  kind: 'Deployment',
+  shortNames: ['deploy'],
+  categories: ['all'],
+  // k8s: the annotations are copied to the ReplicaSets, so they count (K45).
+  generationFields: ['spec', 'metadata.annotations'],
   defaults: deploymentDefaults,
   prepare: dropGatedTemplateFields,
   prepareForStatusUpdate: (deployment, old) =>
     withMetadata({ ...deployment, spec: old['spec'] }, { labels: old.metadata.labels }),
-  validate: ({ spec }) => deploymentSpec(spec, 'spec'),
+  validate: ({ spec }, old) => deploymentSpec(templateOptions(old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: deploymentStatusErrors,
   warnings: nameAndTemplateWarnings,
+  unownedFields: { status: ['metadata.labels'] },
+  printer: deploymentPrinter,
 };

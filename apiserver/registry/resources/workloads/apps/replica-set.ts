@@ -1,9 +1,16 @@
 /** ReplicaSets and ReplicationControllers (k8s: apps/validation, core/validation). */
+import { pathField } from '../../../../machinery/field-selector';
+import { valueAt } from '../../../../machinery/fields';
+import type { KubernetesObject } from '../../../../machinery/object';
+import type { TableCells } from '../../../../machinery/table';
+import type { BuiltinKind } from '../../builtin-kind';
+import { column, containerCells, countAt, labelsText, printer } from '../../printers/columns';
+import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import { all, atLeast, fields, object, required } from '../../validation/check';
+import { all, atLeast, fields, object, required, type Check } from '../../validation/check';
 import { counts } from '../counts';
+import type { PodOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
-import type { WorkloadRules } from '../rules';
 import {
   dropGatedTemplateFields,
   nameAndTemplateWarnings,
@@ -11,48 +18,80 @@ import {
   neverEnding,
   selectedTemplate,
   selectsTemplate,
+  templateOptions,
   templateWarnings,
 } from '../templates';
 import { replicaSetDefaults, replicationControllerDefaults } from './defaults';
 import { replicaSetStatusErrors } from './status';
 
 /** What the spec of a Deployment shares with that of a ReplicaSet, down to the messages. */
-export const replicaSetSpec = all(
-  counts('replicas', 'minReadySeconds'),
-  fields({ selector: required(narrowSelector('deployment')) }),
-  selectedTemplate(
-    'invalid label selector',
-    fields({ template: all(podTemplate, neverEnding('ReplicaSet')) }),
-  ),
-);
+export function replicaSetSpec(options: PodOptions): Check {
+  return all(
+    counts('replicas', 'minReadySeconds'),
+    fields({ selector: required(narrowSelector('deployment')) }),
+    selectedTemplate(
+      'invalid label selector',
+      fields({ template: all(podTemplate(options), neverEnding('ReplicaSet')) }),
+    ),
+  );
+}
 
-/** The defaults, validation and warnings of ReplicaSets. */
-export const replicaSets: WorkloadRules = {
+const replicaColumns = ['Desired', 'Current', 'Ready'].map((name) => column(name, 'integer'));
+
+function replicaCells(object: KubernetesObject): TableCells {
+  const names = ['replicas', 'readyReplicas'];
+  const counts = names.map((name) => countAt(object, 'status', name));
+  return [countAt(object, 'spec', 'replicas'), ...counts];
+}
+
+/** Describes ReplicaSets. */
+export const replicaSetKind: BuiltinKind = {
+  group: 'apps',
+  kind: 'ReplicaSet',
+  shortNames: ['rs'],
+  categories: ['all'],
+  generationFields: ['spec'],
   defaults: replicaSetDefaults,
   prepare: dropGatedTemplateFields,
-  validate: ({ spec }) => replicaSetSpec(spec, 'spec'),
+  validate: ({ spec }, old) => replicaSetSpec(templateOptions(old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: replicaSetStatusErrors,
   warnings: nameAndTemplateWarnings,
+  selectableFields: [pathField('status.replicas', { absent: '0' })],
+  printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
 };
 
-const controllerSpec = all(
-  fields({ minReadySeconds: atLeast(0), selector: required(), replicas: atLeast(0) }),
-  object(({ selector, template }, at) => {
-    return template === undefined
-      ? []
-      : selectsTemplate({ selector: { matchLabels: selector }, template }, at);
-  }),
-  fields({ template: required(all(podTemplate, neverEnding('ReplicationController'))) }),
-);
+function controllerSpec(options: PodOptions): Check {
+  return all(
+    fields({ minReadySeconds: atLeast(0), selector: required(), replicas: atLeast(0) }),
+    object(({ selector, template }, at) => {
+      return template === undefined
+        ? []
+        : selectsTemplate({ selector: { matchLabels: selector }, template }, at);
+    }),
+    fields({ template: required(all(podTemplate(options), neverEnding('ReplicationController'))) }),
+  );
+}
 
-/** The defaults, validation and warnings of ReplicationControllers. */
-export const replicationControllers: WorkloadRules = {
+/** Describes ReplicationControllers. */
+export const replicationControllerKind: BuiltinKind = {
+  group: '',
+  kind: 'ReplicationController',
+  shortNames: ['rc'],
+  categories: ['all'],
+  keySegment: 'controllers',
+  generationFields: ['spec'],
   defaults: replicationControllerDefaults,
   prepare: dropGatedTemplateFields,
-  validate: ({ spec }) => controllerSpec(spec, 'spec'),
+  validate: ({ spec }, old) => controllerSpec(templateOptions(old))(spec, 'spec'),
   validateStatusUpdate: replicaSetStatusErrors,
   // On an update, Kubernetes warns about the old template and not the new one.
   warnings: (controller, old) =>
     old === undefined ? nameAndTemplateWarnings(controller) : templateWarnings(old, controller),
+  garbageCollection: 'orphanDependents',
+  selectableFields: [pathField('status.replicas', { absent: '0' })],
+  printer: printer(replicaColumns, replicaCells, templateColumns, (object) => [
+    ...containerCells(object, 'spec', 'template', 'spec'),
+    labelsText(valueAt(object, 'spec', 'selector')),
+  ]),
 };

@@ -10,6 +10,11 @@ import {
 } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
+import type { BuiltinKind } from '../../builtin-kind';
+import { inside, without } from '../../defaults/fill';
+import { dropping, gated } from '../../feature-gates';
+import { column, containerCells, printer } from '../../printers/columns';
+import { imageColumns, readyText } from '../../printers/templates';
 import {
   all,
   alwaysOneOf,
@@ -22,15 +27,22 @@ import {
   present,
   required,
   textThat,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { claimSpec, claimSpecWarnings } from '../../validation/claims';
 import { dnsLabel, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
-import { dropping, maxUnavailableGate, podSpecGatesAt } from '../gated-fields';
+import { podSpecGatesAt } from '../pod/gated-fields';
+import type { PodOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
-import type { WorkloadRules } from '../rules';
-import { narrowSelector, neverEnding, selectedTemplate, templateWarnings } from '../templates';
+import {
+  narrowSelector,
+  neverEnding,
+  selectedTemplate,
+  templateOptions,
+  templateWarnings,
+} from '../templates';
 import { statefulSetDefaults } from './defaults';
 import { statefulSetStatusErrors } from './status';
 
@@ -51,45 +63,49 @@ const updateStrategy = object((strategy, at) => {
 });
 
 /** The template as the controller completes it: with a volume for each claim, and its own names. */
-const completedTemplate = object((spec, at) => {
-  const template = objectAt(spec, 'template');
-  const names = new Set(
-    listAt(spec, 'volumeClaimTemplates').map((claim) => textAt(claim, 'metadata', 'name')),
-  );
-  const podSpec = withoutFields(objectAt(template, 'spec'), 'hostname', 'subdomain');
-  const volumes = [
-    ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
-    ...listAt(podSpec, 'volumes').filter((volume) => !names.has(textAt(volume, 'name'))),
-  ];
-  return podTemplate({ ...template, spec: { ...podSpec, volumes } }, `${at}.template`);
-});
+function completedTemplate(options: PodOptions): Check {
+  return object((spec, at) => {
+    const template = objectAt(spec, 'template');
+    const names = new Set(
+      listAt(spec, 'volumeClaimTemplates').map((claim) => textAt(claim, 'metadata', 'name')),
+    );
+    const podSpec = withoutFields(objectAt(template, 'spec'), 'hostname', 'subdomain');
+    const volumes = [
+      ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+      ...listAt(podSpec, 'volumes').filter((volume) => !names.has(textAt(volume, 'name'))),
+    ];
+    return podTemplate(options)({ ...template, spec: { ...podSpec, volumes } }, `${at}.template`);
+  });
+}
 
 const retention = alwaysOneOf('Retain', 'Delete');
 
-const statefulSetSpec = all(
-  fields({
-    podManagementPolicy: textThat(
-      (policy) => policy === 'OrderedReady' || policy === 'Parallel',
-      "must be 'OrderedReady' or 'Parallel'",
-    ),
-    updateStrategy,
-    persistentVolumeClaimRetentionPolicy: fields({ whenDeleted: retention, whenScaled: retention }),
-    replicas: atLeast(0),
-    minReadySeconds: atLeast(0),
-    ordinals: counts('start'),
-    selector: required(narrowSelector('statefulset')),
-  }),
-  selectedTemplate('', completedTemplate),
-  fields({ template: neverEnding('StatefulSet') }),
-);
+function statefulSetSpec(options: PodOptions): Check {
+  return all(
+    fields({
+      podManagementPolicy: textThat(
+        (policy) => policy === 'OrderedReady' || policy === 'Parallel',
+        "must be 'OrderedReady' or 'Parallel'",
+      ),
+      updateStrategy,
+      persistentVolumeClaimRetentionPolicy: fields({
+        whenDeleted: retention,
+        whenScaled: retention,
+      }),
+      replicas: atLeast(0),
+      minReadySeconds: atLeast(0),
+      ordinals: counts('start'),
+      selector: required(narrowSelector('statefulset')),
+    }),
+    selectedTemplate('', completedTemplate(options)),
+    fields({ template: neverEnding('StatefulSet') }),
+  );
+}
 
-const newSpec = all(
-  fields({
-    volumeClaimTemplates: each(fields({ spec: claimSpec })),
-    serviceName: present(dnsLabel),
-  }),
-  statefulSetSpec,
-);
+const newSpec = fields({
+  volumeClaimTemplates: each(fields({ spec: claimSpec })),
+  serviceName: present(dnsLabel),
+});
 
 const mutableFields = [
   'replicas',
@@ -128,12 +144,32 @@ function warnings(set: KubernetesObject, old?: KubernetesObject): readonly strin
   ];
 }
 
-/** The defaults, validation and warnings of StatefulSets. */
-export const statefulSets: WorkloadRules = {
+const maxUnavailableGate = gated(
+  'MaxUnavailableStatefulSet',
+  inside('spec', inside('updateStrategy', inside('rollingUpdate', without('maxUnavailable')))),
+);
+
+/** Describes StatefulSets. */
+export const statefulSetKind: BuiltinKind = {
+  group: 'apps',
+  kind: 'StatefulSet',
+  shortNames: ['sts'],
+  categories: ['all'],
+  nameRule: 'dnsLabel',
+  generationFields: ['spec'],
   defaults: statefulSetDefaults,
   prepare: dropping([maxUnavailableGate, ...podSpecGatesAt('spec', 'template', 'spec')]),
-  validate: ({ spec }, old) => (old === undefined ? newSpec : statefulSetSpec)(spec, 'spec'),
+  validate: ({ spec }, old) => [
+    ...(old === undefined ? newSpec(spec, 'spec') : []),
+    ...statefulSetSpec(templateOptions(old))(spec, 'spec'),
+  ],
   validateUpdate,
   validateStatusUpdate: statefulSetStatusErrors,
   warnings,
+  printer: printer(
+    [column('Ready')],
+    (object) => [readyText(object)],
+    imageColumns,
+    (object) => containerCells(object, 'spec', 'template', 'spec'),
+  ),
 };

@@ -1,6 +1,7 @@
 /** HorizontalPodAutoscalers, in their stored form, v2 (k8s: autoscaling/validation). */
 import { numberAt, objectsAt } from '../../../../machinery/fields';
 import type { JsonObject } from '../../../../machinery/object';
+import type { BuiltinKind } from '../../builtin-kind';
 import {
   all,
   alwaysOneOf,
@@ -21,9 +22,11 @@ import {
 import { notNegative } from '../../validation/quantities';
 import { greaterThanZero } from '../../validation/scheduling';
 import { counts, upTo } from '../counts';
-import type { WorkloadRules } from '../rules';
+import { autoscalerFromV2, autoscalerToV2 } from './conversion';
 import { autoscalerDefaults } from './defaults';
 import { groupVersion, kindAndName, metricSpec } from './metrics';
+import { autoscalerPrinter } from './printer';
+import { upgradeAutoscaler } from './stored-v1-forms';
 
 const scalingPolicy = fields({
   type: alwaysOneOf('Percent', 'Pods'),
@@ -84,9 +87,19 @@ const autoscalerSpec = all(
 
 const autoscalerStatus = counts('currentReplicas', 'desiredReplicas');
 
-/** The defaults and validation of HorizontalPodAutoscalers. */
-export const autoscalers: WorkloadRules = {
+/** Describes HorizontalPodAutoscalers. */
+export const autoscalerKind: BuiltinKind = {
+  group: 'autoscaling',
+  kind: 'HorizontalPodAutoscaler',
+  shortNames: ['hpa'],
+  categories: ['all'],
   defaults: autoscalerDefaults,
   validate: ({ spec }) => autoscalerSpec(spec, 'spec'),
   validateStatusUpdate: ({ status }) => autoscalerStatus(status, 'status'),
+  storedAs: { group: 'autoscaling', version: 'v2' },
+  otherVersions: [
+    { apiVersion: 'autoscaling/v1', toStored: autoscalerToV2, fromStored: autoscalerFromV2 },
+  ],
+  upgradeStored: upgradeAutoscaler,
+  printer: autoscalerPrinter,
 };

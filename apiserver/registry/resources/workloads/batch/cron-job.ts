@@ -1,7 +1,11 @@
 /** CronJobs (k8s: batch/validation, registry/batch/cronjob). */
 import { invalidField, unsupportedField } from '../../../../machinery/field-error';
-import { textAt, valueAt } from '../../../../machinery/fields';
-import type { KubernetesObject } from '../../../../machinery/object';
+import { listAt, textAt, valueAt } from '../../../../machinery/fields';
+import type { Json, KubernetesObject } from '../../../../machinery/object';
+import type { BuiltinKind } from '../../builtin-kind';
+import { dropping } from '../../feature-gates';
+import { column, containerCells, none, printer, selectorText, since } from '../../printers/columns';
+import { templateColumns } from '../../printers/templates';
 import {
   all,
   atLeast,
@@ -11,13 +15,16 @@ import {
   required,
   text,
   textThat,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
-import { dropping, podSpecGatesAt } from '../gated-fields';
-import type { WorkloadRules } from '../rules';
+import { podSpecGatesAt } from '../pod/gated-fields';
+import { podOptions, type PodOptions } from '../pod/spec/options';
 import { scheduleProblem } from './cron-schedule';
 import { cronJobDefaults } from './defaults';
 import { jobSpec, jobWarnings } from './job-spec';
+
+const POD_SPEC = ['spec', 'jobTemplate', 'spec', 'template', 'spec'];
 
 /** Whether the IANA database has a zone of exactly this name. */
 function isTimeZone(name: string): boolean {
@@ -66,15 +73,17 @@ const generatedSelector = fields({
     value === true ? [unsupportedField(at, value, ['nil', 'false'])] : [],
 });
 
-const cronJobSpec = fields({
-  schedule: required(schedule),
-  startingDeadlineSeconds: atLeast(0),
-  timeZone,
-  concurrencyPolicy: required(oneOf('Allow', 'Forbid', 'Replace')),
-  jobTemplate: fields({ spec: all(jobSpec, generatedSelector) }),
-  successfulJobsHistoryLimit: atLeast(0),
-  failedJobsHistoryLimit: atLeast(0),
-});
+function cronJobSpec(options: PodOptions): Check {
+  return fields({
+    schedule: required(schedule),
+    startingDeadlineSeconds: atLeast(0),
+    timeZone,
+    concurrencyPolicy: required(oneOf('Allow', 'Forbid', 'Replace')),
+    jobTemplate: fields({ spec: all(jobSpec(options), generatedSelector) }),
+    successfulJobsHistoryLimit: atLeast(0),
+    failedJobsHistoryLimit: atLeast(0),
+  });
+}
 
 /** Its jobs add 11 characters for their start time. */
 const shortName = textThat((name) => name.length <= 52, 'must be no more than 52 characters');
@@ -84,17 +93,53 @@ const zoneWarning =
   'cannot use TZ or CRON_TZ in spec.spec.schedule, use timeZone instead, see ' +
   'https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/ for more details';
 
-/** The defaults, validation and warnings of CronJobs. */
-export const cronJobs: WorkloadRules = {
+const cronJobPrinter = printer(
+  [
+    column('Schedule'),
+    column('Timezone'),
+    column('Suspend', 'boolean'),
+    column('Active', 'integer'),
+    column('Last Schedule'),
+  ],
+  (object, nowMs) => {
+    const last = textAt(object, 'status', 'lastScheduleTime');
+    return [
+      textAt(object, 'spec', 'schedule'),
+      textAt(object, 'spec', 'timeZone') || none,
+      booleanText(valueAt(object, 'spec', 'suspend')),
+      listAt(object, 'status', 'active').length,
+      last === '' ? none : since(last, nowMs),
+    ];
+  },
+  templateColumns,
+  (object) => [
+    ...containerCells(object, ...POD_SPEC),
+    selectorText(valueAt(object, 'spec', 'jobTemplate', 'spec', 'selector')),
+  ],
+);
+
+function booleanText(value: Json | undefined): string {
+  if (value === undefined) return '<unset>';
+  return value === true ? 'True' : 'False';
+}
+
+/** Describes CronJobs. */
+export const cronJobKind: BuiltinKind = {
+  group: 'batch',
+  kind: 'CronJob',
+  shortNames: ['cj'],
+  categories: ['all'],
+  generationFields: ['spec'],
   defaults: cronJobDefaults,
-  prepare: dropping(podSpecGatesAt('spec', 'jobTemplate', 'spec', 'template', 'spec')),
+  prepare: dropping(podSpecGatesAt(...POD_SPEC)),
   validate: (job, old) => [
     ...scheduleZoneErrors(job, old),
-    ...cronJobSpec(job['spec'], 'spec'),
+    ...cronJobSpec(podOptions(valueAt(old, ...POD_SPEC)))(job['spec'], 'spec'),
     ...(old === undefined ? shortName(job.metadata.name, 'metadata.name') : []),
   ],
   warnings: (job, old) => [
     ...specWarnings(job, old),
     ...(hasZoneInSchedule(job) ? [zoneWarning] : []),
   ],
+  printer: cronJobPrinter,
 };

@@ -14,12 +14,14 @@ import {
   required,
   requiredPointer,
   when,
+  type Check,
 } from '../../validation/check';
 import { domainPrefixedPath } from '../../validation/formats';
 import { counts, upTo } from '../counts';
+import type { PodOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
 import { hostNameWarnings, podWarnings } from '../pod/warnings/pod-warnings';
-import { isNewGeneration } from '../rules';
+import { isNewGeneration } from '../templates';
 import { podFailurePolicy, successPolicy } from './job-policies';
 
 /** The status lists indexes, so their number is limited; a larger job has lower limits. */
@@ -83,8 +85,7 @@ const restartPolicy = object((spec, at) => {
   ];
 });
 
-/** Everything but the selector. */
-export const jobSpec = all(
+const beforeTemplate = all(
   counts(
     'parallelism',
     'completions',
@@ -110,9 +111,12 @@ export const jobSpec = all(
   podFailurePolicy,
   when((spec) => !isIndexed(spec), fields({ successPolicy: needsIndexes })),
   replacementPolicy,
-  fields({ template: podTemplate }),
-  restartPolicy,
 );
+
+/** Everything but the selector. */
+export function jobSpec(options: PodOptions): Check {
+  return all(beforeTemplate, fields({ template: podTemplate(options) }), restartPolicy);
+}
 
 const tooManyIndexes =
   'In Indexed Jobs with a number of completions higher than 10^5 and a parallelism higher than ' +

@@ -1,10 +1,12 @@
 /** Jobs (k8s: batch/validation, registry/batch/job). */
 import { invalidField, requiredField } from '../../../../machinery/field-error';
+import { pathField } from '../../../../machinery/field-selector';
 import {
   isTrueAt,
   numberAt,
   objectAt,
   objectsAt,
+  textAt,
   valueAt,
   withoutFields,
 } from '../../../../machinery/fields';
@@ -12,8 +14,12 @@ import { isJsonObject, sameJson } from '../../../../machinery/json';
 import { labelSelectorErrors, selectorMatches } from '../../../../machinery/label-validation';
 import { dnsLabelProblems, labelValueProblems } from '../../../../machinery/name-validation';
 import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../../../machinery/object';
+import { humanDuration, parseTime } from '../../../../machinery/time';
 import { withMetadata } from '../../../object-meta';
+import type { BuiltinKind } from '../../builtin-kind';
 import { absent, ensured } from '../../defaults/fill';
+import { between, column, conditionOf, countAt, printer, unknown } from '../../printers/columns';
+import { templateCells, templateColumns } from '../../printers/templates';
 import { allChanges, immutable, type ChangeCheck } from '../../validation/change';
 import {
   all,
@@ -22,11 +28,17 @@ import {
   isUnset,
   required,
   when,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
+import type { PodOptions } from '../pod/spec/options';
 import { withoutNodeSelection } from '../pod/update';
-import type { WorkloadRules } from '../rules';
-import { dropGatedTemplateFields, hasUsableSelector, selectsTemplate } from '../templates';
+import {
+  dropGatedTemplateFields,
+  hasUsableSelector,
+  selectsTemplate,
+  templateOptions,
+} from '../templates';
 import { jobDefaults } from './defaults';
 import { isIndexed, jobSpec, jobWarnings } from './job-spec';
 import { hasJobCondition, jobStatusErrors } from './job-status';
@@ -91,11 +103,13 @@ function generatedSelectorErrors(job: KubernetesObject, old?: KubernetesObject):
   return [...errors, invalidField('spec.selector', selector, '`selector` not auto-generated')];
 }
 
-const specWithSelector = all(
-  jobSpec,
-  fields({ selector: required(labelSelectorErrors) }),
-  when(hasUsableSelector, selectsTemplate),
-);
+function specWithSelector(options: PodOptions): Check {
+  return all(
+    jobSpec(options),
+    fields({ selector: required(labelSelectorErrors) }),
+    when(hasUsableSelector, selectsTemplate),
+  );
+}
 
 /** The host name of an indexed pod is the job's name and its index. */
 function hostNameErrors({ metadata: { name = '' }, spec }: KubernetesObject): FieldErrors {
@@ -138,14 +152,51 @@ function immutableWhileSuspended(spec: JsonObject): JsonObject {
   };
 }
 
-/** The defaults, generated selector, validation and warnings of Jobs. */
-export const jobs: WorkloadRules = {
+const jobPrinter = printer(
+  [column('Status'), column('Completions'), column('Duration')],
+  (job, nowMs) => [statusText(job), completionsText(job), durationText(job, nowMs)],
+  templateColumns,
+  templateCells,
+);
+
+function statusText(job: KubernetesObject): string {
+  const has = (type: string): boolean => textAt(conditionOf(job, type), 'status') === 'True';
+  if (has('Complete')) return 'Complete';
+  if (has('Failed')) return 'Failed';
+  if (job.metadata.deletionTimestamp !== undefined) return 'Terminating';
+  const others = ['Suspended', 'FailureTarget', 'SuccessCriteriaMet'];
+  return others.find(has) ?? 'Running';
+}
+
+function completionsText(job: KubernetesObject): string {
+  const succeeded = String(countAt(job, 'status', 'succeeded'));
+  const completions = numberAt(job, 'spec', 'completions');
+  if (completions !== undefined) return `${succeeded}/${String(completions)}`;
+  const parallelism = countAt(job, 'spec', 'parallelism');
+  return parallelism > 1 ? `${succeeded}/1 of ${String(parallelism)}` : `${succeeded}/1`;
+}
+
+function durationText(job: KubernetesObject, nowMs: number): string {
+  const start = textAt(job, 'status', 'startTime');
+  const end = textAt(job, 'status', 'completionTime');
+  if (start === '') return '';
+  if (end !== '') return between(start, end);
+  const startMs = parseTime(start);
+  return startMs === undefined ? unknown : humanDuration(nowMs - startMs);
+}
+
+/** Describes Jobs. */
+export const jobKind: BuiltinKind = {
+  group: 'batch',
+  kind: 'Job',
+  categories: ['all'],
+  generationFields: ['spec'],
   defaults: jobDefaults,
   prepare: (job, old) =>
     dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old),
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
-    ...specWithSelector(job['spec'], 'spec'),
+    ...specWithSelector(templateOptions(old))(job['spec'], 'spec'),
     ...hostNameErrors(job),
   ],
   validateUpdate: allChanges(
@@ -162,4 +213,10 @@ export const jobs: WorkloadRules = {
   ),
   validateStatusUpdate: jobStatusErrors,
   warnings: jobWarnings('spec'),
+  garbageCollection: 'orphanDependents',
+  missingPolicyWarning:
+    'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background ' +
+    'to remove them or set propagationPolicy=Orphan to suppress this warning',
+  selectableFields: [pathField('status.successful', { path: 'status.succeeded', absent: '0' })],
+  printer: jobPrinter,
 };

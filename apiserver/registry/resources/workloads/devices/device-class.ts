@@ -1,7 +1,8 @@
 /** DeviceClasses (k8s: resource/validation). */
+import type { BuiltinKind } from '../../builtin-kind';
+import { ageOnly } from '../../printers/columns';
 import { fields, textThat } from '../../validation/check';
 import { isExtended } from '../../validation/quantities';
-import type { WorkloadRules } from '../rules';
 import { boundedList, deviceConfiguration } from './device-fields';
 import { deviceSelectors } from './selectors';
 
@@ -11,5 +12,12 @@ const classSpec = fields({
   extendedResourceName: textThat(isExtended, 'must be a valid extended resource name'),
 });
 
-/** Validates a DeviceClass's selectors, configuration and extended resource name. */
-export const deviceClasses: WorkloadRules = { validate: ({ spec }) => classSpec(spec, 'spec') };
+/** Describes DeviceClasses. */
+export const deviceClassKind: BuiltinKind = {
+  group: 'resource.k8s.io',
+  kind: 'DeviceClass',
+  returnsDeletedObject: true,
+  generationFields: ['spec'],
+  validate: ({ spec }) => classSpec(spec, 'spec'),
+  printer: ageOnly,
+};

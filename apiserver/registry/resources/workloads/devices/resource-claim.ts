@@ -1,26 +1,46 @@
 /** ResourceClaims and their templates (k8s: registry/resource). */
+import { listAt, valueAt } from '../../../../machinery/fields';
+import type { BuiltinKind } from '../../builtin-kind';
+import { ageOnly, column, printer } from '../../printers/columns';
 import { immutable } from '../../validation/change';
 import { fields } from '../../validation/check';
-import type { WorkloadRules } from '../rules';
 import { templateMetadata } from '../template-metadata';
 import { deviceClaimSpec } from './claim-spec';
 import { prepareClaimStatus, resourceClaimStatusErrors } from './claim-status';
 import { claimTemplateDefaults, resourceClaimDefaults } from './defaults';
 
-/** The defaults and validation of ResourceClaims, whose spec is immutable. */
-export const resourceClaims: WorkloadRules = {
+const claimPrinter = printer([column('State')], (object) => {
+  const states: string[] = [];
+  if (object.metadata.deletionTimestamp !== undefined) states.push('deleted');
+  const isAllocated = valueAt(object, 'status', 'allocation') !== undefined;
+  if (isAllocated) states.push('allocated');
+  if (listAt(object, 'status', 'reservedFor').length > 0) states.push('reserved');
+  return [states.join(',') || 'pending'];
+});
+
+/** Describes ResourceClaims. */
+export const resourceClaimKind: BuiltinKind = {
+  group: 'resource.k8s.io',
+  kind: 'ResourceClaim',
+  returnsDeletedObject: true,
   defaults: resourceClaimDefaults,
   prepareForStatusUpdate: prepareClaimStatus,
   validate: ({ spec }, old) => (old === undefined ? deviceClaimSpec(spec, 'spec') : []),
   validateUpdate: immutable('spec'),
   validateStatusUpdate: resourceClaimStatusErrors,
+  unownedFields: { status: ['metadata'] },
+  printer: claimPrinter,
 };
 
 const templateSpec = fields({ metadata: templateMetadata, spec: deviceClaimSpec });
 
-/** The defaults and validation of ResourceClaimTemplates, whose spec is immutable. */
-export const resourceClaimTemplates: WorkloadRules = {
+/** Describes ResourceClaimTemplates. */
+export const resourceClaimTemplateKind: BuiltinKind = {
+  group: 'resource.k8s.io',
+  kind: 'ResourceClaimTemplate',
+  returnsDeletedObject: true,
   defaults: claimTemplateDefaults,
   validate: ({ spec }) => templateSpec(spec, 'spec'),
   validateUpdate: immutable('spec'),
+  printer: ageOnly,
 };

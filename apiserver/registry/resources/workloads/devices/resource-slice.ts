@@ -1,7 +1,13 @@
 /** ResourceSlices (k8s: resource/validation, registry/resource/resourceslice). */
 import { invalidField, requiredField } from '../../../../machinery/field-error';
+import { pathField } from '../../../../machinery/field-selector';
 import { listAt, objectAt, objectsAt, textAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
+import type { BuiltinKind } from '../../builtin-kind';
+import type { Fill } from '../../defaults/fill';
+import * as fill from '../../defaults/fill';
+import { dropping, gated } from '../../feature-gates';
+import { column, printer } from '../../printers/columns';
 import { immutable } from '../../validation/change';
 import {
   all,
@@ -18,11 +24,9 @@ import {
 import { dnsLabel, dnsSubdomain } from '../../validation/formats';
 import { greaterThanZero, nodeSelector } from '../../validation/scheduling';
 import { driverName } from '../../validation/volumes';
-import { dropGatedSliceFields } from '../gated-fields';
-import type { WorkloadRules } from '../rules';
-import { boundedSet, keyedBy, poolName } from './device-fields';
 import { taintsAddedAt } from './defaults';
 import { deviceCounters, publishedDevice } from './device';
+import { boundedSet, keyedBy, poolName } from './device-fields';
 
 const nodeFields = ['nodeName', 'nodeSelector', 'allNodes'];
 
@@ -113,8 +117,29 @@ const sliceSpec = all(
   }),
 );
 
-/** The validation and warnings of ResourceSlices. New taints get a timestamp. */
-export const resourceSlices: WorkloadRules = {
+const listValues = fill.without('bools', 'ints', 'strings', 'versions');
+const listAttributes: Fill = (attributes) => {
+  const entries = Object.keys(attributes).map(
+    (name) => [name, listValues(objectAt(attributes, name))] as const,
+  );
+  return entries.every(([name, value]) => value === attributes[name])
+    ? attributes
+    : Object.fromEntries(entries);
+};
+
+const inDevices = (drop: Fill): Fill => fill.inside('spec', fill.each('devices', drop));
+
+const dropGatedSliceFields = dropping([
+  gated('DRANodeAllocatableResources', inDevices(fill.without('nodeAllocatableResourceMappings'))),
+  gated('DRAListTypeAttributes', inDevices(fill.inside('attributes', listAttributes))),
+]);
+
+/** Describes ResourceSlices. */
+export const resourceSliceKind: BuiltinKind = {
+  group: 'resource.k8s.io',
+  kind: 'ResourceSlice',
+  returnsDeletedObject: true,
+  generationFields: ['spec'],
   prepare(sent, old, { now }) {
     const slice = dropGatedSliceFields(sent, old);
     // Earlier releases stored taints without a time; dating them alone is no new generation.
@@ -130,4 +155,10 @@ export const resourceSlices: WorkloadRules = {
       `spec.driver: driver names should be lowercase; "${driver}" contains uppercase characters`,
     ];
   },
+  selectableFields: [pathField('spec.nodeName'), pathField('spec.driver')],
+  printer: printer([column('Node'), column('Driver'), column('Pool')], (object) => [
+    textAt(object, 'spec', 'nodeName'),
+    textAt(object, 'spec', 'driver'),
+    textAt(object, 'spec', 'pool', 'name'),
+  ]),
 };

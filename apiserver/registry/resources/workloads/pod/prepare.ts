@@ -4,8 +4,8 @@ import { isJsonObject } from '../../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../../../machinery/object';
 import type { StrategyContext } from '../../../strategy';
 import { absent, all, each, ensured, inside, type Fill } from '../../defaults/fill';
-import { dropGatedPodFields, dropGatedPodStatus } from '../gated-fields';
 import { containerLists } from './container-lists';
+import { dropGatedPodFields, dropGatedPodStatus } from './gated-fields';
 import { annotatedAppArmor, appArmorWarnings } from './profile-annotations';
 import { qualityOfService } from './quality-of-service';
 import { isWindows } from './spec/operating-system';
@@ -56,7 +56,8 @@ function specWithAppArmor(pod: KubernetesObject, context: StrategyContext): Json
   return all(...containerLists.map((list) => each(list, copy)))(spec);
 }
 
-function initialStatus(pod: KubernetesObject, now: string): JsonObject {
+/** The status of a new pod. */
+export function initialStatus(pod: KubernetesObject, { now }: StrategyContext): JsonObject {
   const status = {
     phase: 'Pending',
     qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService(pod),
@@ -75,8 +76,7 @@ function initialStatus(pod: KubernetesObject, now: string): JsonObject {
 /** A pod as it is to be created. */
 export function prepareNewPod(sent: KubernetesObject, context: StrategyContext): KubernetesObject {
   const pod = dropGatedPodFields(sent);
-  const spec = withLabelKeys(specWithAppArmor(pod, context), pod.metadata);
-  return { ...pod, spec, status: initialStatus(pod, context.now) };
+  return { ...pod, spec: withLabelKeys(specWithAppArmor(pod, context), pod.metadata) };
 }
 
 /** Keeps a field that a client left out, perhaps because it does not know it. */

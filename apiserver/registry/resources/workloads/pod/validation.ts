@@ -11,11 +11,13 @@ import {
   misplaced,
   object,
   when,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { podAnnotationErrors } from './annotations';
 import { profileMismatchErrors } from './profile-annotations';
 import { trimmedImage } from './spec/containers';
+import { podOptions, type PodOptions } from './spec/options';
 import { podSpecErrors } from './spec/pod-spec';
 
 const tokenWithoutAccount = fields({
@@ -45,7 +47,7 @@ export function podErrors(pod: KubernetesObject, old?: KubernetesObject): FieldE
   const spec = objectAt(pod, 'spec');
   const errors = [
     ...podAnnotationErrors(pod, 'metadata.annotations'),
-    ...podSpecErrors(spec, 'spec', pod.metadata),
+    ...podSpecErrors(spec, 'spec', podOptions(old?.['spec']), pod.metadata),
     ...specOfPod(spec, 'spec'),
   ];
   if (old !== undefined) return errors;
@@ -57,12 +59,14 @@ const specOfTemplate = fields({
 });
 
 /** A pod template. */
-export const podTemplate = all(
-  misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),
-  object((template, at) => [
-    ...podAnnotationErrors(template, `${at}.annotations`),
-    ...podSpecErrors(objectAt(template, 'spec'), `${at}.spec`),
-    ...profileMismatchErrors(template, `${at}.spec`),
-  ]),
-  fields({ spec: specOfTemplate }),
-);
+export function podTemplate(options: PodOptions): Check {
+  return all(
+    misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),
+    object((template, at) => [
+      ...podAnnotationErrors(template, `${at}.annotations`),
+      ...podSpecErrors(objectAt(template, 'spec'), `${at}.spec`, options),
+      ...profileMismatchErrors(template, `${at}.spec`),
+    ]),
+    fields({ spec: specOfTemplate }),
+  );
+}

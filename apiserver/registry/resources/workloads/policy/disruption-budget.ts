@@ -1,9 +1,11 @@
 /** PodDisruptionBudgets (k8s: policy/validation). */
+import { valueAt } from '../../../../machinery/fields';
 import { labelSelectorErrors } from '../../../../machinery/label-validation';
+import type { BuiltinKind } from '../../builtin-kind';
+import { column, countAt, printer, scalarText } from '../../printers/columns';
 import { all, fields, invalidIfSet, oneOf, when } from '../../validation/check';
 import { conditions } from '../../validation/conditions';
 import { countOrShare, counts } from '../counts';
-import type { WorkloadRules } from '../rules';
 
 const budgetSpec = all(
   when(
@@ -24,8 +26,25 @@ const budgetStatus = all(
   counts('disruptionsAllowed', 'currentHealthy', 'desiredHealthy', 'expectedPods'),
 );
 
+const budgetPrinter = printer(
+  [column('Min Available'), column('Max Unavailable'), column('Allowed Disruptions', 'integer')],
+  (object) => [
+    scalarText(valueAt(object, 'spec', 'minAvailable')) || 'N/A',
+    scalarText(valueAt(object, 'spec', 'maxUnavailable')) || 'N/A',
+    countAt(object, 'status', 'disruptionsAllowed'),
+  ],
+);
+
 /** PodDisruptionBudget */
-export const disruptionBudgets: WorkloadRules = {
+export const podDisruptionBudgetKind: BuiltinKind = {
+  group: 'policy',
+  kind: 'PodDisruptionBudget',
+  shortNames: ['pdb'],
+  nameRule: 'pathSegment',
+  requiresQualifiedFinalizers: false,
+  allowUnconditionalUpdate: false,
+  generationFields: ['spec'],
   validate: ({ spec }) => budgetSpec(spec, 'spec'),
   validateStatusUpdate: ({ status }) => budgetStatus(status, 'status'),
+  printer: budgetPrinter,
 };

@@ -33,6 +33,7 @@ import {
 import { containerErrors } from './containers';
 import { environmentFiles } from './environment';
 import { hostProcesses, operatingSystem } from './operating-system';
+import type { PodOptions } from './options';
 import { podResources } from './pod-resources';
 import { podClaimErrors, podClaimsOf } from './resource-claims';
 import { podSecurity, userNamespace } from './security';
@@ -102,7 +103,7 @@ const hostNetworkPort = when(
   }),
 );
 
-const afterContainers = all(
+const beforeSecurity = all(
   podResources,
   when(
     ({ hostNetwork }) => hostNetwork === true,
@@ -113,7 +114,9 @@ const afterContainers = all(
     dnsPolicy: required(oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')),
     nodeSelector: nodeLabels,
   }),
-  podSecurity,
+);
+
+const afterSecurity = all(
   fields({ affinity }),
   dns,
   fields({
@@ -144,12 +147,17 @@ const afterContainers = all(
 );
 
 /** Errors of a pod spec; `pod` is the metadata of the pod, and undefined in a template. */
-export function podSpecErrors(spec: JsonObject, at: string, pod?: ObjectMeta): FieldErrors {
+export function podSpecErrors(
+  spec: JsonObject,
+  at: string,
+  options: PodOptions,
+  pod?: ObjectMeta,
+): FieldErrors {
   const volumes = checkVolumes(objectsAt(spec, 'volumes'), `${at}.volumes`, pod);
   return [
     ...volumes.errors,
     ...podClaimErrors(spec, at, pod),
     ...containerErrors({ spec, volumes: volumes.valid, claims: podClaimsOf(spec) }, at),
-    ...afterContainers(spec, at),
+    ...all(beforeSecurity, podSecurity(options), afterSecurity)(spec, at),
   ];
 }

@@ -21,6 +21,7 @@ import {
 import { descendingPath, unixId } from '../../../validation/formats';
 import { everyContainer } from '../container-lists';
 import { windowsOptions } from './operating-system';
+import type { PodOptions } from './options';
 
 const profileType = (field: string): Check =>
   fields({
@@ -90,13 +91,14 @@ const podSecurityContext = fields({
   windowsOptions,
   appArmorProfile,
   supplementalGroupsPolicy: oneOf('Merge', 'Strict'),
-  // MountOption needs the feature gate SELinuxMount, which is off.
-  seLinuxChangePolicy: oneOf('Recursive'),
 });
 
-/** Checks a pod spec's `securityContext`, also against the node's namespaces that it uses. */
-export const podSecurity = all(
-  fields({ securityContext: podSecurityContext }),
+function changePolicy({ allowsMountOption }: PodOptions): Check {
+  return (policy, at) =>
+    allowsMountOption && policy === 'MountOption' ? [] : oneOf('Recursive')(policy, at);
+}
+
+const sharedNamespaces = all(
   when(
     ({ hostPID, shareProcessNamespace }) => hostPID === true && shareProcessNamespace === true,
     misplaced(
@@ -108,6 +110,12 @@ export const podSecurity = all(
   hostSysctls('hostNetwork', networkSysctls),
   hostSysctls('hostIPC', ipcSysctls),
 );
+
+/** Checks a pod spec's `securityContext`, also against the node's namespaces that it uses. */
+export function podSecurity(options: PodOptions): Check {
+  const seLinux = fields({ seLinuxChangePolicy: changePolicy(options) });
+  return all(fields({ securityContext: all(podSecurityContext, seLinux) }), sharedNamespaces);
+}
 
 const escalates = (what: string): Check =>
   invalidIfSet(`cannot set \`allowPrivilegeEscalation\` to false and ${what}`);

@@ -5,9 +5,9 @@ import { sameJson } from '../../../../../machinery/json';
 import { withOwnersOf } from '../../../../object-meta';
 import type { ObjectPart } from '../../../../strategy';
 import { collect } from '../../../validation/check';
-import { dropGatedPodFields } from '../../gated-fields';
 import { isMirrorPod } from '../annotations';
 import { byName } from '../container-lists';
+import { dropGatedPodFields } from '../gated-fields';
 
 /** Writes the ephemeral containers of a pod, and nothing else. */
 export const ephemeralContainersPart: ObjectPart = {

@@ -1,8 +1,15 @@
 /** The columns of pods. k8s: pkg/printers/internalversion/printers.go, printPod. */
-import type { Json, KubernetesObject } from '../../../machinery/object';
-import type { TableCells, TablePrinter } from '../../../machinery/table';
-import { isTrueAt, listAt, numberAt, objectAt, textAt, valueAt } from '../fields';
-import { column, conditionOf, countAt, none, printer, since, wide } from './columns';
+import type { Json, KubernetesObject } from '../../../../machinery/object';
+import type { TableCells, TablePrinter } from '../../../../machinery/table';
+import {
+  isTrueAt,
+  listAt,
+  numberAt,
+  objectAt,
+  textAt,
+  valueAt,
+} from '../../../../machinery/fields';
+import { column, conditionOf, countAt, none, printer, since, wide } from '../../printers/columns';
 
 /** Ready, Status, Restarts, Age; IP, Node, Nominated Node, Readiness Gates. */
 export const podPrinter: TablePrinter = {

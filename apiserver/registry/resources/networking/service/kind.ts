@@ -1,9 +1,12 @@
 /** Services: their defaults, preparation, validation and warnings put together. */
+import { pathField } from '../../../../machinery/field-selector';
 import { textAt } from '../../../../machinery/fields';
 import type { JsonObject } from '../../../../machinery/object';
+import type { BuiltinKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
-import type { KindRules } from '../../kind-rules';
+import { isEnabled } from '../../feature-gates';
+import { always } from '../../validation/change';
 import {
   all,
   each,
@@ -16,6 +19,7 @@ import {
 } from '../../validation/check';
 import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balancer';
 import { serviceDefaults } from './defaults';
+import { servicePrinter } from './printer';
 import { updatedService } from './update';
 import { serviceErrors } from './validation';
 import { serviceWarnings } from './warnings';
@@ -38,19 +42,29 @@ const listClusterIp: Fill = (spec) =>
     ? spec
     : fill.absent({ clusterIPs: [textAt(spec, 'clusterIP')] })(spec);
 
-const completeSpec = fill.inside(
-  'spec',
-  listClusterIp,
-  fill.when(({ type }) => type === 'ExternalName', fill.without('internalTrafficPolicy')),
+const completeSpec = fill.ofObject(
+  fill.inside(
+    'spec',
+    listClusterIp,
+    fill.when(({ type }) => type === 'ExternalName', fill.without('internalTrafficPolicy')),
+  ),
 );
 
 /** Cluster IPs and node ports are allocated afterwards, by `ServiceClaims`. */
-export const serviceRules: KindRules = {
+export const serviceKind: BuiltinKind = {
+  group: '',
+  kind: 'Service',
+  shortNames: ['svc'],
+  categories: ['all'],
+  keySegment: 'services/specs',
+  nameRule: isEnabled('RelaxedServiceNameValidation') ? 'dnsLabel' : 'dns1035Label',
+  allowCreateOnUpdate: true,
+  returnsDeletedObject: true,
   defaults: serviceDefaults,
   prepare: (service, old) =>
     completeSpec(old === undefined ? service : updatedService(service, old)),
   initialStatus: () => ({ loadBalancer: {} }),
-  checkStatus: all(
+  validateStatusUpdate: always(
     when(isLoadBalancer, ingressPoints(each(ingressPoint, ipMode))),
     when(
       (service) => !isLoadBalancer(service),
@@ -58,5 +72,8 @@ export const serviceRules: KindRules = {
     ),
   ),
   warnings: serviceWarnings,
-  overrides: { validate: serviceErrors, statusWarnings: loadBalancerWarnings },
+  validate: serviceErrors,
+  statusWarnings: loadBalancerWarnings,
+  selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
+  printer: servicePrinter,
 };

@@ -2,8 +2,8 @@
  * kube-apiserver stores CRDs as `apiextensions.k8s.io/v1beta1`, which it no longer serves. That
  * version states once, in `spec`, whatever all of a CRD's versions have in common.
  */
-import { objectAt, objectsAt, withoutFields } from '../../machinery/fields';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { objectAt, objectsAt, withoutFields } from '../../../machinery/fields';
+import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 
 /** The v1 content of a stored v1beta1 CRD, where `preserveUnknownFields` is true by default. */
 export function crdFromV1beta1(crd: KubernetesObject): KubernetesObject {

@@ -1,0 +1,110 @@
+/**
+ * The description of one built-in kind: everything that Kubernetes defines in Go rather than in
+ * its types (K93). Plural, scope, verbs and subresources are generated. A member that is omitted
+ * has the default behaviour. The values are those of k8s pkg/registry and pkg/kubeapiserver.
+ */
+import type { SelectableField } from '../../machinery/field-selector';
+import { valueAt } from '../../machinery/fields';
+import { sameJson } from '../../machinery/json';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import type { TablePrinter } from '../../machinery/table';
+import type { BuiltinResource } from '../../schema';
+import type { ValueFormat } from '../../storage';
+import { withOwnersOf } from '../object-meta';
+import type { VersionConversion } from '../resource';
+import { strategyOf, type Strategy, type StrategyContext } from '../strategy';
+import { all, ofObject, type Fill } from './defaults/fill';
+
+/** The members of a strategy that follow from the generated tables and from other members. */
+type Derived =
+  | 'isStored'
+  | 'hasStatus'
+  | 'changesGeneration'
+  | 'applyDefaults'
+  | 'prepareForCreate'
+  | 'prepareForUpdate';
+
+/** A built-in kind. It may also set any member of its {@link Strategy} that is not derived. */
+export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
+  readonly group: string;
+  readonly kind: string;
+  readonly shortNames?: readonly string[];
+  readonly categories?: readonly ('all' | 'api-extensions')[];
+  /** The warning for every request (K38). */
+  readonly deprecation?: string;
+  /** The columns of `kubectl get`; by default Name and Created At (K36). */
+  readonly printer?: TablePrinter;
+  /** The fields that selectors may name beside the metadata (K24). They read the stored form. */
+  readonly selectableFields?: readonly SelectableField[];
+
+  /** Applied when a request is decoded, so the client's field manager owns the results. */
+  readonly defaults?: Fill;
+  /** The status of a new object; empty by default. */
+  readonly initialStatus?: (object: KubernetesObject, context: StrategyContext) => JsonObject;
+  /** Runs after admission and the reset of the status. `old` is undefined on create. */
+  readonly prepare?: (
+    object: KubernetesObject,
+    old: KubernetesObject | undefined,
+    context: StrategyContext,
+  ) => KubernetesObject;
+  /** The dotted paths at which a change begins a new generation. Implies `hasGeneration`. */
+  readonly generationFields?: readonly string[];
+  /** A write through /status leaves labels, annotations, finalizers and owners as they are. */
+  readonly statusKeepsMetadata?: true;
+
+  /** The part of a storage key between prefix and namespace; by default the plural (K77). */
+  readonly keySegment?: string;
+  /** The stored form, for a kind that is served in several (K78). */
+  readonly storedAs?: Pick<BuiltinResource, 'group' | 'version'>;
+  /** The versions beside the stored one that are served, or that kube-apiserver may have stored. */
+  readonly otherVersions?: readonly OtherVersion[];
+  /** Corrects an object that an earlier release of keelson stored. */
+  readonly upgradeStored?: (object: KubernetesObject) => KubernetesObject;
+  /** Escapes the JSON that is stored. */
+  readonly escapeStored?: ValueFormat['escape'];
+}
+
+/** A version and its conversion. One that is no longer served has no `fromStored`. */
+export interface OtherVersion {
+  readonly apiVersion: string;
+  readonly toStored: VersionConversion['toStored'];
+  readonly fromStored?: VersionConversion['fromStored'];
+}
+
+/** Finds one of the kind's `otherVersions`. */
+export function otherVersion(
+  kind: BuiltinKind,
+  apiVersion: string | undefined,
+): OtherVersion | undefined {
+  return kind.otherVersions?.find((each) => each.apiVersion === apiVersion);
+}
+
+/** The kind's strategy. A status can be written only through /status, which writes no spec. */
+export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Strategy {
+  const { defaults = all(), initialStatus, generationFields, statusKeepsMetadata } = kind;
+  const hasStatus = found.subresources.some((each) => each.name === 'status');
+  const generationPaths = (generationFields ?? []).map((path) => path.split('.'));
+  const prepare = kind.prepare ?? ((object) => object);
+  return strategyOf({
+    isStored: found.verbs.includes('watch'),
+    hasStatus,
+    requiresQualifiedFinalizers: true,
+    hasGeneration: generationFields !== undefined,
+    changesGeneration: (object, old) =>
+      generationPaths.some((path) => !sameJson(valueAt(object, ...path), valueAt(old, ...path))),
+    applyDefaults: ofObject(defaults),
+    prepareForCreate(object, context) {
+      const status = initialStatus?.(object, context) ?? {};
+      return prepare(hasStatus ? { ...object, status } : object, undefined, context);
+    },
+    prepareForUpdate: (object, old, context) =>
+      prepare(hasStatus ? { ...object, status: old['status'] } : object, old, context),
+    prepareForStatusUpdate: (object, old) => ({
+      ...old,
+      metadata: (statusKeepsMetadata ? withOwnersOf(old, object) : object).metadata,
+      status: object['status'],
+    }),
+    unownedFields: statusKeepsMetadata ? { status: ['metadata'] } : {},
+    ...kind,
+  });
+}
