@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../base/failure';
 import { findProcess } from './process-table';
 import { ProcessTree, sendSignal, type TreeRoot } from './process-tree';
-import { startWatchdog } from './watchdog';
+import { startWatchdog, type Watchdog } from './watchdog';
 
 /** Options of {@link startCommand}. */
 export interface CommandOptions {
@@ -59,15 +59,15 @@ export class RunningCommand {
   readonly #isGroupLeader: boolean;
   readonly #tree: ProcessTree;
   readonly #closed: Promise<unknown>;
-  readonly #dismissWatchdog: () => void;
+  readonly #watchdog: Watchdog;
   #hasEnded = false;
 
-  constructor(child: ChildProcess, root: TreeRoot, temporaryDirectory: string | undefined) {
+  constructor(child: ChildProcess, root: TreeRoot, watchdog: Watchdog) {
     this.pid = root.pid;
     this.#child = child;
     this.#isGroupLeader = root.isGroupLeader;
     this.#tree = new ProcessTree(root);
-    this.#dismissWatchdog = startWatchdog({ root, temporaryDirectory });
+    this.#watchdog = watchdog;
     this.#closed = new Promise((resolve) => child.once('close', resolve));
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) =>
@@ -99,7 +99,7 @@ export class RunningCommand {
     await Promise.race([this.#closed, sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);
     this.#child.stdout?.destroy();
     this.#child.stderr?.destroy();
-    this.#dismissWatchdog();
+    this.#watchdog.dismiss();
     // Its process id may now be given to another process.
     this.#hasEnded = true;
   }
@@ -118,8 +118,15 @@ export async function startCommand(
   if (process.platform === 'win32') {
     throw new CommandStartError(126, 'Running a command needs Linux or macOS.');
   }
-  const { env = process.env, cwd, onOutput, sharesTerminal = false } = options;
+  const { env = process.env, cwd, onOutput, sharesTerminal = false, temporaryDirectory } = options;
   const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
+  // Until the command has a process id, only the marker identifies it.
+  const ownStart = findProcess(process.pid)?.startTime ?? 0;
+  const watchdog = startWatchdog();
+  watchdog.assign({
+    root: { pid: 0, startTime: ownStart, isGroupLeader: false, marker },
+    temporaryDirectory,
+  });
   let child: ChildProcess;
   try {
     child = spawn(program, words, {
@@ -130,6 +137,7 @@ export async function startCommand(
     });
     if (child.pid === undefined) await once(child, 'spawn');
   } catch (error) {
+    watchdog.dismiss();
     throw startError(program, cwd ?? '.', error as NodeJS.ErrnoException);
   }
   for (const stream of ['stdout', 'stderr'] as const) {
@@ -137,9 +145,10 @@ export async function startCommand(
   }
   const pid = child.pid as number;
   // If it has already exited, its descendants are still no older than this process.
-  const startTime = (findProcess(pid) ?? findProcess(process.pid))?.startTime ?? 0;
+  const startTime = findProcess(pid)?.startTime ?? ownStart;
   const root = { pid, startTime, isGroupLeader: !sharesTerminal, marker };
-  return new RunningCommand(child, root, options.temporaryDirectory);
+  watchdog.assign({ root, temporaryDirectory });
+  return new RunningCommand(child, root, watchdog);
 }
 
 function startError(program: string, cwd: string, error: NodeJS.ErrnoException): CommandStartError {

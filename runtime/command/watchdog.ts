@@ -1,7 +1,7 @@
 /**
  * Ends a command's processes if this process is killed and so cannot. The watchdog is a shell that
  * blocks on a pipe from here, which costs far less than a Node.js process. If the system closes the
- * pipe before a line arrives, the shell runs `bin/reaper.ts`.
+ * pipe before an empty line arrives, the shell runs `bin/reaper.ts` with the last line as its job.
  */
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
@@ -14,10 +14,19 @@ export interface ReaperJob {
   readonly temporaryDirectory: string | undefined;
 }
 
-/** Returns the function that dismisses the watchdog. It does not keep this process alive. */
-export function startWatchdog(job: ReaperJob): () => void {
-  const reaper = [process.execPath, builtPath('bin/reaper.ts'), JSON.stringify(job)];
-  const shell = spawn('/bin/sh', ['-c', 'read -r line || exec "$@"', 'keelson', ...reaper], {
+/** A running watchdog. It does not keep this process alive. */
+export interface Watchdog {
+  /** Replaces its job. */
+  assign(job: ReaperJob): void;
+  dismiss(): void;
+}
+
+const SCRIPT = 'while read -r line; do [ "$line" ] || exit; job=$line; done; exec "$@" "$job"';
+
+/** Start it before the command, so that the command never runs unguarded. */
+export function startWatchdog(): Watchdog {
+  const reaper = [process.execPath, builtPath('bin/reaper.ts')];
+  const shell = spawn('/bin/sh', ['-c', SCRIPT, 'keelson', ...reaper], {
     // A signal to this process's group must not reach it.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -28,5 +37,8 @@ export function startWatchdog(job: ReaperJob): () => void {
   shell.stdin.on('error', () => undefined);
   shell.unref();
   (shell.stdin as Partial<Socket>).unref?.();
-  return () => void shell.stdin.end('\n');
+  return {
+    assign: (job) => void shell.stdin.write(`${JSON.stringify(job)}\n`),
+    dismiss: () => void shell.stdin.end('\n'),
+  };
 }
