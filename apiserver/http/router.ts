@@ -165,7 +165,7 @@ export class Router {
     const { info, request } = context;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (info.verb === 'watch' && !isRead) throw methodNotAllowed();
-    return handlerOf(resource.definition, info)(context, resource, this.#parts);
+    return handlerOf(resource.definition, info, this.#parts)(context, resource, this.#parts);
   }
 }
 
@@ -201,7 +201,11 @@ function checkPlace({ isNamespaced }: ResourceDefinition, info: ResourceRequestI
   if (info.verb !== 'list' && info.verb !== 'watch') throw methodNotAllowed();
 }
 
-function handlerOf(definition: ResourceDefinition, info: ResourceRequestInfo): VerbHandler {
+function handlerOf(
+  definition: ResourceDefinition,
+  info: ResourceRequestInfo,
+  { podLogs }: HandlerParts,
+): VerbHandler {
   const { verb, subresource } = info;
   if (subresource === '') {
     const isOfCollection = verb === 'create' || verb === 'list' || verb === 'deletecollection';
@@ -215,9 +219,8 @@ function handlerOf(definition: ResourceDefinition, info: ResourceRequestInfo): V
   if (view === undefined) throw resourceNotServed();
   if (subresource === 'log') return handlePodLog;
   if (NODE_VIEWS.has(subresource)) {
-    throw notImplemented(
-      `${definition.resource}/${subresource} is not supported: keelson has no kubelet behind it`,
-    );
+    const why = podLogs ? 'simulates Pods and runs no containers' : 'has no kubelet behind it';
+    throw notImplemented(`${definition.resource}/${subresource} is not supported: keelson ${why}`);
   }
   const isObjectView = OBJECT_VIEWS.has(subresource) || subresource in definition.strategy.parts;
   if (!isObjectView) throw notImplemented(unsupported(definition, subresource));
