@@ -9,6 +9,7 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
   SECRETS,
+  STORAGE_CLASSES,
   type Pod,
 } from '../../controllers';
 import { APP, startPodSimulation, type PodSimulation } from '../test-support/pods';
@@ -180,6 +181,29 @@ void t.test('a Pod waits for what it refers to, and starts once that exists', as
   const untagged = await sim.run('untagged', { containers: [{ ...APP, image: 'shop/app:' }] });
   t.same(states(untagged), ['InvalidImageName']);
   t.same(sim.warnings, []);
+});
+
+void t.test('a Pod holds its Node while its volume is provisioned', async (t) => {
+  const sim = await startPodSimulation(t);
+  await sim.client.create(STORAGE_CLASSES, {
+    metadata: { name: 'late' },
+    provisioner: 'example.com/disks',
+    volumeBindingMode: 'WaitForFirstConsumer',
+  });
+  const resources = { requests: { storage: '1Gi' } };
+  for (const name of ['a', 'b', 'c']) {
+    await sim.client.create(PERSISTENT_VOLUME_CLAIMS, {
+      metadata: { namespace, name },
+      spec: { storageClassName: 'late', accessModes: ['ReadWriteOnce'], resources },
+    });
+    const volumes = [{ name, persistentVolumeClaim: { claimName: name } }];
+    t.equal((await sim.run(name, { volumes })).spec.nodeName, undefined);
+  }
+  const claims = await sim.client.list(PERSISTENT_VOLUME_CLAIMS);
+  t.same(
+    claims.map(({ metadata }) => metadata.annotations?.['volume.kubernetes.io/selected-node']),
+    ['keelson-node-1', 'keelson-node-2', 'keelson-node-3'],
+  );
 });
 
 void t.test('a crash backs off, keeps its logs, and ends with its rule', async (t) => {

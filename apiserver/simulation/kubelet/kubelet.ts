@@ -1,6 +1,6 @@
 /**
- * The `kubelet` controller: for each Pod on a working simulated Node, it writes what {@link stepPod}
- * computes, and removes the Pod once it is deleted and its containers have stopped.
+ * The `kubelet` controller: for each Pod on a working simulated Node, it writes what
+ * {@link stepPod} computes, and removes the Pod once it is deleted and has stopped.
  */
 import {
   CONFIG_MAPS,

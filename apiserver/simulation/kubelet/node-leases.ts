@@ -19,11 +19,15 @@ export class NodeLeases {
   /** The Nodes that have renewed their Lease since the last heartbeat. */
   readonly #renewed = new Set<string>();
   readonly #isRenewing: boolean;
+  /** A Lease tells `pod-removal` to leave deleted Pods to the kubelet, so there must be one. */
+  readonly #isWanted: boolean;
 
   constructor(context: SimulationContext) {
     this.#context = context;
     this.#leases = context.lister(LEASES);
     this.#isRenewing = context.workloads.controllers?.includes('node-lifecycle') === false;
+    this.#isWanted =
+      this.#isRenewing || context.workloads.controllers?.includes('kubelet') !== false;
     if (this.#isRenewing) void this.#beat();
   }
 
@@ -31,6 +35,10 @@ export class NodeLeases {
   async hold({ metadata: { name, uid } }: Node): Promise<void> {
     const { client, clock } = this.#context;
     const lease = this.#leases.get(keyIn(LEASE_NAMESPACE, name));
+    if (!this.#isWanted) {
+      if (lease !== undefined) await client.delete(LEASES, lease);
+      return;
+    }
     if (lease !== undefined && (!this.#isRenewing || this.#renewed.has(name))) return;
     const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }];
     const draft = {

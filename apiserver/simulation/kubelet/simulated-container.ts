@@ -1,4 +1,4 @@
-/** One container of a Pod with the rule that applies to it, and the behaviour that follows. Pure. */
+/** One container of a Pod with its rule, and the behaviour that follows. Pure. */
 import type { Container, ContainerStateTerminated, ContainerStatus, Pod } from '../../controllers';
 import { parseTime } from '../../machinery/time';
 import type { PodRules, PodRuleSpec } from '../rules';

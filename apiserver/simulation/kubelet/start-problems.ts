@@ -9,9 +9,12 @@ export interface StartProblem {
   readonly events: readonly PodEvent[];
 }
 
-/** `[registry[:port]/]path[:tag][@digest]`; a missing Helm value typically leaves a part empty. */
-const IMAGE_REFERENCE =
-  /^(?:(?:[A-Za-z\d.-]+|\[[\dA-Fa-f:]+\])(?::\d+)?\/)?[a-z\d][a-z\d._-]*(?:\/[a-z\d][a-z\d._-]*)*(?::\w[\w.-]{0,127})?(?:@[A-Za-z][\w+.-]*:[\dA-Fa-f]{32,})?$/;
+const REGISTRY = /(?:[A-Za-z\d.-]+|\[[\dA-Fa-f:]+\])(?::\d+)?/.source;
+const PATH = /[a-z\d][a-z\d._-]*(?:\/[a-z\d][a-z\d._-]*)*/.source;
+const TAG = /\w[\w.-]{0,127}/.source;
+const DIGEST = /[A-Za-z][\w+.-]*:[\dA-Fa-f]{32,}/.source;
+/** A missing Helm value typically leaves one of the parts empty. */
+const IMAGE_REFERENCE = new RegExp(`^(?:${REGISTRY}/)?${PATH}(?::${TAG})?(?:@${DIGEST})?$`);
 
 /** The first problem that the kubelet would meet. */
 export function startProblem(

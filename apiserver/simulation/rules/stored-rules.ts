@@ -1,7 +1,7 @@
 /**
  * The stored form of Pod rules: one ConfigMap, with each rule as JSON under its id. Unlike faults,
- * rules are cluster state, so they reach the API server that runs the kubelet, survive a restart, and
- * are part of snapshots and forks.
+ * rules are cluster state, so they reach the API server that runs the kubelet, survive a restart,
+ * and are part of snapshots and forks.
  */
 import type { ConfigMap } from '../../controllers';
 import { isJsonObject, parseJsonText } from '../../machinery/json';

@@ -1,7 +1,6 @@
 /** A Pod affinity or anti-affinity term, in the form in which it is evaluated. Pure. */
 import type { LabelRequirement } from '../../machinery/label-selector';
 import { requirementsOf } from '../../machinery/match-labels';
-import type { Json } from '../../machinery/object';
 import type { PodAffinityTerm } from '../../controllers';
 import { matchesAll } from './pod-counts';
 
@@ -22,13 +21,13 @@ export interface AffinityTerm {
 
 /** A term that says nothing about namespaces applies to that of its own Pod. */
 export function affinityTerm(term: PodAffinityTerm, ownNamespace: string): AffinityTerm {
-  const { topologyKey = '', namespaces = [], namespaceSelector, labelSelector } = term;
+  const { topologyKey, namespaces = [], namespaceSelector, labelSelector } = term;
   const isLocal = namespaces.length === 0 && namespaceSelector === undefined;
   return {
     topologyKey,
-    requirements: requirementsOf(labelSelector as Json | undefined),
+    requirements: requirementsOf(labelSelector),
     namespaces: isLocal ? [ownNamespace] : namespaces,
-    namespaceRequirements: requirementsOf(namespaceSelector as Json | undefined),
+    namespaceRequirements: requirementsOf(namespaceSelector),
   };
 }
 

@@ -40,9 +40,9 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   if (volumes.kind === 'blocked') {
     return unschedulable(`0/${nodes.length} nodes are available: ${volumes.reason}.`);
   }
-  const names = pod.spec && namedNodes(pod.spec);
+  const names = namedNodes(pod.spec);
   const filters: readonly Filter[] = [
-    ({ metadata }) => (names?.has(metadata.name ?? '') === false ? NOT_NAMED : undefined),
+    ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
     nodeFilter(pod),
     portFilter(pod, view),
     resourceFilter(pod, view),
@@ -55,7 +55,7 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   const [best] = costsOf(pod, view).reduce(cheapest, fitting);
   if (best === undefined)
     return unschedulable(explain(rejections.filter((each) => each !== undefined)));
-  return { kind: 'chosen', node: best.metadata.name ?? '', delayedClaims: volumes.delayed };
+  return { kind: 'chosen', node: best.metadata.name, delayedClaims: volumes.delayed };
 }
 
 function unschedulable(message: string): Decision {
@@ -76,14 +76,13 @@ function costsOf(pod: Pod, view: ClusterView): readonly Cost[] {
   return [
     // A Node that the user created may have no kubelet to run the Pod.
     (node) => (isSimulated(node) ? 0 : 1),
-    (node) =>
-      untoleratedTaint(spec?.tolerations, node.spec?.taints, ['PreferNoSchedule']) ? 1 : 0,
-    (node) => (spec === undefined ? 0 : -nodePreference(spec, node)),
+    (node) => (untoleratedTaint(spec.tolerations, node.spec.taints, ['PreferNoSchedule']) ? 1 : 0),
+    (node) => -nodePreference(spec, node),
     podAffinityCost(pod, view),
     spreadCost(pod, view),
-    ({ metadata: { name = '' } }) => siblings.get(name) ?? 0,
+    ({ metadata: { name } }) => siblings.get(name) ?? 0,
     domainCounts(view, ZONE_LABEL, [siblings]),
-    ({ metadata: { name = '' } }) => Number(view.placements.requested(name).get('pods') ?? 0n),
+    ({ metadata: { name } }) => Number(view.placements.requested(name).get('pods') ?? 0n),
   ];
 }
 

@@ -17,6 +17,7 @@ export interface ClusterView {
   readonly namespaceLabels: NamespaceLabels;
   readonly claim: (namespace: string, name: string) => PersistentVolumeClaim | undefined;
   readonly volume: (name: string) => PersistentVolume | undefined;
+  readonly volumes: () => readonly PersistentVolume[];
   readonly storageClass: (name: string) => StorageClass | undefined;
 }
 

@@ -1,6 +1,5 @@
 /** What a Pod occupies on its Node: resources, host ports and claims. Pure. */
 import { amountsOfPod } from '../../machinery/amounts';
-import type { Json } from '../../machinery/object';
 import type { Pod } from '../../controllers';
 
 /** A port on a Node. The address `0.0.0.0` stands for all. */
@@ -26,7 +25,7 @@ const ONE_POD = 1_000_000_000n;
 /** Positive requests in billionths, with the Pod itself under `pods`. */
 export function requestsOf({ spec }: Pod): ReadonlyMap<string, bigint> {
   const requests = new Map([['pods', ONE_POD]]);
-  for (const [name, { nanos }] of amountsOfPod(spec as Json, 'requests')) {
+  for (const [name, { nanos }] of amountsOfPod(spec, 'requests')) {
     if (nanos > 0n) requests.set(name, nanos);
   }
   return requests;
@@ -34,8 +33,8 @@ export function requestsOf({ spec }: Pod): ReadonlyMap<string, bigint> {
 
 /** The host ports of the containers and sidecars. */
 export function hostPortsOf({ spec }: Pod): readonly HostPort[] {
-  const sidecars = spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? [];
-  return [...sidecars, ...(spec?.containers ?? [])]
+  const sidecars = spec.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? [];
+  return [...sidecars, ...spec.containers]
     .flatMap(({ ports }) => ports ?? [])
     .filter(({ hostPort = 0 }) => hostPort > 0)
     .map(({ protocol = 'TCP', hostPort = 0, hostIP = ALL_ADDRESSES }) => ({
@@ -46,11 +45,9 @@ export function hostPortsOf({ spec }: Pod): readonly HostPort[] {
 
 /** The claims in the Pod's namespace that its volumes use. */
 export function claimsOf({ metadata, spec }: Pod): readonly ClaimUse[] {
-  return (spec?.volumes ?? []).flatMap(
-    ({ name: volume = '', persistentVolumeClaim, ephemeral }) => {
-      const isEphemeral = ephemeral !== undefined;
-      const name = isEphemeral ? `${metadata.name}-${volume}` : persistentVolumeClaim?.claimName;
-      return name === undefined ? [] : [{ volume, name, isEphemeral }];
-    },
-  );
+  return (spec.volumes ?? []).flatMap(({ name: volume, persistentVolumeClaim, ephemeral }) => {
+    const isEphemeral = ephemeral !== undefined;
+    const name = isEphemeral ? `${metadata.name}-${volume}` : persistentVolumeClaim?.claimName;
+    return name === undefined ? [] : [{ volume, name, isEphemeral }];
+  });
 }

@@ -32,15 +32,15 @@ export function matchesNodeAffinity({ nodeSelector = {}, affinity }: PodSpec, no
 /** Whether any term selects the Node. An absent selector selects all. */
 export function matchesNodeSelector(selector: NodeSelector | undefined, node: Node): boolean {
   if (selector === undefined) return true;
-  return (selector.nodeSelectorTerms ?? []).some((term) => matchesTerm(term, node));
+  return selector.nodeSelectorTerms.some((term) => matchesTerm(term, node));
 }
 
 /** The summed weights of the preferred node affinity terms that select the Node. */
 export function nodePreference({ affinity }: PodSpec, node: Node): number {
   const terms = affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
   return terms
-    .filter(({ preference }) => matchesTerm(preference ?? {}, node))
-    .reduce((sum, { weight }) => sum + (weight ?? 0), 0);
+    .filter(({ preference }) => matchesTerm(preference, node))
+    .reduce((sum, { weight }) => sum + weight, 0);
 }
 
 /** The only Nodes that can match, if every term names them, as for a DaemonSet's Pod. */
@@ -59,7 +59,7 @@ function matchesTerm(term: NodeSelectorTerm, { metadata }: Node): boolean {
   return (
     matchExpressions.length + matchFields.length > 0 &&
     matchExpressions.every((each) => satisfies(metadata.labels ?? {}, each)) &&
-    matchFields.every((each) => satisfies({ 'metadata.name': metadata.name ?? '' }, each))
+    matchFields.every((each) => satisfies({ 'metadata.name': metadata.name }, each))
   );
 }
 
@@ -67,8 +67,8 @@ function satisfies(
   labels: Readonly<Record<string, string>>,
   requirement: NodeSelectorRequirement,
 ): boolean {
-  const { key = '', values = [] } = requirement;
-  const operator = OPERATORS.get(requirement.operator ?? '');
+  const { key, values = [] } = requirement;
+  const operator = OPERATORS.get(requirement.operator);
   const isComparison = operator === 'greaterThan' || operator === 'lessThan';
   // Validation accepts a bound that is not a number.
   if (operator === undefined || (isComparison && !/^[+-]?\d+$/.test(values[0] ?? ''))) return false;

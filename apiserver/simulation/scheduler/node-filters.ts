@@ -1,6 +1,5 @@
 /** The filters that look at one Node and the totals of its Pods. Pure. */
 import { amountsAt, type Amounts } from '../../machinery/amounts';
-import type { Json } from '../../machinery/object';
 import type { Node, Pod } from '../../controllers';
 import { type ClusterView, type Filter } from './cluster-view';
 import { hostPortsOf, requestsOf } from './demand';
@@ -22,18 +21,18 @@ const allocatables = new WeakMap<Node, Amounts>();
 
 /** Cordons, taints, selectors and node affinity. */
 export function nodeFilter({ spec }: Pod): Filter {
-  const mayUseCordoned = untoleratedTaint(spec?.tolerations, [UNSCHEDULABLE_TAINT]) === undefined;
+  const mayUseCordoned = untoleratedTaint(spec.tolerations, [UNSCHEDULABLE_TAINT]) === undefined;
   return (node) => {
-    if (node.spec?.unschedulable === true && !mayUseCordoned) return CORDONED;
-    if (untoleratedTaint(spec?.tolerations, node.spec?.taints) !== undefined) return TAINTED;
-    return spec === undefined || matchesNodeAffinity(spec, node) ? undefined : NOT_SELECTED;
+    if (node.spec.unschedulable === true && !mayUseCordoned) return CORDONED;
+    if (untoleratedTaint(spec.tolerations, node.spec.taints) !== undefined) return TAINTED;
+    return matchesNodeAffinity(spec, node) ? undefined : NOT_SELECTED;
   };
 }
 
 /** Host ports. */
 export function portFilter(pod: Pod, { placements }: ClusterView): Filter {
   const ports = hostPortsOf(pod);
-  return ({ metadata: { name = '' } }) =>
+  return ({ metadata: { name } }) =>
     ports.some((port) => placements.isPortTaken(name, port)) ? PORT_TAKEN : undefined;
 }
 
@@ -42,7 +41,7 @@ export function resourceFilter(pod: Pod, { placements }: ClusterView): Filter {
   const requests = [...requestsOf(pod)];
   return (node) => {
     const allocatable = allocatableOf(node);
-    const requested = placements.requested(node.metadata.name ?? '');
+    const requested = placements.requested(node.metadata.name);
     const total = (name: string): bigint => allocatable.get(name)?.nanos ?? 0n;
     const lacking = requests.filter(
       ([name, nanos]) => nanos + (requested.get(name) ?? 0n) > total(name),
@@ -55,7 +54,7 @@ export function resourceFilter(pod: Pod, { placements }: ClusterView): Filter {
 function allocatableOf(node: Node): Amounts {
   let amounts = allocatables.get(node);
   if (amounts === undefined) {
-    amounts = amountsAt(node.status as Json | undefined, 'allocatable');
+    amounts = amountsAt(node.status, 'allocatable');
     allocatables.set(node, amounts);
   }
   return amounts;

@@ -48,14 +48,14 @@ export class Placements {
     return true;
   }
 
-  /** Returns whether the Pod was placed. */
-  delete(key: string): boolean {
+  /** Returns the Node that the Pod was on, if any. */
+  delete(key: string): string | undefined {
     const placement = this.#pods.get(key);
-    if (placement === undefined) return false;
+    if (placement === undefined) return undefined;
     this.#pods.delete(key);
     this.counts.remove(placement);
     this.#total(placement, -1);
-    return true;
+    return placement.node;
   }
 
   /** The summed requests on a Node, in billionths. */
@@ -112,7 +112,7 @@ export class Placements {
 
 function placementOf(pod: Pod, node: string, version: string): Placement {
   const { namespace = '', labels = {}, deletionTimestamp } = pod.metadata;
-  const terms = pod.spec?.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const terms = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return {
     version,
     node,

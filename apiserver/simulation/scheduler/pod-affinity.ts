@@ -12,8 +12,8 @@ const REPELLED_BY_OTHERS = ["node(s) didn't satisfy existing pods anti-affinity 
 export function podAffinityFilter(pod: Pod, view: ClusterView): Filter {
   const { metadata, spec } = pod;
   const [affinity = [], antiAffinity = []] = [
-    spec?.affinity?.podAffinity,
-    spec?.affinity?.podAntiAffinity,
+    spec.affinity?.podAffinity,
+    spec.affinity?.podAntiAffinity,
   ].map((each) =>
     each?.requiredDuringSchedulingIgnoredDuringExecution?.map((term) =>
       affinityTerm(term, metadata.namespace ?? ''),
@@ -36,12 +36,12 @@ export function podAffinityFilter(pod: Pod, view: ClusterView): Filter {
 /** The Pod's preferred terms: each selected Pod in a Node's domain counts with the weight. */
 export function podAffinityCost({ metadata, spec }: Pod, view: ClusterView): Cost {
   const weighted = (terms: readonly WeightedPodAffinityTerm[] | undefined, sign: number): Cost[] =>
-    (terms ?? []).map(({ weight = 0, podAffinityTerm }) => {
-      const term = affinityTerm(podAffinityTerm ?? {}, metadata.namespace ?? '');
+    (terms ?? []).map(({ weight, podAffinityTerm }) => {
+      const term = affinityTerm(podAffinityTerm, metadata.namespace ?? '');
       const countAt = domainCounts(view, term.topologyKey, selected([term], view));
       return (node) => sign * weight * countAt(node);
     });
-  const { podAffinity, podAntiAffinity } = spec?.affinity ?? {};
+  const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
   const costs = [
     ...weighted(podAffinity?.preferredDuringSchedulingIgnoredDuringExecution, -1),
     ...weighted(podAntiAffinity?.preferredDuringSchedulingIgnoredDuringExecution, 1),

@@ -1,7 +1,7 @@
 /**
- * The `scheduler` controller. A decision is synchronous and is recorded in {@link Placements} before
- * its binding is sent, so concurrent workers never claim the same capacity. A Pod that does not fit
- * is tried again only after a change that could help; there is no timer.
+ * The `scheduler` controller. A decision is synchronous and enters {@link Placements} before its
+ * binding is sent, so concurrent workers never claim the same capacity. A Pod that does not fit is
+ * tried again only after a change that could help; there is no timer.
  */
 import {
   conditionOf,
@@ -55,7 +55,7 @@ class Scheduler {
   readonly #nodes: Lister<Node>;
   readonly #lookups: Omit<ClusterView, 'nodes'>;
   readonly #placements = new Placements();
-  /** The Pods that did not fit. */
+  /** The Pods that did not fit, or wait for a volume. */
   readonly #waiting = new Set<string>();
   #sortedNodes: ClusterView['nodes'] | undefined;
 
@@ -74,6 +74,7 @@ class Scheduler {
       namespaceLabels: (name) => namespaces.get(name)?.metadata.labels ?? {},
       claim: (namespace, name) => claims.get(keyIn(namespace, name)),
       volume: (name) => volumes.get(name),
+      volumes: () => volumes.all(),
       storageClass: (name) => classes.get(name),
     };
     const usersOfClaim = this.#pods.index('unscheduled-by-claim', (pod) =>
@@ -88,9 +89,7 @@ class Scheduler {
         return [RETRY_ALL];
       }),
       watch(PERSISTENT_VOLUME_CLAIMS, (claim) => usersOfClaim(keyOf(claim)).map(keyOf)),
-      watch(PERSISTENT_VOLUMES, ({ spec: { claimRef } }) =>
-        usersOfClaim(keyIn(claimRef?.namespace, claimRef?.name ?? '')).map(keyOf),
-      ),
+      watch(PERSISTENT_VOLUMES, () => [RETRY_ALL]),
       watch(STORAGE_CLASSES, () => [RETRY_ALL]),
       watch(NAMESPACES, () => [RETRY_ALL]),
     ];
@@ -104,16 +103,23 @@ class Scheduler {
     this.#waiting.delete(key);
     const pod = this.#pods.get(key);
     if (pod === undefined || !isSchedulable(pod)) return;
+    const reserved = this.#placements.delete(key);
     const decision = chooseNode(pod, { ...this.#lookups, nodes: this.#nodesByName() });
+    const node = decision.kind === 'chosen' ? decision.node : undefined;
+    if (reserved !== undefined && reserved !== node) this.#context.queue.add(RETRY_ALL);
     if (decision.kind === 'unschedulable') {
       this.#waiting.add(key);
       await this.#reportUnschedulable(pod, decision.message);
-    } else if (decision.delayedClaims.length > 0) {
-      this.#waiting.add(key);
-      for (const claim of decision.delayedClaims) await this.#selectNode(claim, decision.node);
-    } else {
-      await this.#bind(pod, decision.node);
+      return;
     }
+    // The place is held during provisioning too, or all volumes would land on one Node.
+    this.#placements.set(key, pod, decision.node);
+    if (decision.delayedClaims.length === 0) {
+      await this.#bind(pod, decision.node);
+      return;
+    }
+    this.#waiting.add(key);
+    for (const claim of decision.delayedClaims) await this.#selectNode(claim, decision.node);
   }
 
   #podChanged(previous: Pod | undefined, current: Pod | undefined): readonly string[] {
@@ -153,7 +159,6 @@ class Scheduler {
 
   async #bind(pod: Pod, node: string): Promise<void> {
     const key = keyOf(pod);
-    this.#placements.set(key, pod, node);
     try {
       await this.#client.bind(pod, node);
     } catch (error) {

@@ -19,7 +19,7 @@ export function untoleratedTaint(
 ): Taint | undefined {
   return taints?.find(
     (taint) =>
-      effects.includes(taint.effect ?? '') &&
+      effects.includes(taint.effect) &&
       tolerations?.some((each) => tolerates(each, taint)) !== true,
   );
 }

@@ -1,7 +1,6 @@
 /** Topology spread constraints. Pure. */
 import type { LabelRequirement } from '../../machinery/label-selector';
 import { requirementsOf } from '../../machinery/match-labels';
-import type { Json } from '../../machinery/object';
 import type { Node, Pod, TopologySpreadConstraint } from '../../controllers';
 import { domainOf, type ClusterView, type Cost, type Filter } from './cluster-view';
 import { matchesNodeAffinity } from './node-affinity';
@@ -36,25 +35,24 @@ interface Skew {
 }
 
 function skewsOf(pod: Pod, view: ClusterView, whenUnsatisfiable: string): readonly Skew[] {
-  const constraints = (pod.spec?.topologySpreadConstraints ?? []).filter(
+  const constraints = (pod.spec.topologySpreadConstraints ?? []).filter(
     (each) => each.whenUnsatisfiable === whenUnsatisfiable,
   );
   if (constraints.length === 0) return [];
   const labelled = [...view.nodes.values()].filter((node) =>
-    constraints.every(({ topologyKey = '' }) => domainOf(node, topologyKey) !== undefined),
+    constraints.every(({ topologyKey }) => domainOf(node, topologyKey) !== undefined),
   );
   return constraints.map((constraint) => {
     const nodes = labelled.filter((node) => isEligible(node, constraint, pod));
-    return { maxSkew: constraint.maxSkew ?? 1, skewAt: skewOver(nodes, constraint, pod, view) };
+    return { maxSkew: constraint.maxSkew, skewAt: skewOver(nodes, constraint, pod, view) };
   });
 }
 
 function isEligible(node: Node, constraint: TopologySpreadConstraint, { spec }: Pod): boolean {
   const { nodeAffinityPolicy, nodeTaintsPolicy } = constraint;
-  if (spec === undefined) return true;
   if (nodeAffinityPolicy !== 'Ignore' && !matchesNodeAffinity(spec, node)) return false;
   if (nodeTaintsPolicy !== 'Honor') return true;
-  return untoleratedTaint(spec.tolerations, node.spec?.taints) === undefined;
+  return untoleratedTaint(spec.tolerations, node.spec.taints) === undefined;
 }
 
 function skewOver(
@@ -63,7 +61,7 @@ function skewOver(
   { metadata: { namespace = '', labels = {} } }: Pod,
   view: ClusterView,
 ): Skew['skewAt'] {
-  const { topologyKey = '', minDomains = 1 } = constraint;
+  const { topologyKey, minDomains = 1 } = constraint;
   const requirements = selectorOf(constraint, labels);
   // k8s: an empty selector counts no Pods.
   const counts =
@@ -75,7 +73,7 @@ function skewOver(
   const sums = new Map<string, number>();
   for (const node of nodes) {
     const domain = domainOf(node, topologyKey) ?? '';
-    sums.set(domain, (sums.get(domain) ?? 0) + (counts?.get(node.metadata.name ?? '') ?? 0));
+    sums.set(domain, (sums.get(domain) ?? 0) + (counts?.get(node.metadata.name) ?? 0));
   }
   const least = sums.size < minDomains ? 0 : Math.min(...sums.values());
   const itself = requirements !== undefined && matchesAll(requirements, labels) ? 1 : 0;
@@ -92,5 +90,5 @@ function selectorOf(
   const sameValues = Object.entries(labels)
     .filter(([key]) => matchLabelKeys.includes(key))
     .map(([key, value]): LabelRequirement => ({ key, operator: 'in', values: [value] }));
-  return requirementsOf(labelSelector as Json | undefined)?.concat(sameValues);
+  return requirementsOf(labelSelector)?.concat(sameValues);
 }

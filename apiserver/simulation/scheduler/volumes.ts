@@ -1,5 +1,6 @@
 /** How a Pod's claims restrict its scheduling. Pure. */
 import type { Node, PersistentVolumeClaim, Pod, StorageClass } from '../../controllers';
+import { classNameOf, findVolume } from '../volume-matching';
 import { domainOf, type ClusterView, type Filter } from './cluster-view';
 import { claimsOf } from './demand';
 import { matchesNodeSelector } from './node-affinity';
@@ -36,16 +37,16 @@ export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
       const waiting = `waiting for ephemeral volume controller to create the ${subject}`;
       return blocked(isEphemeral ? waiting : `${subject} not found`);
     }
-    if (claim.status?.phase === 'Lost') {
+    if (claim.status.phase === 'Lost') {
       return blocked(
-        `${subject} bound to non-existent persistentvolume "${claim.spec?.volumeName}"`,
+        `${subject} bound to non-existent persistentvolume "${claim.spec.volumeName}"`,
       );
     }
     if (claim.metadata.deletionTimestamp !== undefined)
       return blocked(`${subject} is being deleted`);
     claims.push(claim);
   }
-  const delayed = claims.filter(({ status }) => status?.phase !== 'Bound');
+  const delayed = claims.filter(({ status }) => status.phase !== 'Bound');
   if (delayed.some((claim) => classOf(claim, view)?.volumeBindingMode !== 'WaitForFirstConsumer')) {
     return blocked('pod has unbound immediate PersistentVolumeClaims');
   }
@@ -55,25 +56,33 @@ export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
 }
 
 function claimFilter(claim: PersistentVolumeClaim, view: ClusterView): Filter {
-  const { namespace = '', name = '', annotations } = claim.metadata;
-  const isExclusive = claim.spec?.accessModes?.includes('ReadWriteOncePod') === true;
+  const { namespace = '', name, annotations } = claim.metadata;
+  const isExclusive = claim.spec.accessModes?.includes('ReadWriteOncePod') === true;
   if (isExclusive && view.placements.isClaimUsed(namespace, name)) return () => IN_USE;
-  if (claim.status?.phase === 'Bound') {
-    const volume = view.volume(claim.spec?.volumeName ?? '');
+  if (claim.status.phase === 'Bound') {
+    const volume = view.volume(claim.spec.volumeName ?? '');
     if (volume === undefined) return () => NO_VOLUME;
-    const required = volume.spec?.nodeAffinity?.required;
+    const required = volume.spec.nodeAffinity?.required;
     return (node) => (matchesNodeSelector(required, node) ? undefined : OTHER_NODE);
   }
-  const selected = annotations?.[SELECTED_NODE];
   const storageClass = classOf(claim, view);
+  if (storageClass?.provisioner === 'kubernetes.io/no-provisioner') {
+    // An earlier selection does not count: another claim may have taken that Node's last volume.
+    const suitable = view.volumes().filter((volume) => findVolume(claim, [volume]) !== undefined);
+    return (node) =>
+      suitable.some(({ spec }) => matchesNodeSelector(spec.nodeAffinity?.required, node))
+        ? undefined
+        : NOT_PROVISIONABLE;
+  }
+  const selected = annotations?.[SELECTED_NODE];
   return (node) => {
     const isSelectable = selected === undefined || selected === node.metadata.name;
     return isSelectable && allowsTopology(storageClass, node) ? undefined : NOT_PROVISIONABLE;
   };
 }
 
-function classOf({ spec }: PersistentVolumeClaim, view: ClusterView): StorageClass | undefined {
-  return view.storageClass(spec?.storageClassName ?? '');
+function classOf(claim: PersistentVolumeClaim, view: ClusterView): StorageClass | undefined {
+  return view.storageClass(classNameOf(claim) ?? '');
 }
 
 function allowsTopology(storageClass: StorageClass | undefined, node: Node): boolean {
@@ -81,7 +90,7 @@ function allowsTopology(storageClass: StorageClass | undefined, node: Node): boo
   return (
     terms.length === 0 ||
     terms.some(({ matchLabelExpressions = [] }) =>
-      matchLabelExpressions.every(({ key = '', values = [] }) =>
+      matchLabelExpressions.every(({ key, values = [] }) =>
         values.some((value) => value === domainOf(node, key)),
       ),
     )
