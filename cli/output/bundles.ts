@@ -3,7 +3,7 @@ import { dataPaths, type ClusterFile } from '../../runtime/data-dir/data-directo
 import { bundleDirectory } from '../../runtime/machines/admin-directory';
 import { apiAddressOf } from '../../runtime/machines/plan';
 import { print, printTable } from './print';
-import { quoteForShell } from './shell';
+import { quoteForShell } from '../../base/encoding/shell';
 
 /** The command that runs a member's bundle. */
 export function serveCommand(dataDir: string, name: string): string {

@@ -1,6 +1,6 @@
 /** The warning of `keelson up` and `keelson status` about stored objects that cannot be decoded. */
 import type { DecodeFailure } from '../../apiserver/cacher';
-import { quoteForShell } from './shell';
+import { quoteForShell } from '../../base/encoding/shell';
 
 const OBJECTS_SHOWN_MAX = 5;
 

@@ -10,7 +10,7 @@ import {
   type RotationStep,
 } from '../../../runtime/pki/rotation-state';
 import { print, printJson, printTable } from '../../output/print';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 import { printCopies, type CertsFlags } from './certs';
 
 const STEPS: Readonly<Record<RotationStep, { done: string; clients: string; next: string }>> = {

@@ -5,7 +5,7 @@ import { hostOf } from '../../../runtime/machines/plan';
 import type { StoreOptions } from '../../../runtime/options';
 import { peerNameOf } from '../../../runtime/pki/pki';
 import { serveCommand } from '../../output/bundles';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 
 /** No lines for a local cluster, where `keelson up` starts the member. */
 export function* joinInstructions(

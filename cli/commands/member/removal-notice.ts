@@ -2,7 +2,7 @@
 import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
 import type { StoreOptions } from '../../../runtime/options';
 import { nextStep, readRotationState } from '../../../runtime/pki/rotation-state';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 
 /** No lines for a local cluster, whose members share one directory. */
 export function* removalNotice(name: string, flags: StoreOptions): Generator<string> {

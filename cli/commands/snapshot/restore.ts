@@ -4,7 +4,7 @@ import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
 import { printBundles } from '../../output/bundles';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 
 const ETCD_NOTE =
   "Note: etcd's users and roles are not restored. To browse a Kubernetes backup without garbage " +

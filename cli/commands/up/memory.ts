@@ -10,8 +10,8 @@ import {
   startMemoryCluster,
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
-import { quoteForShell } from '../../output/shell';
 import { workloadsLine } from '../../output/workloads';
+import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached, reportStart } from './detach';
 import { onStopRequest, stopHint } from './stopping';
 

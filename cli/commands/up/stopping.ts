@@ -1,6 +1,6 @@
 /** The ways to stop `keelson up`. */
 import { onParentGone, onTerminalGone } from '../../../runtime/supervisor/child-channel';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached } from './detach';
 
 /** Calls `stop` on each signal, and when the terminal or the parent process is gone. */

@@ -7,7 +7,7 @@ import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { undecodableObjects } from '../../../runtime/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
-import { quoteForShell } from '../../output/shell';
+import { quoteForShell } from '../../../base/encoding/shell';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart, startDetached } from './detach';
