@@ -131,6 +131,7 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
     freshness: undefined,
     tapWatch: undefined,
     observeWrite: undefined,
+    gateWrite: undefined,
   };
 }
 

@@ -2,7 +2,7 @@
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { BuiltinTypes } from '../schema';
-import type { Freshness, StorageWatchEvent, WriteObserver } from '../storage';
+import type { Freshness, StorageWatchEvent, WriteGate, WriteObserver } from '../storage';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import type { RequestRecord } from './filters/request-record';
 import type { Warnings } from './encoding/warnings';
@@ -28,6 +28,8 @@ export interface RequestContext {
   readonly tapWatch: WatchTap | undefined;
   /** Told about each object that the request writes. */
   readonly observeWrite: WriteObserver | undefined;
+  /** Asked before each object is stored. */
+  readonly gateWrite: WriteGate | undefined;
 }
 
 /** Observes or alters the events of a watch. `end` closes the watch, and aborts when it closes. */

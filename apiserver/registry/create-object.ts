@@ -9,7 +9,13 @@ import { claiming, type Claims } from './claims';
 import { newUid } from '../machinery/uid';
 import { withoutSystemFields, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
-import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
+import {
+  nowText,
+  objectPath,
+  writeOptions,
+  type StoreParts,
+  type WriteContext,
+} from './store-parts';
 import { createErrors, rejectInvalid } from './validate-object';
 
 /** Creates an object. If a generated name is taken, it retries a few times with another. */
@@ -53,9 +59,7 @@ async function createNamed(
     try {
       return await storage.create(objectPath(definition, context.namespace, name), prepared, {
         ...ttlOf(parts),
-        dryRun: context.isDryRun,
-        signal: context.signal,
-        observe: context.observe,
+        ...writeOptions(context),
       });
     } catch (error) {
       if (!isGenerated || !isApiError(error, 'AlreadyExists')) throw error;

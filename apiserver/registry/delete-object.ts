@@ -16,7 +16,7 @@ import { mayBeRemoved, specFinalizers, type PropagationPolicy } from './finalize
 import { cannotMark, isStoreFull } from './full-store';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { isMarkedDeleted } from './object-meta';
-import { objectPath, type StoreParts, type WriteContext } from './store-parts';
+import { objectPath, writeOptions, type StoreParts, type WriteContext } from './store-parts';
 
 /** The DeleteOptions that affect a deletion. */
 export interface DeletionRequest {
@@ -66,7 +66,7 @@ async function removeOrMark(
   context: WriteContext,
 ): Promise<DeletionResult> {
   const path = objectPath(parts.definition, context.namespace, name);
-  const options = { dryRun: context.isDryRun, signal: context.signal, observe: context.observe };
+  const options = writeOptions(context);
   const decide = decider(parts, name, request, context);
   /** Set once the store has rejected a mark as full. */
   let fullError: ApiError | undefined;

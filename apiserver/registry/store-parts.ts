@@ -6,7 +6,7 @@ import type { MergeType } from '../apply';
 import type { UserInfo } from '../auth';
 import type { JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from '../schema';
-import type { Storage, WriteObserver } from '../storage';
+import type { Storage, WriteGate, WriteObserver, WriteOptions } from '../storage';
 import type { BeginClaims } from './claims';
 import type { ResourceDefinition } from './resource';
 import type { ResourceVersions } from './versions';
@@ -54,7 +54,13 @@ export interface WriteContext {
   /** Adds an annotation to the request's audit event. */
   readonly annotate: (name: string, text: string) => void;
   readonly observe?: WriteObserver | undefined;
+  readonly gate?: WriteGate | undefined;
   readonly signal: AbortSignal;
+}
+
+/** The options of a storage write that come from its request. */
+export function writeOptions({ isDryRun, signal, observe, gate }: WriteContext): WriteOptions {
+  return { dryRun: isDryRun, signal, observe, gate };
 }
 
 /** The object's key relative to its resource's prefix (K76). */

@@ -25,7 +25,13 @@ import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import { normalized } from './resource';
 import { applyScale } from './scale';
-import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
+import {
+  nowText,
+  objectPath,
+  writeOptions,
+  type StoreParts,
+  type WriteContext,
+} from './store-parts';
 import { rejectInvalid, updateErrors } from './validate-object';
 import { toDefaultedHub } from './versions';
 
@@ -91,7 +97,7 @@ async function update(
   context: ClaimingContext,
 ): Promise<UpdateOutcome> {
   const path = objectPath(parts.definition, context.namespace, name);
-  const options = { dryRun: context.isDryRun, signal: context.signal, observe: context.observe };
+  const options = writeOptions(context);
   let old: KubernetesObject | undefined;
   for (;;) {
     try {

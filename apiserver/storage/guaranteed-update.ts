@@ -162,6 +162,10 @@ export async function guaranteedUpdate(
       }
       continue;
     }
+    if (options.gate !== undefined) {
+      const pending = writtenObject(path, value, expected, resource.format);
+      await options.gate({ resource, path, previous: current, current: pending });
+    }
     const written = await putValue(resource, { path, value, expected }, ttlSeconds);
     if (written.succeeded) {
       return observed(current, writtenObject(path, value, written.revision, resource.format));
@@ -204,6 +208,9 @@ export async function deleteObject(
       known = await read(resource, path);
       if (known.current?.revision === current.revision) return current;
       continue;
+    }
+    if (options.gate !== undefined) {
+      await options.gate({ resource, path, previous: current, current: undefined });
     }
     const deleted = await translated(resource.kv.optimisticDelete(key, current.revision));
     if (deleted.succeeded) {

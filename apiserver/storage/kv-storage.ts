@@ -62,6 +62,10 @@ export class KvStorage implements Storage {
       if (keyValue !== undefined) throw taken();
       return writtenObject(path, value, NO_REVISION, this.parts.format);
     }
+    if (options.gate !== undefined) {
+      const current = writtenObject(path, value, NO_REVISION, this.parts.format);
+      await options.gate({ resource: this.parts, path, previous: undefined, current });
+    }
     const write = { path, value, expected: NO_REVISION };
     const result = await putValue(this.parts, write, options.ttlSeconds);
     if (!result.succeeded) throw taken();

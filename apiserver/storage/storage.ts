@@ -112,6 +112,17 @@ export interface ObservedWrite {
 /** Called after a write has succeeded, before its caller learns of it. It must not throw. */
 export type WriteObserver = (write: ObservedWrite) => void;
 
+/** A write that has passed all checks and changes its object, but is not stored yet. */
+export interface PendingWrite extends Pick<ObservedWrite, 'resource' | 'path'> {
+  /** Undefined for a create, which may still find its name taken. */
+  readonly previous: Pick<StoredObject, 'object'> | undefined;
+  /** Undefined for a removal. */
+  readonly current: Pick<StoredObject, 'object'> | undefined;
+}
+
+/** Delays a write, or fails it by rejecting. Called again if the write then loses a race. */
+export type WriteGate = (write: PendingWrite) => Promise<void>;
+
 /** Time to live for objects that expire (events). */
 export interface WriteOptions {
   readonly ttlSeconds?: number;
@@ -119,6 +130,8 @@ export interface WriteOptions {
   readonly dryRun?: boolean;
   /** Not called for a dry run. */
   readonly observe?: WriteObserver | undefined;
+  /** For fault injection. Not called for a dry run. */
+  readonly gate?: WriteGate | undefined;
   readonly signal?: AbortSignal;
 }
 

@@ -114,7 +114,7 @@ function firesAtOnce(spec: FaultSpec): boolean {
 /** Limits the actions from which no client could recover if they fired on every retry. */
 function withDefaultTimes(spec: FaultSpec, openWatches: number): FaultSpec {
   if (spec.action === 'chaos' || (spec.times ?? spec.probability) !== undefined) return spec;
-  if (spec.action === 'unreachable' || spec.action === 'compact') return { ...spec, times: 1 };
+  if (['unreachable', 'compact', 'conflict'].includes(spec.action)) return { ...spec, times: 1 };
   const endsWatch = spec.action === 'watch-close' || spec.action === 'watch-expire';
   return endsWatch ? { ...spec, times: Math.max(1, openWatches - (spec.after ?? 0)) } : spec;
 }

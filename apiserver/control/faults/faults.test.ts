@@ -186,6 +186,51 @@ t.test('watch-lag and watch-silence postpone events and lose none', async (t) =>
   }
 });
 
+t.test('changes counts only the writes that are about to change these fields', async (t) => {
+  await set('0');
+  const fault = await add({
+    action: 'error',
+    code: 500,
+    changes: ['data.a.b'],
+    after: 1,
+    times: 1,
+  });
+  const write = async (value: string) =>
+    (await api.patch(`${MAPS}/a`, 'merge', { data: { 'a.b': value } })).status;
+  const statuses = [await write('1'), await write('1'), (await set('1')).status, await write('2')];
+  t.same(statuses, [200, 200, 200, 500]);
+  t.equal((await api.get(`${MAPS}/a`)).json.data['a.b'], '1');
+  await api.delete(fault);
+  await add({ action: 'error', code: 500, changes: true });
+  t.same([(await create('a')).status, (await create('new')).status], [409, 500]);
+  const invalid = await api.post(FAULTS, { action: 'hold', changes: true, match: { verb: 'get' } });
+  t.match(invalid.json.message, /option "changes" applies to create/);
+});
+
+t.test('conflict fails a conditional write once, and no other', async (t) => {
+  const { metadata } = (await set('old')).json;
+  await add({ action: 'conflict' });
+  t.equal((await api.patch(`${MAPS}/a`, 'merge', { metadata, data: { value: 'x' } })).status, 409);
+  const stored = (await api.get(`${MAPS}/a`)).json;
+  t.equal(stored.data['value'], 'old');
+  t.not(stored.metadata.resourceVersion, metadata.resourceVersion);
+  const fault = await add({ action: 'conflict' });
+  const { resourceVersion } = (await set('new')).json.metadata;
+  t.equal(await fired(fault), 1);
+  const { items } = (await api.get('/keelson/v1/requests?verb=patch&limit=2')).json;
+  t.match(items, [{ status: 409, conditional: true }, { revision: Number(resourceVersion) }]);
+});
+
+t.test('commit-then-hold stores a write before it holds the response', async (t) => {
+  const fault = await add({ action: 'commit-then-hold', changes: ['data.value'] });
+  const response = set('held');
+  await api.get(`${fault}/wait?held=1`);
+  t.equal((await api.get(`${MAPS}/a`)).json.data['value'], 'held');
+  t.ok(await isPending(response));
+  await api.post(`${fault}/release`, {});
+  t.equal((await response).status, 200);
+});
+
 t.test('a silent watch still ends at its timeout', async (t) => {
   await add({ action: 'watch-silence' });
   const ended = (await api.watch(`${MAPS}?watch=1&timeoutSeconds=1`)).ended();
@@ -266,7 +311,7 @@ t.test('an invalid fault is rejected with what to write instead', async (t) => {
   for (const [body, message] of [
     [{}, 'missing action (supported: error, delay,'],
     [{ action: 'explode' }, 'unknown action "explode"'],
-    [{ action: 'hold', code: 500 }, 'unknown hold option "code" (supported: match, times,'],
+    [{ action: 'hold', code: 500 }, 'unknown hold option "code" (supported: match, changes,'],
     [{ action: 'error' }, 'requires the option "code"'],
     [{ action: 'error', code: 200 }, 'code must be an integer from 400 to 599, got 200'],
     [{ action: 'delay', ms: '5' }, 'ms must be an integer'],

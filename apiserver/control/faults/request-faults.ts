@@ -1,10 +1,12 @@
 /**
  * Applies faults to a request, after authentication and before flow control, so that a held
- * request occupies no seat. Faults apply in order, until one of them fails the request.
+ * request occupies no seat. Those that depend on what a write changes apply later, from storage.
+ * Faults apply in order, until one of them fails the request.
  */
 import { isProbe, type Handler, type OpenContext } from '../../http';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { ApiError, serviceUnavailable, timeout } from '../../machinery/status';
+import type { ObservedWrite } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
 import { WRITE_VERBS } from '../match';
 import { CONNECTION_RESET } from '../observation/failure';
@@ -16,9 +18,23 @@ import type { FaultSet } from './fault-set';
 import { injectedError } from './injected-error';
 import type { Rule } from './rule';
 import { compactNow, staleFreshness } from './store-faults';
+import { isNameTaken, isSelected, rewriteObject } from './write-faults';
 
 /** Creating a review stores nothing. */
 const REVIEW_GROUPS = ['authentication.k8s.io', 'authorization.k8s.io'];
+
+/** When a rule applies: as the request arrives, just before it stores a change, or after that. */
+type Stage = 'arrival' | 'store' | 'commit';
+
+interface FaultRule {
+  readonly fault: Fault;
+  readonly rule: Rule;
+}
+
+function stageOf({ spec }: Rule): Stage {
+  if (spec.action.startsWith('commit-then-')) return 'commit';
+  return spec.action === 'conflict' || 'changes' in spec ? 'store' : 'arrival';
+}
 
 /** One request on a server that has faults. */
 export class FaultedRequest {
@@ -37,16 +53,57 @@ export class FaultedRequest {
   async serve(next: Handler): Promise<ApiResponse> {
     const faults = await this.#matchingFaults();
     const rules = faults.flatMap((fault) => fault.rules.map((rule) => ({ fault, rule })));
-    for (const { fault, rule } of rules) await this.#applyBefore(fault, rule);
+    const at = (stage: Stage): readonly FaultRule[] =>
+      rules.filter(({ rule }) => stageOf(rule) === stage);
+    for (const { fault, rule } of at('arrival')) await this.#applyBefore(fault, rule);
+    this.#gateWrites(at('store'));
+    const writes = this.#collectWrites();
     const response = await next(this.#context);
     if (!this.#isCommittedWrite(response)) return response;
-    for (const { fault, rule } of rules) {
-      if (rule.spec.action !== 'commit-then-timeout' || !this.#fires(fault, rule)) continue;
-      const { body } = response;
-      if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
-      this.#fail(timeout());
+    for (const { fault, rule } of at('commit')) {
+      const { spec } = rule;
+      if ('changes' in spec && !writes.some((write) => isSelected(spec, write))) continue;
+      if (this.#fires(fault, rule)) await this.#applyAfter(fault, rule, response);
     }
     return response;
+  }
+
+  /** Each rule counts a request once, even if it writes several objects or retries. */
+  #gateWrites(rules: readonly FaultRule[]): void {
+    if (rules.length === 0) return;
+    const { kv } = this.#dependencies;
+    const remaining = new Set(rules);
+    this.#context.gateWrite = async (write) => {
+      if (await isNameTaken(kv, write)) return;
+      for (const each of remaining) {
+        const { fault, rule } = each;
+        const isConflict = rule.spec.action === 'conflict';
+        if (isConflict && write.previous === undefined) continue;
+        if ('changes' in rule.spec && !isSelected(rule.spec, write)) continue;
+        remaining.delete(each);
+        if (!isConflict) await this.#applyBefore(fault, rule);
+        else if (this.#fires(fault, rule)) await rewriteObject(kv, write);
+      }
+    };
+  }
+
+  /** The result fills with the changes that the request stores. */
+  #collectWrites(): readonly ObservedWrite[] {
+    const writes: ObservedWrite[] = [];
+    const { observeWrite } = this.#context;
+    this.#context.observeWrite = (write) => {
+      if (write.current !== write.previous) writes.push(write);
+      observeWrite?.(write);
+    };
+    return writes;
+  }
+
+  async #applyAfter(fault: Fault, rule: Rule, { body }: ApiResponse): Promise<void> {
+    if (rule.spec.action === 'commit-then-hold') {
+      return fault.hold(this.#subject, this.#context.signal);
+    }
+    if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
+    this.#fail(timeout());
   }
 
   async #matchingFaults(): Promise<readonly Fault[]> {
@@ -97,7 +154,7 @@ export class FaultedRequest {
         return;
       }
       default:
-      // The other actions apply to a committed write or an open watch.
+      // The other actions apply to a stored write or an open watch.
     }
   }
 

@@ -77,6 +77,6 @@ function release(fault: Fault, { query, body }: ControlRequest): { released: num
 }
 
 function requireHold({ id, spec: { action } }: Fault): void {
-  if (action === 'hold') return;
+  if (action === 'hold' || action === 'commit-then-hold') return;
   throw badRequest(`fault "${id}" holds no requests: its action is "${action}", not "hold"`);
 }

@@ -1,4 +1,5 @@
 /** Faults as users write them, and their validation. docs/faults.md describes each action. */
+import { isJsonArray } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import {
@@ -22,6 +23,12 @@ export interface FaultSchedule {
   readonly seed?: number | string;
 }
 
+/** Limits a fault to writes that have passed admission and validation, and change their object. */
+export interface WriteSelection {
+  /** The fields that must all change, such as `status.phase`; `true` for any change. */
+  readonly changes?: true | readonly string[];
+}
+
 /** `ms`, plus a seeded random amount of up to `jitterMs`. */
 interface Duration {
   readonly ms: number;
@@ -41,9 +48,12 @@ export interface ErrorAction {
 /** One action with its options and schedule. */
 export type RuleSpec = FaultSchedule &
   (
-    | ErrorAction
-    | { readonly action: 'connection-reset' | 'commit-then-timeout' | 'hold' | 'compact' }
-    | ({ readonly action: 'delay' | 'unreachable' | 'watch-lag' } & Duration)
+    | (ErrorAction & WriteSelection)
+    | ({ readonly action: 'connection-reset' | 'hold' | 'conflict' } & WriteSelection)
+    | ({ readonly action: 'commit-then-timeout' | 'commit-then-hold' } & WriteSelection)
+    | ({ readonly action: 'delay' } & Duration & WriteSelection)
+    | { readonly action: 'compact' }
+    | ({ readonly action: 'unreachable' | 'watch-lag' } & Duration)
     | ({ readonly action: 'watch-close' | 'watch-expire' | 'watch-silence' } & Partial<Duration>)
     | { readonly action: 'stale-read'; readonly revisions?: number }
   );
@@ -69,6 +79,12 @@ const OPTIONS = {
     expected: 'a number or a string',
     accepts: (value) => typeof value === 'number' || typeof value === 'string',
   },
+  changes: {
+    expected: 'true or a non-empty list of fields',
+    accepts: (value) =>
+      value === true ||
+      (isJsonArray(value) && value.length > 0 && value.every((each) => TEXT.accepts(each))),
+  },
   code: integerOption(400, 599),
   reason: TEXT,
   message: TEXT,
@@ -88,16 +104,20 @@ interface ActionType extends ActionOptions<keyof typeof OPTIONS> {
 
 const SCHEDULE = ['times', 'after', 'probability', 'seed'] as const;
 const TIMED = ['ms', 'jitterMs', ...SCHEDULE] as const;
+const SELECTIVE = ['changes', ...SCHEDULE] as const;
+const EDIT_VERBS = WRITE_VERBS.filter((verb) => verb !== 'create');
 
 const ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
   error: {
-    options: ['code', 'reason', 'message', 'retryAfterSeconds', ...SCHEDULE],
+    options: ['code', 'reason', 'message', 'retryAfterSeconds', ...SELECTIVE],
     required: 'code',
   },
-  delay: { options: TIMED, required: 'ms' },
-  'connection-reset': { options: SCHEDULE },
-  'commit-then-timeout': { options: SCHEDULE, verbs: WRITE_VERBS },
-  hold: { options: SCHEDULE },
+  delay: { options: ['changes', ...TIMED], required: 'ms' },
+  'connection-reset': { options: SELECTIVE },
+  'commit-then-timeout': { options: SELECTIVE, verbs: WRITE_VERBS },
+  'commit-then-hold': { options: SELECTIVE, verbs: WRITE_VERBS },
+  hold: { options: SELECTIVE },
+  conflict: { options: SELECTIVE, verbs: EDIT_VERBS },
   'watch-close': { options: TIMED, verbs: ['watch'] },
   'watch-expire': { options: TIMED, verbs: ['watch'] },
   'watch-silence': { options: TIMED, verbs: ['watch'] },
@@ -111,14 +131,16 @@ const ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
 /** Validates a fault whose `match`, with these verbs, is already checked. Throws a 400. */
 export function parseFaultSpec(body: JsonObject, matchedVerbs: readonly string[] = []): FaultSpec {
   const action = oneOf('action', body['action'], Object.keys(ACTIONS) as FaultSpec['action'][]);
-  const { verbs = matchedVerbs } = ACTIONS[action];
+  const usualVerbs: readonly string[] = 'changes' in body ? WRITE_VERBS : matchedVerbs;
+  const { verbs = usualVerbs } = ACTIONS[action];
   checkOptions(body, { action, ...ACTIONS[action] }, OPTIONS);
   if (body['jitterMs'] !== undefined && body['ms'] === undefined) {
     throw badRequest('jitterMs requires the option "ms"');
   }
   const unaffected = matchedVerbs.find((verb) => !verbs.includes(verb));
   if (unaffected !== undefined) {
-    throw badRequest(`action "${action}" applies to ${verbs.join(', ')}, not to ${unaffected}`);
+    const subject = verbs === usualVerbs ? 'option "changes"' : `action "${action}"`;
+    throw badRequest(`${subject} applies to ${verbs.join(', ')}, not to ${unaffected}`);
   }
   return body as unknown as FaultSpec;
 }

@@ -285,6 +285,10 @@ export interface LoggedRequest extends RequestSubject, Partial<Failure> {
   /** As the query asked for it. */
   readonly resourceVersion?: string | undefined;
   readonly servedFrom?: 'cache' | 'store' | undefined;
+  /** Of the last change that it stored; absent if it changed nothing. */
+  readonly revision?: number | undefined;
+  /** Set if its body names a resourceVersion, so that it can meet a conflict. */
+  readonly conditional?: true | undefined;
   /** The authenticated user, if that impersonated `user`. */
   readonly impersonator?: string | undefined;
   /** The ids of the faults that fired on it. */

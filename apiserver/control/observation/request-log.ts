@@ -1,6 +1,9 @@
 /** The most recent requests of one API server. Always on, so adding an entry must be cheap. */
 import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
+import { textAt } from '../../machinery/fields';
+import { isJsonArray } from '../../machinery/json';
+import type { Json } from '../../machinery/object';
 import type { LoggedRequest, RequestPage, RequestSubject } from '../inspection/contract';
 import { subjectOf } from '../subject';
 import { CONNECTION_RESET, failureOf } from './failure';
@@ -27,7 +30,7 @@ const OPTIONAL_FIELDS = ['resourceVersion', 'impersonator', 'failure', 'reason',
 
 interface Entry extends Pick<
   LoggedRequest,
-  'timeMs' | 'latencyMs' | 'status' | 'servedFrom' | 'faults'
+  'timeMs' | 'latencyMs' | 'status' | 'servedFrom' | 'revision' | 'conditional' | 'faults'
 > {
   /** All strings, copied into one: a substring would keep the request's URL or body alive. */
   readonly text: string;
@@ -61,6 +64,8 @@ export class RequestLog {
       latencyMs: Math.round(latencyMs * 100) / 100,
       status: failure?.reason === CONNECTION_RESET ? 0 : status,
       servedFrom: record.servedFrom,
+      revision: record.revision,
+      conditional: hasPrecondition(record.requestObject) || undefined,
       faults: record.faults,
     };
   }
@@ -85,6 +90,14 @@ export class RequestLog {
   #slotOf(id: number): number {
     return (id - this.#baseId - 1) % REQUEST_LOG_ENTRIES_MAX;
   }
+}
+
+/** Whether the body of an update, a patch or a delete names the resourceVersion that it expects. */
+function hasPrecondition(body: Json | undefined): boolean {
+  if (isJsonArray(body)) {
+    return body.some((operation) => textAt(operation, 'path') === '/metadata/resourceVersion');
+  }
+  return ['metadata', 'preconditions'].some((at) => textAt(body, at, 'resourceVersion') !== '');
 }
 
 /** Clients choose these strings. */

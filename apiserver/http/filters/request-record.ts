@@ -14,6 +14,8 @@ export interface RequestRecord extends ReadTrace {
   objectName: string | undefined;
   /** The parsed body, whatever its media type; undefined if it cannot be parsed. */
   requestObject: Json | undefined;
+  /** Of the last change that the request stored. */
+  revision: number | undefined;
   /** The Status that the request failed with. */
   error: ApiError | undefined;
   /** The ids of the faults that fired on the request. */
@@ -31,6 +33,7 @@ export function newRequestRecord(): RequestRecord {
     objectName: undefined,
     requestObject: undefined,
     servedFrom: undefined,
+    revision: undefined,
     error: undefined,
     faults: undefined,
     isFailureInjected: false,

@@ -27,7 +27,11 @@ export function writeContext(
     authorizeCreate: () => context.authorize('create'),
     warn: (text) => warnings.add(text),
     annotate: (name, text) => void (record.annotations[name] = text),
-    observe: context.observeWrite,
+    observe: (write) => {
+      if (write.current !== write.previous) record.revision = write.revision;
+      context.observeWrite?.(write);
+    },
+    gate: context.gateWrite,
     signal,
   };
 }

@@ -11,6 +11,8 @@ Actions:
   delay                serve the request after --ms
   connection-reset     reset the TCP connection
   commit-then-timeout  commit a write, then respond with 504
+  commit-then-hold     commit a write, then hold its response
+  conflict             write the object first, so that a conditional write gets 409
   hold                 hold the request until \`keelson fault release\`
   watch-close          end watches cleanly
   watch-expire         end watches with 410
@@ -82,6 +84,7 @@ function withFaultFlags(command: Command): Command {
     .option('--user <names>', 'exact, or a prefix followed by *', commaList)
     .option('--user-agent <texts>', 'a substring of the User-Agent header', commaList)
     .optionsGroup('When to fire:')
+    .option('--changes [fields]', 'on writes that change their object, or these fields', commaList)
     .option('--times <n>', 'at most this many times', count)
     .option('--after <n>', 'after this many matching requests have passed', count)
     .option('--probability <p>', 'with this probability, from 0 to 1', probability)
