@@ -13,6 +13,7 @@ import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
 import { registerEnvtest } from './commands/envtest/command';
+import { registerExplore } from './commands/explore/command';
 import { registerInit } from './commands/init/command';
 import { registerFault } from './commands/fault/command';
 import { registerHistory } from './commands/history/command';
@@ -56,6 +57,7 @@ export function buildProgram(): Command {
   registerUp(program);
   registerDown(program);
   registerDemo(program);
+  registerExplore(program);
   registerEnvtest(program);
   registerInit(program);
   registerServe(program);

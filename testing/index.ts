@@ -23,6 +23,7 @@ export type { ClusterTime } from './control/clock';
 export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
 export type { WaitOptions } from './control/wait-for';
+export { explore, type ExploreOptions, type ExploreResult } from './explore/explore';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';
 export { startKeelson } from './start-keelson';

@@ -18,6 +18,13 @@ import { parseYaml } from './yaml';
 /** An error in a configuration file. The caller adds the file's name. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
+  /** The field that it is about; empty for the whole file. */
+  readonly path: string;
+
+  constructor(message: string, path = '') {
+    super(message);
+    this.path = path;
+  }
 }
 
 /** A value in a configuration file, with its field path. */
@@ -37,7 +44,7 @@ export class ConfigField {
     const at = (name: string): string => (this.path === '' ? name : `${this.path}.${name}`);
     for (const name of Object.keys(value)) {
       if (names.some((each) => each === name)) continue;
-      throw new ConfigError(`unknown field ${JSON.stringify(at(name))}`);
+      throw new ConfigError(`unknown field ${JSON.stringify(at(name))}`, at(name));
     }
     const entries = names.map((name) => [name, new ConfigField(at(name), value[name])]);
     return Object.fromEntries(entries) as Record<Name, ConfigField>;
@@ -85,7 +92,7 @@ export class ConfigField {
 
   /** Throws a {@link ConfigError} for a field error. */
   refuse(error: FieldError): never {
-    throw new ConfigError(fieldErrorsText([error]));
+    throw new ConfigError(fieldErrorsText([error]), this.path);
   }
 }
 

@@ -54,6 +54,8 @@ export interface MemoryServer extends RunningService {
   readonly pki: MemoryPki | undefined;
   readonly snapshots: Snapshots;
   readonly operations: Operations;
+  /** Its store and resources, and a client that no fault affects. */
+  readonly parts: ControlParts;
   readonly ended: Promise<void>;
   /** Starts an independent copy on a free port, with the same credentials. */
   fork(context: ServiceContext): Promise<MemoryServer>;
@@ -161,6 +163,7 @@ async function assemble(
     pki: credentials.pki,
     snapshots,
     operations,
+    parts,
     fork: (own) =>
       operations.runSettled(() =>
         startService(own.logger, (later) => assemble(forked, own, later)),

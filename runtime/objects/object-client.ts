@@ -2,11 +2,11 @@
 import type { ResolvedResource } from '../../apiserver/control';
 import { objectsAt, textAt, withoutFields } from '../../apiserver/machinery/fields';
 import { stringifyJson } from '../../apiserver/machinery/json';
-import type { KubernetesObject } from '../../apiserver/machinery/object';
+import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
 import { CommandError } from '../../base/failure';
 import { installRank } from '../manifests/install-order';
 import type { Manifest } from '../manifests/manifest';
-import { targetOf, type AnyObject, type VersionedTarget } from './object-target';
+import { targetOf, type AnyObject, type ObjectTarget, type VersionedTarget } from './object-target';
 
 /** Sends one request to the API server, like `fetch` with a path. */
 export type Send = (
@@ -91,6 +91,14 @@ export class ObjectClient {
       await this.#untilServed(stored as KubernetesObject);
     }
     return stored;
+  }
+
+  async mergePatch(target: ObjectTarget, patch: JsonObject): Promise<AnyObject> {
+    const what = `patch ${target.resource} "${target.name}"`;
+    const path = withQuery(await this.#objectPath(what, target), { fieldValidation: 'Strict' });
+    const headers = { 'content-type': 'application/merge-patch+json' };
+    const body = stringifyJson(patch);
+    return parse(what, await this.#send(path, { method: 'PATCH', headers, body }));
   }
 
   async get(target: VersionedTarget & { readonly name: string }): Promise<AnyObject> {

@@ -1,0 +1,106 @@
+/** `keelson explore`: shows progress, prints the report and sets the exit code. */
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { escapeControls } from '../../../base/encoding/escape-controls';
+import { quoteForShell } from '../../../base/encoding/shell';
+import { CommandError } from '../../../base/failure';
+import { exitCodeOf } from '../../../runtime/command/start-command';
+import { explore, type ExploreHooks, type Progress } from '../../../runtime/explore/explore';
+import { formatJunit } from '../../../runtime/explore/report/junit';
+import type { ExploreReport } from '../../../runtime/explore/report/report';
+import { formatReport } from '../../../runtime/explore/report/text';
+import { reportFailure } from '../../output/failure';
+import { print, printJson } from '../../output/print';
+
+/** The command's flags. */
+export interface ExploreFlags {
+  readonly plan?: readonly string[];
+  readonly hold?: boolean;
+  readonly jobs: number;
+  readonly budget?: number;
+  readonly junit?: string;
+  readonly verbose?: boolean;
+  readonly output: 'text' | 'json';
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Never rejects: a failure is exit code 2. */
+export async function runExplore(
+  scenario: string,
+  command: readonly string[],
+  flags: ExploreFlags,
+): Promise<void> {
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  for (const name of SIGNALS) process.on(name, () => interrupt.abort(name));
+  const { plan: plans, jobs, budget: budgetMs } = flags;
+  const hooks: ExploreHooks = {
+    signal,
+    onProgress: showProgress,
+    onOutput: flags.verbose === true ? (text) => process.stderr.write(text) : undefined,
+    hold: flags.hold === true ? (report, file) => hold(report, file, flags, signal) : undefined,
+  };
+  try {
+    if (flags.hold === true && plans?.length !== 1) {
+      throw new CommandError('--hold needs --plan with one id from a report.');
+    }
+    // An unwritable path should not cost a whole exploration.
+    writeJunit(flags, '');
+    const options = { scenario, command, env: process.env, plans, jobs, budgetMs };
+    const report = await explore(options, hooks);
+    if (flags.hold !== true) deliver(report, flags);
+    if (signal.aborted && flags.hold !== true) throw signal.reason;
+  } catch (error) {
+    if (signal.aborted) process.exitCode = exitCodeOf(signal.reason as NodeJS.Signals);
+    else {
+      reportFailure(error);
+      process.exitCode = 2;
+    }
+  }
+}
+
+function showProgress(progress: Progress): void {
+  const show = (line: string): void => void process.stderr.write(`${escapeControls(line)}\n`);
+  if (progress.kind === 'recording') {
+    show(
+      `Recording ${progress.total} clean runs. Side effects outside the API repeat on every run.`,
+    );
+    return;
+  }
+  const { done, total, plan } = progress;
+  const count = `${String(done).padStart(String(total).length)}/${total}`;
+  show(`${count} ${plan.status.padEnd(9)} ${plan.id.padEnd(15)} ${plan.trigger}`);
+  if (done === total) show('');
+}
+
+function deliver(report: ExploreReport, flags: ExploreFlags): void {
+  if (flags.output === 'json') printJson(report);
+  else print(formatReport(report));
+  writeJunit(flags, formatJunit(report));
+  process.exitCode = report.findings.length > 0 ? 1 : 0;
+}
+
+function writeJunit({ junit }: ExploreFlags, text: string): void {
+  try {
+    if (junit !== undefined) writeFileSync(junit, text);
+  } catch (error) {
+    throw new CommandError(`Cannot write the JUnit report: ${(error as Error).message}`);
+  }
+}
+
+async function hold(
+  report: ExploreReport,
+  kubeconfig: string,
+  flags: ExploreFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  deliver(report, flags);
+  if (signal.aborted) return;
+  const file = quoteForShell(kubeconfig);
+  process.stderr.write(
+    '\nThe operator is stopped, and the state is held until you press Ctrl-C. To inspect it:\n' +
+      `  keelson ui --kubeconfig ${file}\n  export KUBECONFIG=${file}\n`,
+  );
+  await once(signal, 'abort');
+}

@@ -1,0 +1,6 @@
+manifests: [crd.yaml]
+steps:
+  - apply: site.yaml
+  - patch: site/blog
+    with: { spec: { image: 'nginx:1.28' } }
+  - delete: site/blog

@@ -1,0 +1,62 @@
+/** Explores real processes: one planted bug per disturbance, the correct operator, and bad ends. */
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { findProcess } from '../command/process-table';
+import { explore } from './explore';
+import { formatJunit } from './report/junit';
+import { formatReport } from './report/text';
+import {
+  CREATE,
+  PLANTED_BUGS,
+  RECREATE,
+  siteOperator,
+  writeScenario,
+} from './test-support/scenarios';
+
+// The developer's own variables, such as NODE_EXTRA_CA_CERTS, can double the time of each start.
+const env = { PATH: process.env['PATH'] };
+
+// The runs mostly wait.
+t.jobs = 4;
+
+for (const { bug, plan, steps, result } of PLANTED_BUGS) {
+  t.test(`${bug} finds its planted bug`, async (t) => {
+    const scenario = writeScenario(t, steps);
+    const report = await explore({ scenario, command: siteOperator(bug), env, plans: [plan] });
+    const text = formatReport(report);
+    const results = report.findings.map(({ symptoms }) => symptoms.map(({ message }) => message));
+    t.equal(results.length, 1, text);
+    t.match(results[0]?.join('\n'), result);
+    t.match(text, `--plan ${plan} --hold -- `);
+    t.match(formatJunit(report), /tests="2" failures="1"/);
+  });
+}
+
+t.test('the correct operator passes the same plans', async (t) => {
+  const plans = PLANTED_BUGS.map(({ plan }) => plan);
+  const scenario = writeScenario(t, RECREATE);
+  const report = await explore({ scenario, command: siteOperator(), env, plans, jobs: 2 });
+  const statuses = report.plans.map(({ status }) => status);
+  t.same(statuses, Array(plans.length).fill('passed'), formatReport(report));
+  t.same(report.baseline, { runs: 3, varying: ['Secret.data.token'], unstable: [] });
+});
+
+t.test('an operator that does not start ends in a message', async (t) => {
+  const scenario = writeScenario(t, CREATE, 'timeout: 1s');
+  const run = (script: string) => explore({ scenario, command: ['sh', '-c', script], env });
+  await t.rejects(explore({ scenario, command: ['keelson-absent'], env }), /command not found/);
+  await t.rejects(run('echo no config >&2; exit 3'), /code 3 during the start\n +\| no config/);
+  const pidFile = join(dirname(scenario), 'pid');
+  await t.rejects(
+    run(`trap '' TERM; echo $$ > '${pidFile}'; sleep 60`),
+    /made no request within 1 s/,
+  );
+  t.equal(findProcess(Number(readFileSync(pidFile, 'utf8'))), undefined, 'it ignored SIGTERM');
+});
+
+t.test('a step that fails in a clean run names its line', async (t) => {
+  const scenario = writeScenario(t, '\n  - run: echo broken; false');
+  const message = /scenario.yaml:6\.\n +Step 1 .* exited with code 1\n +\| broken/;
+  await t.rejects(explore({ scenario, command: siteOperator(), env }), message);
+});

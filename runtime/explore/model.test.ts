@@ -1,0 +1,114 @@
+/** The scenario file, and the pure parts on made-up recordings. */
+import { join } from 'node:path';
+import t from 'tap';
+import type { KubernetesObject } from '../../apiserver/machinery/object';
+import { learnBaseline } from './model/baseline';
+import { IdleTimer } from './model/idle-timer';
+import { judgeState } from './model/judge';
+import type { ObjectChange, Recording } from './model/recording';
+import type { Scenario } from './model/scenario';
+import { readScenario } from './read-scenario';
+
+t.test('a broken scenario names file and line', (t) => {
+  const cases = {
+    'steps: []': ':1: steps: at least one step',
+    'steps:\n  - run: a\n  - aply: b': ':3: steps[1]: expected one of apply',
+    'steps:\n  - run: a\n    run: b': ':3: duplicate field',
+    'steps:\n  - run: a\n    wait: b/c': ':2: steps[0]: has both',
+    'steps:\n  - run: a\n  - apply: absent.yaml': ':3: steps[1].apply: Cannot read the manifest',
+    'steps:\n  - wait: a/b\n    for: Ready': ':3: steps[0].for: expected condition=TYPE',
+    'steps:\n  - patch: a': ':2: steps[0].with: expected the fields',
+    'steps:\n  - delete: a': ':2: steps[0].delete: expected RESOURCE/NAME',
+    'steps: [{ run: a }]\r\nquiet: 5': ':2: quiet: expected at least 50ms',
+    'steps: [{ run: a }]\nworkload: true': ':2: unknown field "workload"',
+    'steps: [{ run: a }]\n---\nsteps: []': ':2: a scenario is a single YAML document',
+  };
+  const folder = t.testdir(Object.fromEntries(Object.keys(cases).entries()));
+  for (const [index, message] of Object.values(cases).entries()) {
+    const file = join(folder, String(index));
+    t.throws(() => readScenario(file), { message: `Invalid scenario ${file}${message}` });
+  }
+  t.end();
+});
+
+const SCENARIO = { steps: [{ number: 1 }], ignore: new Set() } as unknown as Scenario;
+
+let lastId = 0;
+const uid = () => `00000000-0000-0000-0000-${String(++lastId).padStart(12, '0')}`;
+const suffix = () => String(10_000 + ++lastId);
+const job = (): KubernetesObject => ({
+  kind: 'Job',
+  metadata: { generateName: 'b-', name: `b-${suffix()}`, uid: uid() },
+});
+
+/** An operator's run: a Job, a Secret whose name and value it makes up, and a status. */
+function run(edit: (objects: KubernetesObject[]) => KubernetesObject[] = (all) => all): Recording {
+  const first = job();
+  const status = { job: first.metadata.name!, of: first.metadata.uid!, ready: true };
+  const objects = edit([
+    first,
+    { kind: 'Secret', metadata: { name: `key-${suffix()}`, uid: uid() }, data: { a: suffix() } },
+    { kind: 'Backup', metadata: { name: 'b', uid: uid() }, status },
+  ]);
+  const changes = objects.map((current, revision) => {
+    const key = current.metadata.name!;
+    return { revision, step: 1, key, resource: '', previous: undefined, current } as ObjectChange;
+  });
+  const operatorWrites = new Map(changes.map(({ revision }) => [revision, { verb: 'create' }]));
+  return { changes, operatorWrites, stepWrites: new Set(), watched: new Map() } as never;
+}
+
+function judge(actual: Recording, clean = [run(), run(), run()]) {
+  const baseline = learnBaseline(SCENARIO, clean);
+  const symptoms = judgeState(actual, { baseline, states: baseline.states[1]!, maySkip: false });
+  return symptoms.map(({ message }) => message);
+}
+
+t.test('what varies is ignored, and what differs is named', (t) => {
+  t.same(judge(run()), []);
+  t.same(judge(run((all) => [...all, job()])), ['Job b-* exists twice instead of once']);
+  t.same(judge(run((all) => all.toSpliced(1, 1))), ['Secret key-* is missing']);
+  const unready = (all: KubernetesObject[]) =>
+    all.with(2, { ...all[2]!, status: { ...(all[2]!['status'] as object), ready: false } });
+  t.same(judge(run(unready)), ['Backup b has status.ready: false instead of true']);
+  t.end();
+});
+
+t.test('an object that was created and deleted again still counts', (t) => {
+  const actual = run((all) => [...all, job()]);
+  const extra = actual.changes.at(-1)!;
+  const changes = [...actual.changes, { ...extra, previous: extra.current, current: undefined }];
+  t.same(judge({ ...actual, changes }), [
+    'Job b-* was created twice instead of once',
+    'Job b-* was deleted once instead of 0 times',
+  ]);
+  t.end();
+});
+
+t.test('objects whose number differs between clean runs are unstable, and not judged', (t) => {
+  const clean = [run(), run((all) => [...all, job()]), run()];
+  const { unstable } = learnBaseline(SCENARIO, clean);
+  t.same([...unstable.values()], ['Job b-*: 1, 2, 1 objects after step 1']);
+  t.same(
+    judge(
+      run((all) => [...all, job(), job()]),
+      clean,
+    ),
+    [],
+  );
+  t.end();
+});
+
+t.test('idle time excludes a busy operator and a late observer', (t) => {
+  const timer = new IdleTimer();
+  const idleAfter = (timeMs: number, activityCount: number, isBusy = false) => {
+    timer.add({ timeMs, activityCount, isBusy });
+    return timer.idleMs;
+  };
+  t.same(
+    [idleAfter(0, 1), idleAfter(30, 1), idleAfter(60, 1, true), idleAfter(90, 1)],
+    [0, 30, 30, 30],
+  );
+  t.same([idleAfter(5000, 1), idleAfter(5030, 2)], [75, 0]);
+  t.end();
+});

@@ -1,0 +1,34 @@
+/**
+ * Measures how long nothing has happened, in a way that holds on an overloaded machine. Time does
+ * not count while the operator wants a CPU, nor while this process is too late to observe it.
+ */
+
+/** The interval between samples. */
+export const SAMPLE_INTERVAL_MS = 30;
+
+/** One observation. */
+export interface Sample {
+  readonly timeMs: number;
+  /** Differs from the last sample's if something has happened since. */
+  readonly activityCount: number;
+  readonly isBusy: boolean;
+}
+
+/** The idle time since the last activity. */
+export class IdleTimer {
+  #idleMs = 0;
+  #last: Sample | undefined;
+
+  get idleMs(): number {
+    return this.#idleMs;
+  }
+
+  add(sample: Sample): void {
+    const last = this.#last;
+    this.#last = sample;
+    if (sample.activityCount !== last?.activityCount) this.#idleMs = 0;
+    else if (!sample.isBusy && !last.isBusy) {
+      this.#idleMs += Math.min(sample.timeMs - last.timeMs, 1.5 * SAMPLE_INTERVAL_MS);
+    }
+  }
+}

@@ -1,0 +1,157 @@
+/** Compares a run with the clean runs. */
+import type { Finding } from '../../../apiserver/control';
+import { stringifyJson } from '../../../apiserver/machinery/json';
+import type { Json, JsonObject } from '../../../apiserver/machinery/object';
+import type { Baseline } from './baseline';
+import { differences, formatPath, type FieldDifference, type IgnoredFields } from './fields';
+import { objectOf, type Recording, type Symptom } from './recording';
+import { alignStates, stateAfter, type Group, type Identity, type State } from './state';
+
+const VALUE_LENGTH_MAX = 60;
+
+/** What a run's state is compared with. */
+export interface Expectation {
+  readonly baseline: Baseline;
+  /** The states of correct runs at the same step. */
+  readonly states: readonly State[];
+  /** An operator that could not see a state may skip the creates and deletes that it called for. */
+  readonly maySkip: boolean;
+}
+
+/** How the objects, and the counts of creates and deletes, differ. Empty if they do not. */
+export function judgeState(
+  run: Pick<Recording, 'changes' | 'operatorWrites'>,
+  { baseline, states, maySkip }: Expectation,
+): readonly Symptom[] {
+  const counted = kindsCreatedOrDeleted([run, ...baseline.runs]);
+  const aligned = alignStates([stateAfter(run.changes, baseline.names), ...states]);
+  return aligned.flatMap(([first, ...expected]) => {
+    const actual = first as Group;
+    if (baseline.unstable.has(actual.identity.label)) return [];
+    const symptoms = compareObjects(actual, expected, baseline.ignored);
+    if (symptoms.length > 0 || !counted.has(actual.identity.kind)) return symptoms;
+    return compareCounts(actual, expected, maySkip);
+  });
+}
+
+/** How often the cluster's own controllers replace an object is not the operator's doing. */
+function kindsCreatedOrDeleted(
+  runs: readonly Pick<Recording, 'changes' | 'operatorWrites'>[],
+): ReadonlySet<string | undefined> {
+  const changes = runs.flatMap(({ changes, operatorWrites }) =>
+    changes.filter(({ revision, previous }) => {
+      const verb = operatorWrites.get(revision)?.verb;
+      return verb !== undefined && (previous === undefined || verb.startsWith('delete'));
+    }),
+  );
+  return new Set(changes.map((change) => objectOf(change).kind));
+}
+
+function compareObjects(
+  { identity, objects }: Group,
+  expected: readonly Group[],
+  ignored: IgnoredFields,
+): readonly Symptom[] {
+  const wanted = expected.map((group) => group.objects.length);
+  if (!wanted.includes(objects.length)) {
+    const [count = 0] = wanted;
+    const signature = objects.length > count ? 'extra' : 'missing';
+    return [symptomOf('objects', identity, describeCount(objects.length, count), signature)];
+  }
+  const samples = expected.flatMap((group) => group.objects);
+  const fields = objects.flatMap((object) => closestMatch(identity, object, samples, ignored));
+  const byPath = new Map(fields.map((field) => [formatPath(field.path.slice(1)), field]));
+  return [...byPath].map(([path, field]) => {
+    const show = (value: Json | undefined): string => showValue(field.path, value);
+    const text = `has ${path}: ${show(field.actual)} instead of ${show(field.expected)}`;
+    return symptomOf('field', identity, text, path);
+  });
+}
+
+function describeCount(actual: number, expected: number): string {
+  if (actual === 0) return 'is missing';
+  if (expected === 0) return 'exists, but not in a clean run';
+  return `exists ${times(actual)} instead of ${times(expected)}`;
+}
+
+function closestMatch(
+  { kind }: Identity,
+  actual: JsonObject,
+  samples: readonly JsonObject[],
+  ignored: IgnoredFields,
+): readonly FieldDifference[] {
+  const each = samples.map((expected) => differences({ path: [kind], expected, actual }, ignored));
+  return each.toSorted((a, b) => a.length - b.length)[0] ?? [];
+}
+
+function compareCounts(
+  actual: Group,
+  expected: readonly Group[],
+  maySkip: boolean,
+): readonly Symptom[] {
+  return (['creates', 'deletes'] as const).flatMap((type) => {
+    const counts = expected.map((group) => group[type]);
+    const [min, max] = [maySkip ? 0 : Math.min(...counts), Math.max(...counts)];
+    if (actual[type] >= min && actual[type] <= max) return [];
+    const isMore = actual[type] > max;
+    const verb = type === 'creates' ? 'created' : 'deleted';
+    const text = `was ${verb} ${times(actual[type])} instead of ${times(isMore ? max : min)}`;
+    return [symptomOf(type, actual.identity, text, isMore ? 'more' : 'fewer')];
+  });
+}
+
+function symptomOf(
+  type: Symptom['type'],
+  { label, ...object }: Identity,
+  text: string,
+  signature: string,
+): Symptom {
+  return {
+    type,
+    message: `${label} ${text}`,
+    signature: `${type} ${object.kind} ${signature}`,
+    object,
+  };
+}
+
+function times(count: number): string {
+  return ['0 times', 'once', 'twice'][count] ?? `${count} times`;
+}
+
+/** Reports end up in CI logs, so they omit what a Secret holds. */
+function showValue([kind, field]: readonly string[], value: Json | undefined): string {
+  if (value === undefined) return 'nothing';
+  if (kind === 'Secret' && field !== 'metadata') return '***';
+  const text = stringifyJson(value);
+  return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}...` : text;
+}
+
+/** The server's findings as symptoms, without the ignored ones and those of the `known` runs. */
+export function judgeFindings(
+  findings: readonly Finding[],
+  known: readonly Pick<Recording, 'findings'>[],
+  ignore: IgnoredFields,
+): readonly Symptom[] {
+  const signatureOf = ({ kind, resource, field }: Finding): string =>
+    `${kind} ${resource} ${field}`;
+  const seen = new Set(known.flatMap((run) => run.findings.map(signatureOf)));
+  return findings
+    .filter((finding) => !seen.has(signatureOf(finding)))
+    .filter(({ field }) => ![...ignore].some((each) => `${field}.`.startsWith(fieldPrefix(each))))
+    .map((finding) => ({
+      type: 'finding',
+      message: finding.message,
+      signature: signatureOf(finding),
+      details: finding.evidence,
+    }));
+}
+
+/** `status.lastSync.` for `Site.status.lastSync`. A whole kind matches no field. */
+function fieldPrefix(ignored: string): string {
+  return `${ignored.replace(/^\w+\./, '')}.`;
+}
+
+/** Runs with the same result are taken to have the same cause. */
+export function causeOf(symptoms: readonly Symptom[]): string {
+  return [...new Set(symptoms.map(({ signature }) => signature))].sort().join('\n');
+}

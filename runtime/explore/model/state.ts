@@ -1,0 +1,80 @@
+/** The state that a run has reached, in a form that can be compared with other runs. */
+import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
+import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
+import { Aliases, type NameRules } from './aliases';
+import { normalize } from './fields';
+import { objectOf, type ObjectChange } from './recording';
+
+/** The same object in every run. All objects with one generated name and owner share one. */
+export interface Identity {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Such as `Job default/nightly-* of Backup nightly`; unique. */
+  readonly label: string;
+}
+
+/** The objects of one identity. */
+export interface Group {
+  readonly identity: Identity;
+  /** Those that exist, normalized. */
+  readonly objects: readonly JsonObject[];
+  readonly creates: number;
+  readonly deletes: number;
+  /** What existed before the run, for a comparison with runs that did not touch it. */
+  readonly initial: readonly JsonObject[];
+}
+
+/** By label. It has only the objects that the run has changed. */
+export type State = ReadonlyMap<string, Group>;
+
+/** Identifies an object by kind and name, and by its owner if the name is generated. */
+export function identityOf(object: KubernetesObject, aliases: Aliases): Identity {
+  const { kind = '', metadata } = object;
+  const namespace = aliases.name(metadata.namespace ?? '');
+  const name = aliases.name(metadata.name ?? '');
+  const label = `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;
+  const [owner] = objectsAt(metadata, 'ownerReferences');
+  if (owner === undefined || !name.includes('*')) return { kind, namespace, name, label };
+  const ownerLabel = `${textAt(owner, 'kind')} ${aliases.name(textAt(owner, 'name'))}`;
+  return { kind, namespace, name, label: `${label} of ${ownerLabel}` };
+}
+
+/** The state after these changes. An object keeps the identity that it was first seen with. */
+export function stateAfter(changes: readonly ObjectChange[], names: NameRules): State {
+  const aliases = new Aliases(changes, names);
+  const histories = new Map<string, ObjectChange[]>();
+  for (const change of changes) {
+    const history = histories.get(change.key) ?? [];
+    histories.set(change.key, history);
+    history.push(change);
+  }
+  const normalized = (object: KubernetesObject | undefined): readonly JsonObject[] =>
+    object === undefined ? [] : [normalize(object, aliases)];
+  const state = new Map<string, Group>();
+  for (const history of histories.values()) {
+    const first = history[0] as ObjectChange;
+    const identity = identityOf(objectOf(first), aliases);
+    const group = state.get(identity.label) ?? untouched(identity, []);
+    state.set(identity.label, {
+      identity,
+      objects: [...group.objects, ...normalized(history.at(-1)?.current)],
+      creates: group.creates + history.filter(({ previous }) => previous === undefined).length,
+      deletes: group.deletes + history.filter(({ current }) => current === undefined).length,
+      initial: [...group.initial, ...normalized(first.previous)],
+    });
+  }
+  return state;
+}
+
+/** For each identity in any of the states, its group in each of them. */
+export function alignStates(states: readonly State[]): readonly (readonly Group[])[] {
+  const all = new Map(states.flatMap((state) => [...state]));
+  return [...all].map(([label, { identity, initial }]) =>
+    states.map((state) => state.get(label) ?? untouched(identity, initial)),
+  );
+}
+
+function untouched(identity: Identity, initial: readonly JsonObject[]): Group {
+  return { identity, objects: initial, creates: 0, deletes: 0, initial };
+}

@@ -1,0 +1,72 @@
+/** The result of an exploration. `keelson explore --json` prints it as it is. */
+import type { Plan } from '../model/plans';
+import type { Symptom, TimelineEntry } from '../model/recording';
+
+/** How a plan ended. */
+export type PlanStatus =
+  /** The operator recovered. */
+  | 'passed'
+  /** It did not. The plan belongs to a finding. */
+  | 'failed'
+  /** It did not, but recovered in the replays. */
+  | 'unconfirmed'
+  /** The write to disturb did not occur in this run. */
+  | 'unreached'
+  /** The run differed from the clean runs before it was disturbed. */
+  | 'unstable'
+  /** It was not run. */
+  | 'skipped';
+
+/** One plan. */
+export interface PlanResult {
+  readonly id: string;
+  readonly disturbance: Plan['disturbance'];
+  /** What keelson does, as a sentence. */
+  readonly trigger: string;
+  readonly status: PlanStatus;
+  /** Without replays. */
+  readonly durationMs: number;
+  readonly symptoms: readonly Symptom[];
+}
+
+/** One cause, confirmed by a replay. */
+export interface ExploreFinding {
+  /** The ids of the plans that show it; none if the clean runs do. The rest describes the first. */
+  readonly plans: readonly string[];
+  readonly trigger: string;
+  readonly symptoms: readonly Symptom[];
+  /** The events around the disturbance. */
+  readonly timeline: readonly TimelineEntry[];
+  /** A shell command that runs the plan again, and holds its last state. */
+  readonly replay: string | undefined;
+}
+
+/** What an exploration found. */
+export interface ExploreReport {
+  readonly scenario: string;
+  readonly findings: readonly ExploreFinding[];
+  readonly plans: readonly PlanResult[];
+  readonly baseline: {
+    readonly runs: number;
+    /** The fields that differ between clean runs, and so are not compared. */
+    readonly varying: readonly string[];
+    /** The objects whose number differs between clean runs. They are not compared either. */
+    readonly unstable: readonly string[];
+  };
+  readonly warnings: readonly string[];
+  readonly durationMs: number;
+}
+
+const LINES_BEFORE = 2;
+const LINES_MAX = 10;
+
+/** The part of a timeline from shortly before the disturbance. */
+export function shortTimeline(timeline: readonly TimelineEntry[]): readonly TimelineEntry[] {
+  const distinct = timeline.filter(({ text }, index) => text !== timeline[index - 1]?.text);
+  const trigger = distinct.findIndex((each) => each.actor === 'keelson' || each.isDisturbed);
+  const step = distinct.slice(0, trigger).findLastIndex(({ actor }) => actor === 'step');
+  const isBetweenSteps = distinct[trigger + 1]?.actor === 'step' && !distinct[trigger]?.isDisturbed;
+  if (isBetweenSteps) return distinct.slice(trigger, trigger + LINES_MAX);
+  const start = Math.max(step + 1, trigger - LINES_BEFORE);
+  return [...distinct.slice(step, step + 1), ...distinct.slice(start)].slice(0, LINES_MAX);
+}

@@ -1,0 +1,149 @@
+/**
+ * Carries out one plan, with the server's faults and signals to the operator.
+ *
+ *   waiting ──(point or first step reached)──> hiding ──(quiet)──> over
+ *
+ * While it is hiding, the operator is down or one of its watches is silent. The other disturbances
+ * go straight to `over`.
+ */
+import type { FaultSpec, FaultStatus, RequestMatch } from '../../../apiserver/control';
+import { groupResourceName } from '../../../apiserver/machinery/object';
+import type { Disturbance, PointDisturbance } from '../model/plans';
+import type { Operator } from './operator';
+import type { Recorder } from './recorder';
+import type { Testbed } from './testbed';
+
+const POINT_ACTIONS = {
+  kill: { action: 'commit-then-hold' },
+  timeout: { action: 'commit-then-timeout' },
+  stale: { action: 'hold' },
+  error: { action: 'error', code: 500 },
+  conflict: { action: 'conflict' },
+} as const satisfies Record<PointDisturbance['kind'], FaultSpec>;
+
+/** An operator that loops while it cannot see its own writes would never go quiet. */
+const HIDDEN_REQUESTS_MAX = 30;
+
+/** What a disturber acts on. */
+export interface DisturberParts {
+  readonly testbed: Testbed;
+  readonly recorder: Recorder;
+  readonly operator: Operator;
+}
+
+/** The state of one run's disturbance. */
+export class Disturber {
+  phase: 'waiting' | 'hiding' | 'over' = 'waiting';
+  readonly #disturbance: Disturbance;
+  readonly #parts: DisturberParts;
+  #pointFault: string | undefined;
+  #silenceFault: string | undefined;
+  #requestsBeforeHiding = 0;
+
+  constructor(disturbance: Disturbance, parts: DisturberParts) {
+    this.#disturbance = disturbance;
+    this.#parts = parts;
+  }
+
+  /** Call it before the operator starts. */
+  async arm(): Promise<void> {
+    const disturbance = this.#disturbance;
+    if (!('point' in disturbance)) return;
+    const { verb, resource, subresource, namespace, name, fields, occurrence } = disturbance.point;
+    const served = this.#parts.testbed.parts.resources.served();
+    // The operator or a step may be the one to install its CRD. `poll` tries again.
+    if (!served.some((each) => groupResourceName(each) === resource)) return;
+    const match = {
+      verb,
+      resource: subresource === '' ? resource : `${resource}/${subresource}`,
+      ...(namespace !== '' && { namespace }),
+      name,
+    } as RequestMatch;
+    const changes = fields.length > 0 ? fields : (true as const);
+    const schedule = { changes, after: occurrence - 1, times: 1 };
+    const action = POINT_ACTIONS[disturbance.kind];
+    this.#pointFault = await this.#addFault({ ...action, ...schedule, match });
+  }
+
+  /** Whether the operator is to stay unaware beyond the end of this step. */
+  hidesBeyond(step: number): boolean {
+    const disturbance = this.#disturbance;
+    return this.phase === 'hiding' && 'lastStep' in disturbance && step < disturbance.lastStep;
+  }
+
+  async beforeStep(step: number): Promise<void> {
+    const disturbance = this.#disturbance;
+    if ('point' in disturbance || step !== disturbance.firstStep) return;
+    if (disturbance.kind === 'relist') return this.#silence(disturbance.resource);
+    await this.#parts.operator.kill();
+    await this.#parts.recorder.note('keelson', 'kills the operator');
+    this.phase = 'hiding';
+  }
+
+  /** Acts on a point that was reached. */
+  async poll(): Promise<void> {
+    const { testbed, recorder } = this.#parts;
+    const disturbance = this.#disturbance;
+    if (this.phase === 'hiding' && this.#silenceFault !== undefined) {
+      const isLooping = recorder.requestCount - this.#requestsBeforeHiding > HIDDEN_REQUESTS_MAX;
+      if (isLooping) await this.reveal();
+    }
+    if (this.phase !== 'waiting' || !('point' in disturbance)) return;
+    if (this.#pointFault === undefined) return this.arm();
+    const route = `faults/${this.#pointFault}`;
+    if ((await testbed.control<FaultStatus>('GET', route)).fired === 0) return;
+    await this.#onPoint(disturbance, () => testbed.control('DELETE', route));
+  }
+
+  /** Ends the hiding: restarts the operator, or lets its watch catch up or expire. */
+  async reveal(): Promise<void> {
+    const { testbed, recorder, operator } = this.#parts;
+    const disturbance = this.#disturbance;
+    this.phase = 'over';
+    if (this.#silenceFault === undefined) {
+      await recorder.note('keelson', 'starts the operator');
+      return operator.start();
+    }
+    if (disturbance.kind === 'relist') {
+      await recorder.note('keelson', 'ends the watch with 410 Gone');
+      const match = { resource: disturbance.resource };
+      const expiry = await this.#addFault({ action: 'watch-expire', match });
+      await testbed.control('DELETE', `faults/${expiry}`);
+    } else await recorder.note('keelson', 'delivers the withheld events');
+    await testbed.control('DELETE', `faults/${this.#silenceFault}`);
+  }
+
+  async #onPoint(
+    { kind, point }: PointDisturbance,
+    release: () => Promise<unknown>,
+  ): Promise<void> {
+    const { recorder, operator } = this.#parts;
+    this.phase = 'over';
+    if (kind === 'kill') {
+      await operator.kill();
+      await release();
+      await recorder.note(
+        'keelson',
+        'kills the operator before it sees the response, and restarts it',
+      );
+      await operator.start();
+    } else if (kind === 'stale') {
+      await this.#silence(point.resource);
+      await release();
+    }
+  }
+
+  async #silence(resource: string): Promise<void> {
+    const { recorder } = this.#parts;
+    this.#silenceFault = await this.#addFault({ action: 'watch-silence', match: { resource } });
+    await recorder.note('keelson', `withholds the events of ${resource}`);
+    this.#requestsBeforeHiding = recorder.requestCount;
+    this.phase = 'hiding';
+  }
+
+  async #addFault(spec: FaultSpec): Promise<string> {
+    const { testbed } = this.#parts;
+    const body = { ...spec, match: { ...spec.match, user: testbed.operatorUser } };
+    return (await testbed.control<FaultStatus>('POST', 'faults', { body })).id;
+  }
+}
