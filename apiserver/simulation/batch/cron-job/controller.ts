@@ -1,4 +1,4 @@
-/** The `cronjob` controller: it reviews past Jobs (`history.ts`), then starts one (`plan-run.ts`). */
+/** Reviews the Jobs of a CronJob (`history.ts`), then starts one if it is due (`plan-run.ts`). */
 import {
   CRON_JOBS,
   isControlledBy,

@@ -99,7 +99,7 @@ class JobReconciler {
     return requeueAt(Math.min(retryMs, deadlineMs(job, clock.wallMs())), clock);
   }
 
-  /** Removes the finalizer from Pods that no Job will count: it is gone, finished or let them go. */
+  /** Removes the finalizer from Pods whose Job is gone, is finished or has released them. */
   async #releaseAbandoned(key: string): Promise<void> {
     const abandonedBy = (job: Job | undefined): Pod[] =>
       this.#trackedBy(key).filter((pod) => {
