@@ -18,7 +18,7 @@ export interface Packing {
   readonly surplus: readonly EndpointSlice[];
 }
 
-/** Entries with the same address type and ports may share a slice. An empty one gets a slice too. */
+/** Entries of one address type and port list may share a slice. An empty one gets a slice too. */
 export function packSlices(
   wanted: readonly SliceContent[],
   stored: readonly EndpointSlice[],
