@@ -6,14 +6,17 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
+import { isLongRun } from '../../base/test-support/run-size';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
 import { outputOf, startService, type Service } from './command';
-import { ALL_RELEASES, releasedCommand } from './release';
+import { ALL_RELEASES, releasedCommand, whyUnavailable } from './release';
 
-for (const release of ALL_RELEASES) {
-  t.test(`members of ${release} are upgraded one at a time under writes`, (t) =>
+// `.ci/run` names this file without `--long`, and so upgrades only the last release.
+for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-1)) {
+  const skip = whyUnavailable(release);
+  t.test(`members of ${release} are upgraded one at a time under writes`, { skip }, (t) =>
     upgradeUnderWrites(t, releasedCommand(release)),
   );
 }
@@ -76,7 +79,9 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
   await t.resolves(outputOf(old, 'snapshot', 'restore', backup, restored), 'the way back');
 }
 
-t.test('old followers keep an idle new leader, and replace a stopped one (R15)', async (t) => {
+const skip = isLongRun ? whyUnavailable('0.1.0') : 'only in a long run';
+
+t.test('old followers keep an idle new leader, and replace a stopped one (R15)', { skip }, async (t) => {
   const old = releasedCommand('0.1.0');
   const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
