@@ -29,7 +29,7 @@ export function podLimitedClient(context: ControllerContext): Client {
   let pending = 0;
   return client.through(async (request) => {
     const isCreation = request.method === 'POST' && request.path.endsWith('/pods');
-    if (!isCreation) return await client.send(request);
+    if (!isCreation) return client.send(request);
     if (pods.size + pending >= SIMULATED_PODS_MAX) throw limitError('the cluster is full');
     pending++;
     try {

@@ -11,6 +11,7 @@ import {
   type ControllerContext,
   type Pod,
   type ReplicationController,
+  type StoredObject,
 } from '../../controllers';
 import { podLimitedClient, SIMULATED_PODS_MAX } from '../pod-limit';
 import { inDeletionOrder } from './replica-set/deletion-order';
@@ -26,7 +27,7 @@ async function deploy(t: Test, spec: object = {}) {
   const sets = async () => {
     const all = await apps.list(REPLICA_SETS);
     return Object.fromEntries(
-      all.map((set) => [set.spec.template!.spec!.containers![0]!.image!, set]),
+      all.map((set) => [set.spec.template!.spec!.containers[0]!.image!, set]),
     );
   };
   return {
@@ -57,7 +58,7 @@ t.test('a Deployment comes up, reports it, and then causes no writes', async (t)
       message: `ReplicaSet "${set.metadata.name}" has successfully progressed.`,
     },
   ]);
-  t.equal(set.metadata.name, `web-${set.spec.selector!.matchLabels!['pod-template-hash']!}`);
+  t.equal(set.metadata.name, `web-${set.spec.selector.matchLabels!['pod-template-hash']!}`);
   t.same(set.metadata.annotations, {
     [`${PREFIX}desired-replicas`]: '4',
     [`${PREFIX}max-replicas`]: '5',
@@ -220,7 +221,7 @@ for (const [kind, selector] of [
     });
     await apps.create(PODS, pod('stray', 'web'));
     await apps.create(PODS, pod('other', 'other'));
-    await apps.create(kind as never, {
+    await apps.create<StoredObject>(kind, {
       spec: { replicas: 2, selector, template: templateOf('v1') },
     });
     t.same(await images(), ['other', 'stray', 'v1']);
@@ -235,7 +236,7 @@ for (const [kind, selector] of [
     );
     t.same(await images(), ['other', 'stray', 'v1', 'v1', 'v1']);
     await apps.startPods();
-    t.match(await apps.get(kind as never), {
+    t.match(await apps.get<StoredObject>(kind), {
       status: { replicas: 2, fullyLabeledReplicas: 2, availableReplicas: 2 },
     });
   });

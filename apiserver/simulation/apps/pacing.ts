@@ -9,7 +9,7 @@ const PODS_PER_TURN = 200;
 
 /** Runs the writes in growing batches, and stops after a batch with a failure. */
 export async function runAll(writes: readonly (() => Promise<unknown>)[]): Promise<void> {
-  await slowStart(writes.length, async (index) => await writes[index]?.());
+  await slowStart(writes.length, async (index) => writes[index]?.());
 }
 
 /**

@@ -26,7 +26,7 @@ export function templateOf(image: string, spec: object = {}) {
 
 /** The image of a Pod from {@link templateOf}. */
 export function imageOf(pod: Pod): string {
-  return pod.spec.containers?.[0]?.image ?? '';
+  return pod.spec.containers[0]?.image ?? '';
 }
 
 /** Starts the cluster. Every write of the result waits until the controllers are idle. */

@@ -86,7 +86,7 @@ export function targetNodeOf({ spec }: Pod): string | undefined {
   if (spec.nodeName !== undefined) return spec.nodeName;
   const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return required?.nodeSelectorTerms
-    ?.flatMap(({ matchFields = [] }) => matchFields)
+    .flatMap(({ matchFields = [] }) => matchFields)
     .find(({ key, operator }) => key === 'metadata.name' && operator === 'In')?.values?.[0];
 }
 

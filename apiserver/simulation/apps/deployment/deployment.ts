@@ -34,7 +34,7 @@ export function deploymentController(context: ControllerContext): Controller {
     owns: [REPLICA_SETS],
     async reconcile(key) {
       const deployment = deployments.get(key);
-      return deployment === undefined ? undefined : await reconciler.reconcile(deployment);
+      return deployment === undefined ? undefined : reconciler.reconcile(deployment);
     },
   };
 }
@@ -61,12 +61,12 @@ class DeploymentReconciler {
         this.#announceSize(deployment, sizeOf(from), to);
       }
       for (const set of plan.deletions) await this.#client.delete(REPLICA_SETS, set);
-      return await this.#report(deployment, { kind: isAdvancing(rollout) ? 'advanced' : 'held' });
+      return this.#report(deployment, { kind: isAdvancing(rollout) ? 'advanced' : 'held' });
     }
     const { namespace, name = '' } = plan.set.metadata;
     if (this.#sets.get(keyIn(namespace, name)) === undefined) {
       await this.#create(deployment, plan.set);
-      return await this.#report(deployment, { kind: 'created', name });
+      return this.#report(deployment, { kind: 'created', name });
     }
     // The name belongs to another template or owner. The count is part of the hash.
     const collisionCount = (deployment.status.collisionCount ?? 0) + 1;

@@ -75,7 +75,7 @@ export function newReplicaSet(rollout: Rollout): Draft<ReplicaSet> {
   const { metadata, spec, status } = deployment;
   const hash = templateHash(spec.template, status.collisionCount ?? 0);
   const template = withHash(spec.template, hash);
-  const matchLabels = { ...spec.selector?.matchLabels, [HASH_LABEL]: hash };
+  const matchLabels = { ...spec.selector.matchLabels, [HASH_LABEL]: hash };
   return {
     metadata: {
       name: `${metadata.name.slice(0, NAME_LENGTH_MAX - hash.length - 1)}-${hash}`,

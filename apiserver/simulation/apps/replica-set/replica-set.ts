@@ -95,19 +95,19 @@ class ReplicaSetReconciler {
     if (oversize !== undefined) {
       // Only a change of the set can help, so there is nothing to retry.
       this.#events.warning(set, 'FailedCreate', `Error creating: ${oversize.message}`);
-      return await this.#report(set, { reason: 'FailedCreate', message: oversize.message });
+      return this.#report(set, { reason: 'FailedCreate', message: oversize.message });
     }
     try {
       if (missing > 0) await this.#create(set, Math.min(missing, BURST_PODS_MAX));
       if (missing < 0) await this.#delete(set, active, Math.min(-missing, BURST_PODS_MAX));
     } catch (error) {
       if (!isApiError(error)) throw error;
-      if (isNamespaceTerminating(error)) return await this.#report(set, undefined);
+      if (isNamespaceTerminating(error)) return this.#report(set, undefined);
       const reason = missing > 0 ? 'FailedCreate' : 'FailedDelete';
       await this.#report(set, { reason, message: error.message });
       throw error;
     }
-    return await this.#report(set, undefined);
+    return this.#report(set, undefined);
   }
 
   async #create(set: AnySet, count: number): Promise<void> {

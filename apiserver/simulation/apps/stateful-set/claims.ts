@@ -36,7 +36,7 @@ export function missingClaims(
         ...template.metadata,
         name: claimName(template, pod),
         namespace: set.metadata.namespace,
-        labels: { ...template.metadata.labels, ...set.spec.selector?.matchLabels },
+        labels: { ...template.metadata.labels, ...set.spec.selector.matchLabels },
         ...(isOwned ? { ownerReferences: [controllerRef(set)] } : {}),
       },
       spec: template.spec,

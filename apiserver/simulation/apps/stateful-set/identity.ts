@@ -54,7 +54,7 @@ export function newPod(
   const { metadata } = podFromTemplate(set, template);
   const name = podName(set, ordinal);
   const claimed = (set.spec.volumeClaimTemplates ?? []).map((claim) => ({
-    name: claim.metadata.name ?? '',
+    name: claim.metadata.name,
     persistentVolumeClaim: { claimName: claimName(claim, name) },
   }));
   const others = template.spec?.volumes?.filter((volume) =>
