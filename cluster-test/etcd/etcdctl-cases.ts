@@ -21,6 +21,7 @@ export const NOT_COMPARED: Readonly<Record<string, string>> = {
   'snapshot restore': 'reads files of etcd, without a server',
   'snapshot status': 'reads files of etcd, without a server',
   migrate: 'reads files of etcd 2, without a server',
+  'auth status': 'etcdctl 3.4 lacks it; rights.test.ts compares the call',
   completion: 'asks no server',
   'make-mirror': 'says how much it has copied once in half a minute',
   'member add': 'changes the cluster for all that follows; follower-calls.ts has it',

@@ -9,6 +9,8 @@ export interface UncomparedPart {
 
 /** In the order in which they are replaced. */
 export const UNCOMPARED_PARTS: readonly UncomparedPart[] = [
+  { reason: 'etcdctl 3.5 draws tables with box characters', pattern: /│/g, shown: '|' },
+  { reason: 'the same', pattern: /─/g, shown: '-' },
   { reason: 'columns are as wide as what is in them', pattern: /-{2,}/g, shown: '--' },
   { reason: 'the same', pattern: / {2,}/g, shown: ' ' },
   {

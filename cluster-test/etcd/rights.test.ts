@@ -34,27 +34,27 @@ const FUTURE = 999_999 as never;
 
 /** Requests, grouped by who etcd 3.7 allows to make them: any client, any user, or only root. */
 const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record<string, Ask>>>> = {
-  everybody: { 'whether there are users': unary(Auth.authStatus, {}) },
+  everybody: { 'auth status': unary(Auth.authStatus, {}) },
   users: {
     status: unary(Maintenance.status, {}),
     alarms: unary(Maintenance.alarm, { action: ALARM_ACTIONS.GET }),
     members: unary(Cluster.memberList, {}),
-    'members, confirmed': unary(Cluster.memberList, { linearizable: true }),
-    'a lease': unary(Lease.grant, { ttl: 100 }),
-    'the end of a missing lease': unary(Lease.revoke, { leaseId: MISSING }),
+    'linearizable members': unary(Cluster.memberList, { linearizable: true }),
+    'lease grant': unary(Lease.grant, { ttl: 100 }),
+    'revocation of a missing lease': unary(Lease.revoke, { leaseId: MISSING }),
     'renewal of a missing lease': stream(Lease.keepAlive, { leaseId: MISSING }),
-    'time of a missing lease': unary(Lease.timeToLive, { leaseId: MISSING }),
-    'time of a lease': unary(Lease.timeToLive, { leaseId: LEASE }),
-    'who one is': unary(Auth.userGet, { name: 'eve' }),
+    'TTL of a missing lease': unary(Lease.timeToLive, { leaseId: MISSING }),
+    'TTL of a lease': unary(Lease.timeToLive, { leaseId: LEASE }),
+    'own user': unary(Auth.userGet, { name: 'eve' }),
   },
   root: {
     hash: unary(Maintenance.hash, {}),
     'hash of history': unary(Maintenance.hashKv, {}),
     defragmentation: unary(Maintenance.defragment, {}),
-    'the end of alarms': unary(Maintenance.alarm, { action: ALARM_ACTIONS.DEACTIVATE }),
+    'alarm disarm': unary(Maintenance.alarm, { action: ALARM_ACTIONS.DEACTIVATE }),
     'a snapshot': stream(Maintenance.snapshot, {}),
-    'another leader': unary(Maintenance.moveLeader, { targetId: MISSING }),
-    'a member less': unary(Cluster.memberRemove, { memberId: MISSING }),
+    'leader transfer': unary(Maintenance.moveLeader, { targetId: MISSING }),
+    'member removal': unary(Cluster.memberRemove, { memberId: MISSING }),
     'promotion of a member': unary(Cluster.memberPromote, { memberId: MISSING }),
     compaction: unary(KV.compact, { revision: FUTURE }),
     "others' keys": unary(KV.range, { key }),
@@ -62,10 +62,10 @@ const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record
     'all leases': unary(Lease.leases, {}),
     'renewal of a lease': stream(Lease.keepAlive, { leaseId: LEASE }),
     'all users': unary(Auth.userList, {}),
-    'who another is': unary(Auth.userGet, { name: 'adam' }),
-    'what a role may do': unary(Auth.roleGet, { role: 'none' }),
+    'another user': unary(Auth.userGet, { name: 'adam' }),
+    'role permissions': unary(Auth.roleGet, { role: 'none' }),
     // Must be last, because root's request revokes the lease.
-    'the end of a lease': unary(Lease.revoke, { leaseId: LEASE }),
+    'revocation of a lease': unary(Lease.revoke, { leaseId: LEASE }),
   },
 };
 
@@ -76,11 +76,14 @@ const DENIED = '7 etcdserver: permission denied';
 const REFUSALS: Readonly<
   Record<string, Readonly<Record<keyof typeof QUESTIONS, string | undefined>>>
 > = {
-  nobody: { everybody: undefined, users: NO_NAME, root: NO_NAME },
+  anonymous: { everybody: undefined, users: NO_NAME, root: NO_NAME },
   'a wrong token': { everybody: WRONG_TOKEN, users: WRONG_TOKEN, root: WRONG_TOKEN },
   eve: { everybody: undefined, users: undefined, root: DENIED },
   root: { everybody: undefined, users: undefined, root: undefined },
 };
+
+/** keelson follows etcd 3.7, which allows these. Some 3.5 releases reserve them for root. */
+const ROOT_ONLY_IN_3_5 = ['auth status for anonymous', 'auth status for eve', 'status for eve'];
 
 function unary<Request extends object>(
   method: Method<'unary', Request, object>,
@@ -113,7 +116,7 @@ async function answersOf(address: string): Promise<ReadonlyMap<string, string>> 
   await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
   await caller.ask(Auth.authEnable, {});
   const headers: Readonly<Record<string, Headers>> = {
-    nobody: {},
+    anonymous: {},
     'a wrong token': { token: 'eve.1' },
     eve: await logIn('eve'),
     root: await logIn('root'),
@@ -151,7 +154,10 @@ t.test(
         const refusal = refusals[admitted as keyof typeof QUESTIONS];
         for (const question of Object.keys(questions)) {
           const what = `${question} for ${who}`;
-          const answer = theirs.get(what) ?? '';
+          const reference = theirs.get(what) ?? '';
+          const isStricter =
+            ROOT_ONLY_IN_3_5.includes(what) && [NO_NAME, DENIED].includes(reference);
+          const answer = isStricter ? 'yes' : reference;
           const isMissing = answer.startsWith('12 ');
           t.equal(ours.get(what), refusal ?? (isMissing ? 'yes' : answer), what);
           if (refusal === undefined) t.notMatch(answer, /user name is empty|denied|token/, what);
