@@ -9,10 +9,10 @@ import type { BuiltinKind } from '../../builtin-kind';
 import { column, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import { all, atLeast, fields, object, when, type Check } from '../../validation/check';
+import { all, atLeast, fields, object, when } from '../../validation/check';
 import { isZeroCount } from '../../validation/formats';
 import { countOrShare } from '../counts';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
 import {
   dropGatedTemplateFields,
@@ -45,8 +45,8 @@ const updateStrategy = object((strategy, at) => {
     : [unsupportedField(at, strategy, ['RollingUpdate', 'OnDelete'])];
 });
 
-function daemonSetSpec(options: PodOptions): Check {
-  return all(
+const daemonSetSpec = perOptions((options) =>
+  all(
     when(hasUsableSelector, selectsTemplate),
     fields({
       selector: narrowSelector('daemonset'),
@@ -55,8 +55,8 @@ function daemonSetSpec(options: PodOptions): Check {
       updateStrategy,
       revisionHistoryLimit: atLeast(0),
     }),
-  );
-}
+  ),
+);
 
 /** Undefined if the annotation is not an integer. */
 function templateGeneration({ metadata }: KubernetesObject): bigint | undefined {

@@ -6,18 +6,10 @@ import type { BuiltinKind } from '../../builtin-kind';
 import { column, countAt, printer } from '../../printers/columns';
 import { readyText, templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import {
-  all,
-  fields,
-  forbidden,
-  invalidIfSet,
-  object,
-  when,
-  type Check,
-} from '../../validation/check';
+import { all, fields, forbidden, invalidIfSet, object, when } from '../../validation/check';
 import { countOrPercent, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { dropGatedTemplateFields, nameAndTemplateWarnings, templateOptions } from '../templates';
 import { deploymentDefaults } from './defaults';
 import { replicaSetSpec } from './replica-set';
@@ -42,8 +34,8 @@ const strategy = object((found, at) => {
   return [unsupportedField(at, found, ['Recreate', 'RollingUpdate'])];
 });
 
-function deploymentSpec(options: PodOptions): Check {
-  return all(
+const deploymentSpec = perOptions((options) =>
+  all(
     replicaSetSpec(options),
     fields({ strategy }),
     counts('revisionHistoryLimit', 'progressDeadlineSeconds'),
@@ -53,8 +45,8 @@ function deploymentSpec(options: PodOptions): Check {
         (numberAt(spec, 'minReadySeconds') ?? 0),
       fields({ progressDeadlineSeconds: invalidIfSet('must be greater than minReadySeconds') }),
     ),
-  );
-}
+  ),
+);
 
 const deploymentPrinter = printer(
   [column('Ready'), column('Up-to-date'), column('Available')],

@@ -7,9 +7,9 @@ import type { BuiltinKind } from '../../builtin-kind';
 import { column, containerCells, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
-import { all, atLeast, fields, object, required, type Check } from '../../validation/check';
+import { all, atLeast, fields, object, required } from '../../validation/check';
 import { counts } from '../counts';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
 import {
   dropGatedTemplateFields,
@@ -25,16 +25,16 @@ import { replicaSetDefaults, replicationControllerDefaults } from './defaults';
 import { replicaSetStatusErrors } from './status';
 
 /** What the spec of a Deployment shares with that of a ReplicaSet, down to the messages. */
-export function replicaSetSpec(options: PodOptions): Check {
-  return all(
+export const replicaSetSpec = perOptions((options) =>
+  all(
     counts('replicas', 'minReadySeconds'),
     fields({ selector: required(narrowSelector('deployment')) }),
     selectedTemplate(
       'invalid label selector',
       fields({ template: all(podTemplate(options), neverEnding('ReplicaSet')) }),
     ),
-  );
-}
+  ),
+);
 
 const replicaColumns = ['Desired', 'Current', 'Ready'].map((name) => column(name, 'integer'));
 
@@ -61,8 +61,8 @@ export const replicaSetKind: BuiltinKind = {
   printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
 };
 
-function controllerSpec(options: PodOptions): Check {
-  return all(
+const controllerSpec = perOptions((options) =>
+  all(
     fields({ minReadySeconds: atLeast(0), selector: required(), replicas: atLeast(0) }),
     object(({ selector, template }, at) => {
       return template === undefined
@@ -70,8 +70,8 @@ function controllerSpec(options: PodOptions): Check {
         : selectsTemplate({ selector: { matchLabels: selector }, template }, at);
     }),
     fields({ template: required(all(podTemplate(options), neverEnding('ReplicationController'))) }),
-  );
-}
+  ),
+);
 
 /** Describes ReplicationControllers. */
 export const replicationControllerKind: BuiltinKind = {

@@ -27,14 +27,13 @@ import {
   present,
   required,
   textThat,
-  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { claimSpec, claimSpecWarnings } from '../../validation/claims';
 import { dnsLabel, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
 import { podSpecGatesAt } from '../pod/gated-fields';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
 import {
   narrowSelector,
@@ -63,8 +62,8 @@ const updateStrategy = object((strategy, at) => {
 });
 
 /** The template as the controller completes it: with a volume for each claim, and its own names. */
-function completedTemplate(options: PodOptions): Check {
-  return object((spec, at) => {
+const completedTemplate = perOptions((options) =>
+  object((spec, at) => {
     const template = objectAt(spec, 'template');
     const names = new Set(
       listAt(spec, 'volumeClaimTemplates').map((claim) => textAt(claim, 'metadata', 'name')),
@@ -75,13 +74,13 @@ function completedTemplate(options: PodOptions): Check {
       ...listAt(podSpec, 'volumes').filter((volume) => !names.has(textAt(volume, 'name'))),
     ];
     return podTemplate(options)({ ...template, spec: { ...podSpec, volumes } }, `${at}.template`);
-  });
-}
+  }),
+);
 
 const retention = alwaysOneOf('Retain', 'Delete');
 
-function statefulSetSpec(options: PodOptions): Check {
-  return all(
+const statefulSetSpec = perOptions((options) =>
+  all(
     fields({
       podManagementPolicy: textThat(
         (policy) => policy === 'OrderedReady' || policy === 'Parallel',
@@ -99,8 +98,8 @@ function statefulSetSpec(options: PodOptions): Check {
     }),
     selectedTemplate('', completedTemplate(options)),
     fields({ template: neverEnding('StatefulSet') }),
-  );
-}
+  ),
+);
 
 const newSpec = fields({
   volumeClaimTemplates: each(fields({ spec: claimSpec })),

@@ -15,11 +15,10 @@ import {
   required,
   text,
   textThat,
-  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { podSpecGatesAt } from '../pod/gated-fields';
-import { podOptions, type PodOptions } from '../pod/spec/options';
+import { perOptions, podOptions } from '../pod/spec/options';
 import { scheduleProblem } from './cron-schedule';
 import { cronJobDefaults } from './defaults';
 import { jobSpec, jobWarnings } from './job-spec';
@@ -73,8 +72,8 @@ const generatedSelector = fields({
     value === true ? [unsupportedField(at, value, ['nil', 'false'])] : [],
 });
 
-function cronJobSpec(options: PodOptions): Check {
-  return fields({
+const cronJobSpec = perOptions((options) =>
+  fields({
     schedule: required(schedule),
     startingDeadlineSeconds: atLeast(0),
     timeZone,
@@ -82,8 +81,8 @@ function cronJobSpec(options: PodOptions): Check {
     jobTemplate: fields({ spec: all(jobSpec(options), generatedSelector) }),
     successfulJobsHistoryLimit: atLeast(0),
     failedJobsHistoryLimit: atLeast(0),
-  });
-}
+  }),
+);
 
 /** Its jobs add 11 characters for their start time. */
 const shortName = textThat((name) => name.length <= 52, 'must be no more than 52 characters');

@@ -14,11 +14,10 @@ import {
   required,
   requiredPointer,
   when,
-  type Check,
 } from '../../validation/check';
 import { domainPrefixedPath } from '../../validation/formats';
 import { counts, upTo } from '../counts';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { podTemplate } from '../pod/validation';
 import { hostNameWarnings, podWarnings } from '../pod/warnings/pod-warnings';
 import { isNewGeneration } from '../templates';
@@ -114,9 +113,9 @@ const beforeTemplate = all(
 );
 
 /** Everything but the selector. */
-export function jobSpec(options: PodOptions): Check {
-  return all(beforeTemplate, fields({ template: podTemplate(options) }), restartPolicy);
-}
+export const jobSpec = perOptions((options) =>
+  all(beforeTemplate, fields({ template: podTemplate(options) }), restartPolicy),
+);
 
 const tooManyIndexes =
   'In Indexed Jobs with a number of completions higher than 10^5 and a parallelism higher than ' +

@@ -28,10 +28,9 @@ import {
   isUnset,
   required,
   when,
-  type Check,
   type FieldErrors,
 } from '../../validation/check';
-import type { PodOptions } from '../pod/spec/options';
+import { perOptions } from '../pod/spec/options';
 import { withoutNodeSelection } from '../pod/update';
 import {
   dropGatedTemplateFields,
@@ -103,13 +102,13 @@ function generatedSelectorErrors(job: KubernetesObject, old?: KubernetesObject):
   return [...errors, invalidField('spec.selector', selector, '`selector` not auto-generated')];
 }
 
-function specWithSelector(options: PodOptions): Check {
-  return all(
+const specWithSelector = perOptions((options) =>
+  all(
     jobSpec(options),
     fields({ selector: required(labelSelectorErrors) }),
     when(hasUsableSelector, selectsTemplate),
-  );
-}
+  ),
+);
 
 /** The host name of an indexed pod is the job's name and its index. */
 function hostNameErrors({ metadata: { name = '' }, spec }: KubernetesObject): FieldErrors {

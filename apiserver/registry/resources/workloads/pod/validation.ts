@@ -11,13 +11,12 @@ import {
   misplaced,
   object,
   when,
-  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { podAnnotationErrors } from './annotations';
 import { profileMismatchErrors } from './profile-annotations';
 import { trimmedImage } from './spec/containers';
-import { podOptions, type PodOptions } from './spec/options';
+import { perOptions, podOptions } from './spec/options';
 import { podSpecErrors } from './spec/pod-spec';
 
 const tokenWithoutAccount = fields({
@@ -59,8 +58,8 @@ const specOfTemplate = fields({
 });
 
 /** A pod template. */
-export function podTemplate(options: PodOptions): Check {
-  return all(
+export const podTemplate = perOptions((options) =>
+  all(
     misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),
     object((template, at) => [
       ...podAnnotationErrors(template, `${at}.annotations`),
@@ -68,5 +67,5 @@ export function podTemplate(options: PodOptions): Check {
       ...profileMismatchErrors(template, `${at}.spec`),
     ]),
     fields({ spec: specOfTemplate }),
-  );
-}
+  ),
+);

@@ -2,6 +2,7 @@
 import { valueAt } from '../../../../../machinery/fields';
 import type { Json } from '../../../../../machinery/object';
 import { isEnabled } from '../../../feature-gates';
+import type { Check } from '../../../validation/check';
 
 /** The options of one validation. */
 export interface PodOptions {
@@ -9,8 +10,21 @@ export interface PodOptions {
   readonly allowsMountOption: boolean;
 }
 
+const STRICT: PodOptions = { allowsMountOption: false };
+const RELAXED: PodOptions = { allowsMountOption: true };
+
 /** The options for a pod spec that replaces `oldSpec`, which is undefined on create. */
 export function podOptions(oldSpec: Json | undefined): PodOptions {
   const hadPolicy = valueAt(oldSpec, 'securityContext', 'seLinuxChangePolicy') !== undefined;
-  return { allowsMountOption: isEnabled('SELinuxMount') || hadPolicy };
+  return isEnabled('SELinuxMount') || hadPolicy ? RELAXED : STRICT;
+}
+
+/** Builds a check once per set of options, because building costs as much as running it. */
+export function perOptions(build: (options: PodOptions) => Check): (options: PodOptions) => Check {
+  const built = new WeakMap<PodOptions, Check>();
+  return (options) => {
+    const check = built.get(options) ?? build(options);
+    built.set(options, check);
+    return check;
+  };
 }

@@ -21,7 +21,7 @@ import {
 import { descendingPath, unixId } from '../../../validation/formats';
 import { everyContainer } from '../container-lists';
 import { windowsOptions } from './operating-system';
-import type { PodOptions } from './options';
+import { perOptions, type PodOptions } from './options';
 
 const profileType = (field: string): Check =>
   fields({
@@ -112,10 +112,10 @@ const sharedNamespaces = all(
 );
 
 /** Checks a pod spec's `securityContext`, also against the node's namespaces that it uses. */
-export function podSecurity(options: PodOptions): Check {
+export const podSecurity = perOptions((options) => {
   const seLinux = fields({ seLinuxChangePolicy: changePolicy(options) });
   return all(fields({ securityContext: all(podSecurityContext, seLinux) }), sharedNamespaces);
-}
+});
 
 const escalates = (what: string): Check =>
   invalidIfSet(`cannot set \`allowPrivilegeEscalation\` to false and ${what}`);
