@@ -4,6 +4,7 @@
  * resumes from the last known revision. It relists if that revision is compacted or the watch
  * stalls, and the cache is not ready in the meantime (K21).
  */
+import { isAborted } from '../../base/async/is-aborted';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
 import { hasCode } from '../../base/error';
@@ -191,9 +192,4 @@ function every(clock: Clock, ms: number, run: () => void): Cancel {
   };
   arm();
   return () => cancel();
-}
-
-/** A function, so that TypeScript does not narrow a value that changes across awaits. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }

@@ -3,6 +3,7 @@
  * events that dispatch queues. Nothing is awaited between reading the first and registering for the
  * second, so no change is missed or delivered twice.
  */
+import { isAborted } from '../../base/async/is-aborted';
 import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { expired, timeout, type ApiError } from '../machinery/status';
@@ -237,9 +238,4 @@ function continued(
       },
     }),
   };
-}
-
-/** A function, so that TypeScript does not narrow a value that changes across a `yield`. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }

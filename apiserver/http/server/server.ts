@@ -8,6 +8,7 @@ import { ServerResponse, type IncomingMessage, type OutgoingHttpHeaders } from '
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { isAborted } from '../../../base/async/is-aborted';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
 import { ABORTED } from '../../../base/async/shared-abort';
@@ -386,11 +387,6 @@ function settled(
     signal.addEventListener('abort', done, { once: true });
     if (signal.aborted) done();
   });
-}
-
-/** A function, so that TypeScript does not narrow a value that changes across awaits. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }
 
 /** Closes a streamed body without reading it. */
