@@ -1,13 +1,10 @@
 /** `keelson up` as its users run it, and clients of its API over HTTP/2. */
-import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session } from 'node:http2';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtPath } from '../../base/node/package-info';
-import { waitFor } from '../../cluster-test/harness/processes';
-
-const KEELSON = builtPath('bin/keelson.ts');
+import { tokenFileText, type TokenUser } from '../../cluster-test/launch/kube-apiserver';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { ProcessCluster } from '../../cluster-test/process/process-cluster';
 
 /** How a client reaches the API; plain data, so that a worker can be told. */
 export interface ApiTarget {
@@ -35,43 +32,34 @@ export async function startApiCluster(
   users: readonly string[],
   execPath = process.execPath,
 ): Promise<ApiCluster> {
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
-  const tokens = writeTokenFile(directory, users);
-  const args = ['up', '--data-dir', directory, '--port', '0', '--token-file', tokens];
-  const child = spawn(execPath, [KEELSON, ...args], {
-    // By the channel it learns that this process is gone, however that ended.
-    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+  const workspace = new Workspace('bench');
+  const { directory } = workspace;
+  const tokens = join(directory, 'tokens');
+  writeFileSync(tokens, tokenFileText(benchUsers(users)));
+  const cluster = await ProcessCluster.start(['--token-file', tokens], {
+    dataDir: directory,
+    node: [execPath],
   });
-  let output = '';
-  child.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  const close = (): Promise<void> =>
-    new Promise((resolve) => {
-      child.once('exit', () => {
-        rmSync(directory, { recursive: true, force: true });
-        resolve();
-      });
-      child.kill();
-    });
-  await waitFor('keelson up is ready', () =>
-    output.includes('export KUBECONFIG=') ? Promise.resolve() : Promise.reject(new Error(output)),
-  );
-  const url = /https:\/\/[^ ]+:\d+/.exec(output)?.[0] ?? '';
+  const url = /https:\/\/[^ ]+:\d+/.exec(cluster.output)?.[0] ?? '';
   const authority = readFileSync(join(directory, 'pki', 'api-ca.crt'), 'utf8');
   const target = (token: string): ApiTarget => ({ url, authority, token });
   await grantAdmin(target('root'), users);
-  const processes = [...output.matchAll(/^ {2}(\S+) .* process (\d+)$/gm)];
-  const pids = processes.map(([, , pid]) => Number(pid));
-  const apiServer = Number(processes.find(([, name]) => name?.startsWith('apiserver'))?.[2]);
-  return { directory, apiServer, pids, supervisor: child.pid, target, close };
+  const { processes } = cluster.upFile();
+  return {
+    directory,
+    apiServer: Number(processes.find(({ role }) => role === 'apiserver')?.pid),
+    pids: processes.map(({ pid }) => pid),
+    supervisor: cluster.supervisorPid,
+    target,
+    close: () => cluster.destroy().then(() => workspace.close()),
+  };
 }
 
-/** Writes a token file for `users` and the administrator `root`; returns its path. */
-export function writeTokenFile(directory: string, users: readonly string[]): string {
-  const path = join(directory, 'tokens');
+/** The administrator `root`, and these users. */
+export function benchUsers(names: readonly string[]): readonly [TokenUser, ...TokenUser[]] {
   // `system:masters` is exempt from limits, and with them from what is measured.
-  const lines = ['root,root,,system:masters', ...users.map((user) => `${user},${user},`)];
-  writeFileSync(path, `${lines.join('\n')}\n`);
-  return path;
+  const root = { name: 'root', uid: '', groups: ['system:masters'] };
+  return [root, ...names.map((name) => ({ name, uid: '', groups: [] }))];
 }
 
 /** Binds `users` to the role `cluster-admin`. */

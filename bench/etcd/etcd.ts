@@ -1,4 +1,5 @@
 /** `npm run bench -- etcd`: three replicas beside three etcd members, over etcd's gRPC API. */
+import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
 import {
@@ -8,7 +9,7 @@ import {
   printHead,
   type Runtime,
 } from '../harness/comparison';
-import { etcdVersion, startEtcd } from '../harness/etcd-cluster';
+import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
 import type { EtcdPeer } from '../store/etcd-peer';
 import { fillGroup, groupKey, groupPrefix, VALUE } from '../store/keys';
@@ -39,7 +40,7 @@ export async function benchEtcd(
   seconds: number,
   runtimes: readonly Runtime[],
 ): Promise<number> {
-  const version = etcdVersion();
+  const version = etcdVersion('etcd');
   if (version === undefined) {
     console.error('This benchmark needs etcd on PATH (Debian: etcd-server, Homebrew: etcd).');
     return 2;

@@ -2,57 +2,80 @@
  * Three replicas on loopback as `keelson replica` runs them, plaintext like the peer, and a client
  * in this process.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { packageRoot } from '../../base/node/package-info';
+import { Program, Workspace } from '../../cluster-test/launch/workspace';
+import { REPLICA_ENV } from '../../runtime/cluster/processes';
+import type { PROFILES } from '../../runtime/replica/start-replica';
 import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
-import { MemberProcess, restartAll } from '../raft/fault-cluster';
+import { restartAll } from '../raft/fault-cluster';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';
 import type { Listed, Pair, StorePeer, Watches } from '../store/peer';
 
 const PROJECT = packageRoot();
 const CLUSTER_ID = '00000000000be7c4';
 
-/** Three replicas, where they listen, and the directory of their data. */
-interface Replicas {
-  readonly members: readonly MemberProcess[];
-  readonly endpoints: readonly string[];
-  readonly directory: string;
+/** Three running replicas. */
+export interface Replicas {
+  readonly members: readonly {
+    readonly name: string;
+    readonly address: string;
+    readonly process: Program;
+  }[];
+  /** Kills them and removes their data. */
+  readonly close: () => Promise<void>;
 }
 
-async function startReplicas(execPath = process.execPath): Promise<Replicas> {
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
-  const endpoints = (await freePorts(3)).map((port) => `127.0.0.1:${String(port)}`);
-  const names = endpoints.map((_, i) => `r${String(i + 1)}`);
-  const list = endpoints.map((address, i) => `${String(names[i])}=${address}`).join(',');
-  const members = names.map((name) => {
-    return new MemberProcess(execPath, replicaCommand(directory, name, list, 'default'));
+/** Starts three replicas without a supervisor, and does not wait for them. */
+export async function startReplicas(
+  profile: keyof typeof PROFILES,
+  execPath = process.execPath,
+): Promise<Replicas> {
+  const workspace = new Workspace('bench');
+  const places = (await freePorts(3)).map((port, i) => ({
+    name: `r${i + 1}`,
+    address: `127.0.0.1:${port}`,
+  }));
+  const list = places.map(({ name, address }) => `${name}=${address}`).join(',');
+  const members = places.map(({ name, address }) => {
+    const flags = [
+      [join(PROJECT, 'dist', 'bin', 'keelson.js'), 'replica', '--name', name],
+      ['--members', list, '--cluster-id', CLUSTER_ID, '--member-dir', name],
+      ['--insecure-plaintext', '--profile', profile, '--log-level', 'error'],
+    ].flat();
+    return { name, address, process: workspace.run(execPath, flags, { env: REPLICA_ENV }) };
   });
-  return { members, endpoints, directory };
+  return { members, close: () => workspace.close() };
 }
 
 /** Starts three replicas to be asked over etcd's API, and waits until they answer. */
 export async function startKeelsonAsEtcd(execPath: string): Promise<EtcdPeer> {
-  const { endpoints, ...replicas } = await startReplicas(execPath);
-  const urls = endpoints.map((endpoint) => `http://${endpoint}`);
-  return etcdPeer({ name: 'keelson', version: packageVersion(), urls, ...replicas });
+  const { members, close } = await startReplicas('default', execPath);
+  return etcdPeer({
+    name: 'keelson',
+    version: packageVersion(),
+    urls: members.map(({ address }) => `http://${address}`),
+    members: members.map((member) => member.process),
+    close,
+  });
 }
 
 /** Starts three replicas and waits until they answer. */
 export async function startKeelson(): Promise<StorePeer> {
-  const { members: replicas, endpoints, directory } = await startReplicas();
+  const { members, close } = await startReplicas('default');
+  const replicas = members.map((member) => member.process);
   installNativeCrc32();
   const client = createKvClient({
     network: new WsNetwork({ security: { kind: 'plaintext' } }),
     clock: new RealClock(),
     random: systemRandom().random,
-    endpoints,
+    endpoints: members.map(({ address }) => address),
   });
   await waitFor('keelson answers', () => client.currentRevision());
   return {
@@ -73,8 +96,7 @@ export async function startKeelson(): Promise<StorePeer> {
     restart: () => restartAll(replicas),
     close: async () => {
       client.close();
-      await Promise.all(replicas.map((replica) => replica.kill()));
-      rmSync(directory, { recursive: true, force: true });
+      await close();
     },
   };
 }
@@ -116,20 +138,6 @@ async function watch(
   };
   await progress();
   return { progress };
-}
-
-/** The arguments of Node for one replica; `members` is `name=host:port,...`. */
-export function replicaCommand(
-  directory: string,
-  name: string,
-  members: string,
-  profile: 'up' | 'default' | 'fast',
-): readonly string[] {
-  return [
-    [join(PROJECT, 'dist', 'bin', 'keelson.js'), 'replica', '--name', name],
-    ['--members', members, '--cluster-id', CLUSTER_ID, '--member-dir', join(directory, name)],
-    ['--insecure-plaintext', '--profile', profile, '--log-level', 'error'],
-  ].flat();
 }
 
 /** The version of keelson that is measured. */

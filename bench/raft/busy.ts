@@ -5,7 +5,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { performance } from 'node:perf_hooks';
-import { etcdVersion } from '../harness/etcd-cluster';
+import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import { leaderOf, printTimes } from './failover';
 import type { FaultCluster } from './fault-cluster';
 import { startFaultEtcd } from './fault-etcd';
@@ -26,7 +26,7 @@ interface Subject {
 /** Measures and prints. */
 export async function benchBusy(options: RaftBenchOptions): Promise<void> {
   const { spinners, kills, killIntervalMs, profile = 'up' } = options;
-  const version = etcdVersion();
+  const version = etcdVersion('etcd');
   const subjects: Subject[] = [];
   let spinning: ChildProcess[] = [];
   try {

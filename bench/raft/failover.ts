@@ -3,7 +3,7 @@
  * profile of keelson next to etcd. The killed member is started again before the next try.
  */
 import { performance } from 'node:perf_hooks';
-import { etcdVersion } from '../harness/etcd-cluster';
+import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import type { FaultCluster } from './fault-cluster';
 import { startFaultEtcd } from './fault-etcd';
 import { startFaultKeelson } from './fault-keelson';
@@ -19,7 +19,7 @@ export async function benchFailover({ tries, profile }: RaftBenchOptions): Promi
     await measure(() => startFaultKeelson(profile), tries);
     return;
   }
-  const version = etcdVersion();
+  const version = etcdVersion('etcd');
   const starts = [
     () => startFaultKeelson('up'),
     () => startFaultKeelson('default'),

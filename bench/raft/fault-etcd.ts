@@ -1,13 +1,10 @@
 /** Three etcd members with the defaults of the installed version, asked through etcdctl. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { EtcdClient } from '../clients/etcd-client';
-import { etcdFlags, memberUrls } from '../harness/etcd-cluster';
-import { MemberProcess, type FaultCluster, type FaultMember } from './fault-cluster';
-import { freePorts, waitFor } from '../../cluster-test/harness/processes';
+import { startEtcdMembers } from '../harness/etcd-cluster';
+import type { FaultCluster, FaultMember } from './fault-cluster';
+import { waitFor } from '../../cluster-test/harness/processes';
 
 const run = promisify(execFile);
 
@@ -25,17 +22,10 @@ interface MemberStatus {
 
 /** Starts a cluster and waits until it answers. */
 export async function startFaultEtcd(version: string): Promise<FaultCluster> {
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-etcd-'));
-  const urls = memberUrls(await freePorts(6));
-  const members = urls.map(({ client: url }, i): Member => {
+  const started = await startEtcdMembers();
+  const members = started.map(({ name, url, process }): Member => {
     const client = new EtcdClient([url], 2);
-    return {
-      name: `e${String(i + 1)}`,
-      url,
-      client,
-      process: new MemberProcess('etcd', etcdFlags(directory, urls, i)),
-      put: (key, value) => client.put(key, value),
-    };
+    return { name, url, client, process, put: (key, value) => client.put(key, value) };
   });
   let next = 0;
   const put = async (key: Uint8Array, value: Uint8Array): Promise<void> => {
@@ -62,8 +52,7 @@ export async function startFaultEtcd(version: string): Promise<FaultCluster> {
     },
     close: async () => {
       for (const { client } of members) client.close();
-      await Promise.all(members.map((member) => member.process.kill()));
-      rmSync(directory, { recursive: true, force: true });
+      await Promise.all(started.map((member) => member.close()));
     },
   };
 }

@@ -1,13 +1,10 @@
 /** Three replicas as `keelson replica` runs them, in one of its profiles. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { createKvClient, type KvClient } from '../../store/wire';
 import type { PROFILES } from '../../runtime/replica/start-replica';
-import { MemberProcess, type FaultCluster, type FaultMember } from './fault-cluster';
-import { packageVersion, replicaCommand } from '../harness/keelson-cluster';
-import { freePorts, waitFor } from '../../cluster-test/harness/processes';
+import type { FaultCluster, FaultMember } from './fault-cluster';
+import { packageVersion, startReplicas } from '../harness/keelson-cluster';
+import { waitFor } from '../../cluster-test/harness/processes';
 
 /** How long a client waits for one put: short, so that a lost one does not hold the load back. */
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -20,21 +17,12 @@ interface Member extends FaultMember {
 /** Starts a cluster in `profile` and waits until it answers. */
 export async function startFaultKeelson(profile: keyof typeof PROFILES): Promise<FaultCluster> {
   installNativeCrc32();
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'));
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${String(port)}`);
-  const list = addresses.map((address, i) => `r${String(i + 1)}=${address}`).join(',');
-  const members = addresses.map((address, i): Member => {
-    const name = `r${String(i + 1)}`;
-    const client = makeClient([address]);
-    return {
-      name,
-      address,
-      client,
-      process: new MemberProcess(process.execPath, replicaCommand(directory, name, list, profile)),
-      put: (key, value) => put(client, key, value),
-    };
+  const replicas = await startReplicas(profile);
+  const members = replicas.members.map((member): Member => {
+    const client = makeClient([member.address]);
+    return { ...member, client, put: (key, value) => put(client, key, value) };
   });
-  const any = makeClient(addresses);
+  const any = makeClient(members.map(({ address }) => address));
   await waitFor('keelson answers', () => any.currentRevision());
   return {
     name: `keelson ${packageVersion()}, profile ${profile}`,
@@ -55,8 +43,7 @@ export async function startFaultKeelson(profile: keyof typeof PROFILES): Promise
     close: async () => {
       any.close();
       for (const { client } of members) client.close();
-      await Promise.all(members.map((member) => member.process.kill()));
-      rmSync(directory, { recursive: true, force: true });
+      await replicas.close();
     },
   };
 }

@@ -3,7 +3,7 @@
  * acknowledged, and how many requests of an ordinary client fail (none should).
  */
 import { performance } from 'node:perf_hooks';
-import { etcdVersion } from '../harness/etcd-cluster';
+import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import type { FaultCluster } from './fault-cluster';
 import { startFaultEtcd } from './fault-etcd';
 import { startFaultKeelson } from './fault-keelson';
@@ -17,7 +17,7 @@ const SETTLED_PUTS = 1_000;
 
 /** Measures and prints. */
 export async function benchTransfer({ tries }: RaftBenchOptions): Promise<void> {
-  const version = etcdVersion();
+  const version = etcdVersion('etcd');
   await tryTransfers(await startFaultKeelson('up'), tries);
   await tryTransfers(await startFaultKeelson('default'), tries);
   if (version !== undefined) await tryTransfers(await startFaultEtcd(version), tries);

@@ -1,16 +1,16 @@
 /** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
-import { rmSync } from 'node:fs';
+import { Program } from '../../cluster-test/launch/workspace';
 import { EtcdClient } from '../clients/etcd-client';
-import { restartAll, type MemberProcess } from '../raft/fault-cluster';
+import { restartAll } from '../raft/fault-cluster';
 import { waitFor } from '../../cluster-test/harness/processes';
 import type { StorePeer } from './peer';
 
 /** Servers that were started. */
 export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
-  readonly members: readonly MemberProcess[];
+  readonly members: readonly Program[];
   readonly urls: readonly string[];
-  /** Of their data: removed at the end. */
-  readonly directory: string;
+  /** Stops them and removes their data. */
+  readonly close: () => Promise<unknown>;
 }
 
 /** A cluster and its client URLs. */
@@ -20,7 +20,7 @@ export interface EtcdPeer extends StorePeer {
 
 /** Waits until they answer. */
 export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
-  const { name, version, members, urls, directory } = options;
+  const { name, version, members, urls } = options;
   const client = new EtcdClient(urls, 2);
   await waitFor(`${name} answers`, async () => {
     await client.put(Buffer.from('ready'), Buffer.from('1'));
@@ -39,8 +39,7 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
     restart: () => restartAll(members),
     close: async () => {
       client.close();
-      await Promise.all(members.map((member) => member.kill()));
-      rmSync(directory, { recursive: true, force: true });
+      await options.close();
     },
   };
 }

@@ -4,7 +4,8 @@
  * it says the same whatever else is measured.
  */
 import { arch, cpus, platform } from 'node:os';
-import { etcdVersion, startEtcd } from '../harness/etcd-cluster';
+import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
+import { startEtcd } from '../harness/etcd-cluster';
 import { packageVersion, startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';
 import { measureLargeState } from './large';
@@ -32,7 +33,7 @@ export async function benchStore(
   options: StoreBenchOptions,
   { json }: { readonly json: boolean },
 ): Promise<void> {
-  const etcd = etcdVersion();
+  const etcd = etcdVersion('etcd');
   const machine = {
     platform: platform(),
     arch: arch(),

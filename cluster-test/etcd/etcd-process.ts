@@ -1,98 +1,102 @@
-/** A real etcd on loopback, for as long as a test needs it. */
-import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync } from 'node:fs';
+/** The launcher of the real etcd, on loopback, for tests and benchmarks. */
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { freePorts, waitFor } from '../harness/processes';
+import { resolve } from 'node:path';
+import { freePorts } from '../harness/processes';
+import { Workspace, type Program } from '../launch/workspace';
 
-/** A running etcd member. */
-export interface EtcdProcess {
+/** The name and addresses of a member. */
+export interface EtcdMember {
+  readonly name: string;
+  /** For clients. */
   readonly port: number;
-  readonly url: string;
-  /** Kills it and removes its data. */
-  close(): Promise<void>;
+  readonly peerUrl: string;
+  /** Serves `/health` without TLS, for a member whose clients need it. */
+  readonly healthUrl: string;
 }
 
-/**
- * A shell script that runs a command until standard input closes, which happens however this
- * process ends, and then removes the directory `$0`.
- */
-export const GUARD = `trap '' INT TERM HUP; "$@" & read -r _; kill -9 $!; wait $! 2>&-; rm -rf "$0"`;
+/** A running member. */
+export interface EtcdProcess extends EtcdMember {
+  readonly url: string;
+  readonly process: Program;
+  /** Kills it and removes its data. */
+  close(signal?: NodeJS.Signals): Promise<void>;
+}
+
+/** How members run. */
+export interface EtcdOptions {
+  readonly command: string;
+  readonly flags?: readonly string[];
+  /** Keeps the data on disk. By default it is in memory, where syncs cost nothing. */
+  readonly isOnDisk?: boolean;
+  /** Where a member listens for peers, if a relay holds its advertised URL. */
+  readonly listenPeerUrl?: string;
+}
 
 /** Starts an empty cluster of one member, and resolves when it serves. */
 export async function startEtcd(
   command: string,
   flags: readonly string[] = [],
 ): Promise<EtcdProcess> {
-  const [client = 0, peer = 0, metrics = 0] = await freePorts(3);
-  const member = { name: 'm0', client, peer, metrics, cluster: `m0=${urlOf(peer)}` };
-  return startMember(command, member, flags);
+  return startMember(await planEtcdCluster(1), 0, { command, flags });
 }
 
 /** Starts an empty cluster of several members. */
 export async function startEtcdCluster(
   command: string,
   count: number,
+  { isOnDisk = false } = {},
 ): Promise<readonly EtcdProcess[]> {
-  const ports = await freePorts(count * 3);
-  const members = Array.from({ length: count }, (_, at) => {
-    const [client = 0, peer = 0, metrics = 0] = ports.slice(at * 3);
-    return { name: `m${at}`, client, peer, metrics };
-  });
-  const cluster = members.map(({ name, peer }) => `${name}=${urlOf(peer)}`).join(',');
-  return Promise.all(members.map((member) => startMember(command, { ...member, cluster }, [])));
+  const cluster = await planEtcdCluster(count);
+  return Promise.all(cluster.map((_, i) => startMember(cluster, i, { command, isOnDisk })));
 }
 
-async function startMember(
-  command: string,
-  member: {
-    readonly name: string;
-    readonly client: number;
-    readonly peer: number;
-    readonly metrics: number;
-    readonly cluster: string;
-  },
-  flags: readonly string[],
-): Promise<EtcdProcess> {
-  // etcd's syncs are not under test, so keep its data in memory where possible.
-  const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
-  const directory = mkdtempSync(join(parent, 'keelson-test-etcd-'));
-  const client = urlOf(member.client, flags.includes('--cert-file') ? 'https' : 'http');
-  const [peer, metrics] = [urlOf(member.peer), urlOf(member.metrics)];
-  const all = [
-    ['--data-dir', directory, '--name', member.name, '--initial-cluster', member.cluster],
-    ['--listen-client-urls', client, '--advertise-client-urls', client],
-    ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-    ['--listen-metrics-urls', metrics],
-    ['--logger', 'zap', '--log-level', 'fatal'],
-    flags,
-  ];
-  const guard = spawn('sh', ['-c', GUARD, directory, command, ...all.flat()], {
-    stdio: ['pipe', 'ignore', 'inherit'],
+/** Names the members of a cluster and finds free ports for them. */
+export async function planEtcdCluster(count: number): Promise<readonly EtcdMember[]> {
+  const ports = await freePorts(count * 3);
+  return Array.from({ length: count }, (_, i) => {
+    const [port = 0, peer = 0, health = 0] = ports.slice(i * 3);
+    return { name: `m${i}`, port, peerUrl: urlOf(peer), healthUrl: urlOf(health) };
   });
-  // The guard must not keep this process alive; it exits when this process does.
-  guard.unref();
-  (guard.stdin as unknown as { unref(): void }).unref();
-  const exited = new Promise<void>((resolve) => guard.once('exit', () => resolve()));
-  const etcd = {
-    port: member.client,
-    url: client,
-    close: () => {
-      guard.ref();
-      guard.stdin.end();
-      return exited;
-    },
-  };
+}
+
+/** Starts one member of a planned cluster. Resolves when it serves, which needs a quorum. */
+export async function startMember(
+  cluster: readonly EtcdMember[],
+  index: number,
+  { command, flags = [], isOnDisk = false, listenPeerUrl }: EtcdOptions,
+): Promise<EtcdProcess> {
+  const member = cluster[index] as EtcdMember;
+  const workspace = new Workspace(
+    'etcd',
+    !isOnDisk && existsSync('/dev/shm') ? '/dev/shm' : tmpdir(),
+  );
+  const hasTls = flags.includes('--cert-file');
+  const url = urlOf(member.port, hasTls ? 'https' : 'http');
+  const program = workspace.run(command.includes('/') ? resolve(command) : command, [
+    `--name=${member.name}`,
+    '--data-dir=data',
+    `--initial-cluster=${cluster.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')}`,
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=${listenPeerUrl ?? member.peerUrl}`,
+    `--initial-advertise-peer-urls=${member.peerUrl}`,
+    ...(hasTls ? [`--listen-metrics-urls=${member.healthUrl}`] : []),
+    ...flags,
+  ]);
   try {
-    await waitFor('etcd serves', async () => {
-      const text = await (await fetch(`${metrics}/metrics`)).text();
-      if (!text.includes('\netcd_server_has_leader 1\n')) throw new Error('it has no leader');
-    });
-    return etcd;
+    await program.ready(() => checkHealth(hasTls ? member.healthUrl : url));
   } catch (error) {
-    await etcd.close();
+    await workspace.close();
     throw error;
   }
+  return { ...member, url, process: program, close: (signal) => workspace.close(signal) };
+}
+
+async function checkHealth(url: string): Promise<void> {
+  const response = await fetch(`${url}/health`);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`GET /health returned ${text}`);
 }
 
 function urlOf(port: number, scheme = 'http'): string {

@@ -77,28 +77,34 @@ export async function eventually<T>(
   }
 }
 
+/** Where and how `keelson up` runs. */
+export interface ProcessClusterOptions {
+  /** By default a temporary directory, which `destroy` removes. */
+  readonly dataDir?: string;
+  /** The script; by default the built one. */
+  readonly command?: string;
+  /** A Node.js and its flags; by default this one, with source maps. */
+  readonly node?: readonly [string, ...string[]];
+}
+
 /** A running `keelson up`. */
 export class ProcessCluster {
   readonly dataDir: string;
   #supervisor: ChildProcess | undefined;
   #output = '';
-  readonly #isOwner: boolean;
-  readonly #command: string;
+  readonly #options: ProcessClusterOptions;
 
-  private constructor(dataDir: string, isOwner: boolean, command: string) {
-    this.dataDir = dataDir;
-    this.#isOwner = isOwner;
-    this.#command = command;
+  private constructor(options: ProcessClusterOptions) {
+    this.dataDir = options.dataDir ?? mkdtempSync(join(tmpdir(), 'keelson-test-'));
+    this.#options = options;
   }
 
   /** Starts `keelson up`, and resolves when it reports that it is ready. */
   static async start(
     args: readonly string[] = [],
-    options: { readonly dataDir?: string; readonly command?: string } = {},
+    options: ProcessClusterOptions = {},
   ): Promise<ProcessCluster> {
-    const directory = options.dataDir ?? mkdtempSync(join(tmpdir(), 'keelson-test-'));
-    const isOwner = options.dataDir === undefined;
-    const cluster = new ProcessCluster(directory, isOwner, options.command ?? KEELSON);
+    const cluster = new ProcessCluster(options);
     await cluster.up(args);
     return cluster;
   }
@@ -106,7 +112,9 @@ export class ProcessCluster {
   /** Starts the supervisor again on the same directory. */
   async up(args: readonly string[] = []): Promise<void> {
     const all = ['up', '--data-dir', this.dataDir, '--port', '0', ...args];
-    const child = spawn(process.execPath, ['--enable-source-maps', this.#command, ...all], {
+    const { command = KEELSON, node = [process.execPath, '--enable-source-maps'] } = this.#options;
+    const [execPath, ...nodeFlags] = node;
+    const child = spawn(execPath, [...nodeFlags, command, ...all], {
       // The IPC channel closes however this process ends, which stops the supervisor.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
@@ -209,6 +217,6 @@ export class ProcessCluster {
     const pids = this.hasUpFile() ? this.upFile().processes.map((process) => process.pid) : [];
     await this.stop();
     for (const pid of pids) if (isAlive(pid)) process.kill(pid, 'SIGKILL');
-    if (this.#isOwner) rmSync(this.dataDir, { recursive: true, force: true });
+    if (this.#options.dataDir === undefined) rmSync(this.dataDir, { recursive: true, force: true });
   }
 }

@@ -16,9 +16,9 @@ import { confinedHttpsClient } from '../../../apiserver/test-support/webhook-ser
 import { createSigningKey, readApiFile, RealClock } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
+import { ISSUER } from '../../launch/kube-apiserver';
 import { frontProxyPki } from './front-proxy';
-import { headersOf, ISSUER, readText, USERS } from './server';
-import type { Request, Response, Server } from './server';
+import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
 
 const staticTokens: Authenticator = {
   authenticate({ headers }) {

@@ -31,9 +31,6 @@ export const USERS = [
   { name: 'alice', uid: '2', groups: [], extra: {} },
 ] as const;
 
-/** The issuer of service account tokens. */
-export const ISSUER = 'https://kubernetes.default.svc';
-
 /** The request's headers with their defaults. */
 export function headersOf({ method, headers }: Request): Record<string, string> {
   return {
