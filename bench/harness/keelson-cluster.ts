@@ -8,7 +8,7 @@ import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { packageRoot } from '../../base/node/package-info';
-import { Program, Workspace } from '../../cluster-test/launch/workspace';
+import { Workspace, type Program } from '../../cluster-test/launch/workspace';
 import { REPLICA_ENV } from '../../runtime/cluster/processes';
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import type { KeyValue, KvWatch } from '../../store';

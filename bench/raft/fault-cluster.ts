@@ -1,5 +1,5 @@
 /** A cluster under measurement whose members are killed, started again and asked to hand over. */
-import { Program } from '../../cluster-test/launch/workspace';
+import type { Program } from '../../cluster-test/launch/workspace';
 
 /** One member: a process and a client that talks to it alone. */
 export interface FaultMember {

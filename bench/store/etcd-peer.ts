@@ -1,5 +1,5 @@
 /** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
-import { Program } from '../../cluster-test/launch/workspace';
+import type { Program } from '../../cluster-test/launch/workspace';
 import { EtcdClient } from '../clients/etcd-client';
 import { restartAll } from '../raft/fault-cluster';
 import { waitFor } from '../../cluster-test/harness/processes';
