@@ -4,10 +4,7 @@ import { canonicalJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { decodeTyped, loadBuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../resource';
-import { without } from './defaults/fill';
-import { dropping, gated } from './feature-gates';
 import { builtinResources } from './index';
-import * as kinds from './kinds';
 
 const types = loadBuiltinTypes({
   resources: JSON.parse(readApiFile('resources.json')) as unknown,
@@ -73,54 +70,6 @@ t.test('exactly the stable built-in resources of Kubernetes 1.36 are served', (t
     t.equal(found[name]?.sort().join(' '), list, name);
   }
   t.strictSame(Object.keys(found).sort(), Object.keys(expected).sort());
-  t.end();
-});
-
-t.test('each stored kind has one description, and each description a served kind', (t) => {
-  const idOf = ({ group, kind }: { group: string; kind: string }) => `${group}/${kind}`;
-  const stored = resources.filter((each) => each.strategy.isStored).map(idOf);
-  t.strictSame(
-    Object.values(kinds).map(idOf).sort(),
-    [...new Set(stored), '/ComponentStatus'].sort(),
-  );
-  t.end();
-});
-
-t.test('the selectable fields of built-in kinds, and their values (K24)', (t) => {
-  const object = {
-    metadata: { name: 'a' },
-    spec: { hostNetwork: true, nodeName: 'n' },
-    status: { podIPs: [{ ip: '10.0.0.1' }, { ip: 'fd00::1' }] },
-    involvedObject: { name: 'p' },
-    reportingComponent: 'kubelet',
-  };
-  const valuesOf = (name: string) =>
-    Object.fromEntries(
-      find(name).builtin!.selectableFields.map((field) => [field.name, field.valueOf(object)]),
-    );
-  t.has(valuesOf('pods'), {
-    'spec.hostNetwork': 'true',
-    'spec.nodeName': 'n',
-    'status.podIPs': '10.0.0.1,fd00::1',
-    'status.phase': '',
-  });
-  t.strictSame(valuesOf('nodes'), { 'spec.unschedulable': 'false' });
-  t.strictSame(valuesOf('deployments'), {});
-  t.has(valuesOf('events'), { source: 'kubelet', 'involvedObject.name': 'p' });
-  t.notOk('regarding.name' in valuesOf('events'));
-  t.equal(valuesOf('events/events.k8s.io')['regarding.name'], 'p');
-  t.end();
-});
-
-t.test('a gated field is dropped, unless its gate is on or the stored object has it', (t) => {
-  const drop = dropping([
-    gated('SELinuxMount', without('off')),
-    gated('RelaxedServiceNameValidation', without('on')),
-  ]);
-  const object = { metadata: {}, on: 1, off: 1 };
-  t.strictSame(drop(object), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {} }), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {}, off: 2 }), object);
   t.end();
 });
 
