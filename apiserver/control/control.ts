@@ -17,6 +17,7 @@ import { faultRoutes } from './faults/routes';
 import { Findings } from './findings/findings';
 import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
 import { inspectionRoutes } from './inspection/routes';
+import { WriteAuthors } from './inspection/write-authors';
 import { WriteStats } from './inspection/write-stats';
 import { WRITE_VERBS } from './match';
 import { followRoute } from './observation/follow';
@@ -52,6 +53,7 @@ export class Control implements Interceptor {
   readonly #stopping = new AbortController();
   readonly #log: RequestLog;
   readonly #writes: WriteStats;
+  readonly #authors: WriteAuthors;
   readonly #watches = new Set<TrackedWatch>();
   readonly #faults: FaultSet;
   readonly #usage: PermissionUsage | undefined;
@@ -65,6 +67,7 @@ export class Control implements Interceptor {
     this.#log = new RequestLog(dependencies.clock);
     this.#faults = new FaultSet(dependencies, this.#watches);
     this.#writes = new WriteStats(dependencies.clock);
+    this.#authors = new WriteAuthors(dependencies.clock);
     const cluster = new ClusterMonitor(dependencies.clock, this.#writes, options.members);
     this.#routes = [
       requestsRoute(this.#log, dependencies),
@@ -72,7 +75,7 @@ export class Control implements Interceptor {
       followRoute(dependencies),
       resolveRoute(dependencies),
       undecodableRoute(dependencies),
-      ...inspectionRoutes(dependencies, cluster),
+      ...inspectionRoutes({ ...dependencies, authors: this.#authors }, cluster),
       ...(options.routes?.({ ...dependencies, resetControl: () => this.#reset() }) ?? []),
     ];
     if (options.faults !== true) return;
@@ -128,6 +131,7 @@ export class Control implements Interceptor {
   #beginWrite(context: OpenContext): void {
     this.#onWrite?.(context.signal);
     context.observeWrite = (write) => {
+      this.#authors.add(context, write);
       this.#findings?.onWrite(context, write);
     };
   }

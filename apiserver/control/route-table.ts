@@ -35,6 +35,7 @@ const HOW_TO_ENABLE: ReadonlyMap<string, string> = new Map([
   ['rbac', NEEDS_FLAG],
   ['pod-rules', NEEDS_WORKLOADS],
   ['nodes', NEEDS_WORKLOADS],
+  ['clock', NEEDS_MEMORY],
   ['reset', NEEDS_MEMORY],
   ['snapshots', NEEDS_MEMORY],
 ]);

@@ -37,6 +37,51 @@ function cli(...args: string[]) {
 
 const names = (items: readonly object[]) => items.map((each) => (each as Change).name);
 
+t.test(
+  'history names the user who scaled or deleted an object, and finds it by name',
+  async (t) => {
+    const ann = await k.addUser({ name: 'ann', groups: ['system:masters'] });
+    const template = {
+      metadata: { labels: { a: 'b' } },
+      spec: { containers: [{ name: 'c', image: 'i' }] },
+    };
+    const web = await k.apply({
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: 'blog', finalizers: ['example.com/keep'] },
+      spec: { selector: { matchLabels: { a: 'b' } }, template },
+    });
+    await create('blog-settings');
+    const path = '/apis/apps/v1/namespaces/default/deployments/blog';
+    const startMs = Date.now();
+    await send(ann, 'PATCH', `${path}/scale`, { spec: { replicas: 3 } });
+    await ann.delete(web);
+    await patch(path, 'op', { metadata: { finalizers: null } });
+    const { items } = await k.history({ resource: 'deploy', name: 'blog' });
+    t.match(items.slice(1), [
+      { author: { user: 'ann', verb: 'patch', subresource: 'scale' }, terminating: undefined },
+      { author: { user: 'ann', verb: 'delete' }, terminating: true },
+      { author: { user: 'kubernetes-admin', verb: 'patch' }, type: 'DELETED' },
+    ]);
+    t.ok(items.slice(1).every(({ timeMs = 0 }) => timeMs >= startMs - 50));
+    t.match((await page.get('tree', { search: 'BLOG' })).objects, {
+      total: 2,
+      items: [
+        { name: 'blog', count: 0 },
+        { name: 'blog-settings', count: 1 },
+      ],
+    });
+    t.match(
+      cli('history', 'blog').stdout,
+      /marked for deletion by keelson-testing \(delete\) as ann at 2/,
+    );
+    t.match(
+      cli('history', 'blog-').stderr,
+      /No object is named.*\n {2}configmaps\/blog-settings -n default/,
+    );
+  },
+);
+
 t.test('history has every revision and its writer, across deletion and compaction', async (t) => {
   const [target, path] = [{ resource: 'cm', name: 'story' }, `${CONFIG_MAPS}/story`];
   await create('story', { labels: { app: 'web' } });

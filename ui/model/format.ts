@@ -1,5 +1,5 @@
 /** Numbers, times and names for display. */
-import type { FieldManager } from '../../apiserver/control/inspection/contract';
+import type { Change, FieldManager } from '../../apiserver/control/inspection/contract';
 
 const COUNT = new Intl.NumberFormat('en');
 const MEASURE = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
@@ -48,4 +48,10 @@ export function formatManager(manager: FieldManager | undefined): string {
   if (manager === undefined) return '';
   const notes = [manager.operation === 'Apply' && 'apply', manager.subresource].filter(Boolean);
   return notes.length === 0 ? manager.name : `${manager.name} (${notes.join(', ')})`;
+}
+
+/** `operator (apply) as alice`. Without a field manager, it names the request's program. */
+export function formatWriter({ manager, author }: Pick<Change, 'manager' | 'author'>): string {
+  const program = formatManager(manager) || (author?.userAgent.split('/')[0] ?? '');
+  return [program, author?.user].filter(Boolean).join(' as ');
 }

@@ -15,6 +15,7 @@ import { ChangeBacklog, type PendingChange } from './change-backlog';
 import type { ChangeFilter } from './change-filter';
 import type { Change, ChangeLine } from './contract';
 import { consume, type RetainedRange } from './revisions';
+import type { WriteAuthors } from './write-authors';
 
 /** What a stream reports, and from where. */
 export interface ChangeStreamOptions extends Pick<
@@ -22,6 +23,7 @@ export interface ChangeStreamOptions extends Pick<
   'kv' | 'clock' | 'keyPrefix'
 > {
   readonly catalog: Catalog;
+  readonly authors: WriteAuthors;
   readonly filter: ChangeFilter;
   readonly range: RetainedRange;
   readonly after: number | undefined;
@@ -34,6 +36,8 @@ const RESUME_REVISIONS_MAX = 5000;
 const RECENT_REVISIONS = 2000;
 const BATCH_CHANGES_MAX = 100;
 const BATCH_INTERVAL_MS = 250;
+/** The store reports a change to its watchers before it responds to the change's author. */
+const AUTHOR_WAIT_MS = 20;
 const HEARTBEAT_MS = 5000;
 const LAG_CHECK_MS = 2000;
 const LAG_REVISIONS_MAX = 2000;
@@ -73,8 +77,9 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
     while (!this.#hasEnded && !signal.aborted) {
       yield* this.#batch(size);
       size = BATCH_CHANGES_MAX;
-      await delay(clock, BATCH_INTERVAL_MS, signal);
+      await delay(clock, BATCH_INTERVAL_MS - AUTHOR_WAIT_MS, signal);
       await this.#changed.until(hasNews, signal, { clock, ms: HEARTBEAT_MS });
+      await delay(clock, AUTHOR_WAIT_MS, signal);
     }
     if (!signal.aborted) await translated(watching);
   }
@@ -88,7 +93,7 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
       yield { type: 'SKIPPED', reason: 'expired' };
     }
     if (dropped > 0) yield { type: 'SKIPPED', reason: 'overflow', count: dropped };
-    for (const change of changes) yield lineOf(change);
+    for (const change of changes) yield lineOf(change, this.#options.authors);
     yield { type: 'PROGRESS', revision };
   }
 
@@ -160,11 +165,11 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
   }
 }
 
-function lineOf(pending: PendingChange): Change {
-  const change = presentChange(pending, false);
+function lineOf(pending: PendingChange, authors: WriteAuthors): Change {
+  const change = presentChange(pending, authors, false);
   return {
     ...change,
-    timeMs: pending.seenMs ?? change.timeMs,
+    timeMs: change.author === undefined ? (pending.seenMs ?? change.timeMs) : change.timeMs,
     problem: pending.isTooLarge === true ? 'too large for the change stream' : change.problem,
   };
 }

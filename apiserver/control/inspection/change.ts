@@ -1,6 +1,6 @@
 /** Turns stored values into what the routes show. Every object in a response comes from here. */
 import type { KeyValue } from '../../../store/index';
-import { textAt } from '../../machinery/fields';
+import { numberAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
 import { parseTime } from '../../machinery/time';
@@ -9,6 +9,7 @@ import { refOf, type Location } from './catalog';
 import type { Change, ObjectPair } from './contract';
 import { writerEntry } from './field-manager';
 import { maskSecrets } from './mask';
+import type { WriteAuthors } from './write-authors';
 
 /** Two stored states of a key, each undefined if the key did not exist. */
 export interface StoredPair {
@@ -54,10 +55,16 @@ export function presentPair({ resource }: KvResource, states: States, reveal: bo
 }
 
 /** Decodes, attributes and masks a write. */
-export function presentChange(change: StoredChange, reveal: boolean): Change {
+export function presentChange(
+  change: StoredChange,
+  authors: WriteAuthors,
+  reveal: boolean,
+): Change {
   const { type, revision, resource } = change;
   const states = decodeStates(resource, change);
   const writer = type === 'BASELINE' ? undefined : writerEntry(states.previous, states.object);
+  const written = authors.of(revision);
+  const markedMs = type === 'MODIFIED' ? markedAt(states) : undefined;
   return {
     type,
     revision,
@@ -68,9 +75,20 @@ export function presentChange(change: StoredChange, reveal: boolean): Change {
       operation: textAt(writer, 'operation'),
       subresource: textAt(writer, 'subresource'),
     },
-    timeMs: timeOf(type === 'ADDED' ? states.object : undefined, writer),
+    author: written?.author,
+    terminating: markedMs === undefined ? undefined : true,
+    timeMs:
+      written?.timeMs ?? markedMs ?? timeOf(type === 'ADDED' ? states.object : undefined, writer),
     ...presentPair(resource, states, reveal),
   };
+}
+
+/** When the deletion was requested, if this change set `deletionTimestamp`. */
+function markedAt({ previous, object }: States): number | undefined {
+  if (textAt(previous, 'metadata', 'deletionTimestamp') !== '') return undefined;
+  const dueMs = parseTime(textAt(object, 'metadata', 'deletionTimestamp'));
+  const graceSeconds = numberAt(object, 'metadata', 'deletionGracePeriodSeconds') ?? 0;
+  return dueMs === undefined ? undefined : dueMs - 1000 * graceSeconds;
 }
 
 function timeOf(created?: JsonObject, writer?: JsonObject): number | undefined {

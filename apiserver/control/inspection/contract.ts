@@ -89,11 +89,18 @@ export interface Change extends ObjectRef, ObjectPair {
   readonly revision: number;
   /** Inferred from `managedFields`; absent if they do not tell, as for a deletion. */
   readonly manager?: FieldManager | undefined;
-  /** Since 1970: when a live change was seen, else from the object's timestamps if they tell. */
+  /** Known for the last 10,000 revisions, if their requests went to this API server. */
+  readonly author?: Author | undefined;
+  /** Set on the `MODIFIED` change that marked the object for deletion. */
+  readonly terminating?: true | undefined;
+  /** Since 1970: when it was written or seen live, else from the object's timestamps. */
   readonly timeMs?: number | undefined;
   /** A unified diff of the YAML, without `managedFields` and `resourceVersion`. */
   readonly diff?: string;
 }
+
+/** The request that made a change. */
+export type Author = Pick<RequestSubject, 'user' | 'userAgent' | 'verb' | 'subresource'>;
 
 /** The identity of a `managedFields` entry. */
 export interface FieldManager {
@@ -192,6 +199,15 @@ export interface TreePage {
   readonly bytes: number;
   readonly items: readonly TreeNode[];
   readonly next?: string | undefined;
+  /** For a search at the root. */
+  readonly objects?: NameMatches;
+}
+
+/** The objects of all resources whose name contains a text. */
+export interface NameMatches {
+  readonly total: number;
+  /** Up to 50, whole names first. A recently deleted object has a `count` of 0. */
+  readonly items: readonly TreeNode[];
 }
 
 /** An existing object and its relations. A deleted one is a 404, but has a history. */

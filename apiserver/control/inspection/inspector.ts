@@ -2,7 +2,6 @@
 import { delay } from '../../../base/ports/clock';
 import { badRequest, expired, notFound } from '../../machinery/status';
 import { decodePair } from '../../storage';
-import type { ControlDependencies } from '../dependencies';
 import { booleanQuery, rangeQuery, integerQuery } from '../query';
 import type { ControlRequest } from '../route';
 import { blockersOf } from './blockers';
@@ -15,7 +14,7 @@ import { Deletions } from './deletions';
 import { readHistory } from './history';
 import { findContent, findDependents, findOwners } from './relations';
 import { retainedRange, stateAt } from './revisions';
-import type { ScanContext } from './scan';
+import type { InspectionSources, ScanContext } from './scan';
 import { readTree } from './tree';
 import { yamlDiff } from './yaml-diff';
 
@@ -23,11 +22,11 @@ const PAGE_SIZES = { min: 1, max: 1000 };
 
 /** One method per route; `contract.ts` describes them. */
 export class Inspector {
-  readonly #dependencies: ControlDependencies;
+  readonly #dependencies: InspectionSources;
   readonly #catalog: Catalog;
   readonly #deletions = new Deletions();
 
-  constructor(dependencies: ControlDependencies) {
+  constructor(dependencies: InspectionSources) {
     this.#dependencies = dependencies;
     this.#catalog = new Catalog(dependencies);
   }
@@ -55,7 +54,7 @@ export class Inspector {
     });
     const items: Change[] = [];
     for (const stored of changes.toReversed()) {
-      const change = presentChange(stored, reveal);
+      const change = presentChange(stored, this.#dependencies.authors, reveal);
       items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
       // A page of diffs would hold up other requests.
       if (withDiff) await delay(this.#dependencies.clock, 0);

@@ -1,16 +1,16 @@
 /** Declares the inspection routes. The code that reads objects loads on first use. */
 import { translated } from '../../storage';
-import type { ControlDependencies } from '../dependencies';
 import type { ControlRoute } from '../route';
 import type { ClusterMonitor } from './cluster-monitor';
 import type { InspectionRoutes } from './contract';
 import type { Inspector } from './inspector';
+import type { InspectionSources } from './scan';
 
 const OBJECT_QUERY = ['resource', 'namespace', 'name', 'reveal'] as const;
 
 /** The routes of `contract.ts`, except for `requests` and `watches`. */
 export function inspectionRoutes(
-  dependencies: ControlDependencies,
+  dependencies: InspectionSources,
   cluster: ClusterMonitor,
 ): readonly ControlRoute[] {
   let inspector: Inspector | undefined;

@@ -5,9 +5,15 @@ import { isApiError, serviceUnavailable } from '../../machinery/status';
 import { decodePair, type EncodedObject, type KvResource, type Scope } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
 import type { Catalog } from './catalog';
+import type { WriteAuthors } from './write-authors';
+
+/** What the inspection routes read. */
+export interface InspectionSources extends ControlDependencies {
+  readonly authors: WriteAuthors;
+}
 
 /** What a request needs to scan. */
-export interface ScanContext extends ControlDependencies {
+export interface ScanContext extends InspectionSources {
   readonly catalog: Catalog;
   readonly signal: AbortSignal;
 }

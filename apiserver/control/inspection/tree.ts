@@ -3,6 +3,7 @@ import { badRequest } from '../../machinery/status';
 import { comparePaths, nameOfPath, namespaceOfPath, type KvResource } from '../../storage';
 import { pathSegment, refOf } from './catalog';
 import type { TreeNode, TreePage, TreeQuery } from './contract';
+import { findByName } from './find-by-name';
 import { scan, type ScanContext } from './scan';
 
 /** With the defaults filled in; an absent text is empty. */
@@ -54,7 +55,10 @@ export async function readTree(context: ScanContext, query: Query): Promise<Tree
   if (query.resource === '') {
     if (query.namespace !== '') throw badRequest('the option "namespace" requires "resource"');
     await addResources(context, page);
-    return page.finish(context.keyPrefix);
+    const root = page.finish(context.keyPrefix);
+    return query.search === ''
+      ? root
+      : { ...root, objects: await findByName(context, query.search) };
   }
   const resource = await context.catalog.named(query.resource, context.signal);
   const namespace = resource.isNamespaced ? pathSegment('namespace', query.namespace) : '';

@@ -12,9 +12,15 @@ export function registerHistory(program: Command): void {
       'Show who changed an object, with diffs.\n\n' +
         'Also works for a deleted object. Needs cluster-admin.',
     )
-    .usage('[options] KIND/NAME')
-    .argument('<object...>', 'KIND/NAME or KIND NAME, such as deploy/web')
-    .option('-n, --namespace <name>', 'namespace of the object', 'default')
+    .usage('[options] [KIND/]NAME')
+    .argument(
+      '<object...>',
+      'KIND/NAME or KIND NAME, such as deploy/web; or NAME, to search all kinds',
+    )
+    .option(
+      '-n, --namespace <name>',
+      'namespace of the object (default: default, or any for only a NAME)',
+    )
     .option('--reveal', 'show the values of a Secret')
     .addOption(outputOption())
     .action(async (words: string[], flags: HistoryFlags) =>

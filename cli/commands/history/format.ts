@@ -30,14 +30,22 @@ export function formatHistory({ items, compactRevision }: ObjectHistory, color: 
   return sections.map((lines) => lines.map(render).join('\n')).join('\n\n');
 }
 
-function heading({ type, revision, manager, timeMs }: Change): string {
-  const parts = [`revision ${revision}: ${VERBS[type]}`];
-  if (manager !== undefined) {
-    const how = `${manager.operation} ${manager.subresource}`.trim();
-    parts.push(`by ${manager.name} (${how})`);
-  }
+function heading(change: Change): string {
+  const { type, revision, terminating, author, timeMs } = change;
+  const parts = [`revision ${revision}: ${terminating ? 'marked for deletion' : VERBS[type]}`];
+  const writer = writerOf(change);
+  if (writer !== undefined) parts.push(`by ${writer}`);
+  if (author !== undefined) parts.push(`as ${author.user}`);
   if (timeMs !== undefined) parts.push(`at ${new Date(timeMs).toISOString().slice(0, 19)}Z`);
   return parts.join(' ');
+}
+
+/** The field manager, else the program and verb of the request. */
+function writerOf({ manager, author }: Change): string | undefined {
+  const describe = (name: string, ...how: string[]): string => `${name} (${how.join(' ').trim()})`;
+  if (manager !== undefined) return describe(manager.name, manager.operation, manager.subresource);
+  if (author === undefined) return undefined;
+  return describe(author.userAgent.split('/')[0] || 'unknown', author.verb, author.subresource);
 }
 
 function body({ type, diff = '', problem }: Change): readonly Line[] {

@@ -1,5 +1,5 @@
 /** `keelson history`: reads an object's history and prints it. */
-import type { ObjectHistory } from '../../../apiserver/control';
+import type { ObjectHistory, ObjectQuery, TreeNode, TreePage } from '../../../apiserver/control';
 import { parseTrustedJson, stringifyJson } from '../../../apiserver/machinery/json';
 import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -13,25 +13,60 @@ import { formatHistory } from './format';
 
 /** The command's flags. */
 export interface HistoryFlags extends TargetOptions {
-  readonly namespace: string;
+  readonly namespace?: string;
   readonly reveal?: boolean;
   readonly output: 'text' | 'json';
 }
 
 /** Fails if the name has no retained revision. */
 export async function runHistory(words: readonly string[], flags: HistoryFlags): Promise<void> {
-  const [resource, name, ...extra] = words.join('/').split('/');
-  if (!resource || !name || extra.length > 0) {
+  const parts = words.join('/').split('/');
+  if (parts.includes('') || parts.length > 2) {
     throw new CommandError(`Expected KIND/NAME, such as deploy/web, not "${words.join(' ')}".`);
   }
-  const history = await fetchHistory(new ControlClient(findControlTarget(flags)), {
-    query: { resource, name, namespace: flags.namespace, reveal: flags.reveal },
+  const client = new ControlClient(findControlTarget(flags));
+  const [first = '', name] = parts;
+  const { namespace, reveal } = flags;
+  const object =
+    name === undefined ? await findNamed(client, first, namespace) : { resource: first, name };
+  const history = await fetchHistory(client, {
+    query: { namespace, ...object, reveal },
     // Keeps the digits of 64-bit integers.
     parse: (text) => parseTrustedJson(utf8(text)),
   });
   if (history.items.length === 0) throw new CommandError(notFound(history));
   if (flags.output === 'json') print(escapeLines(stringifyJson(history as unknown as Json, 2)));
   else print(formatHistory(history, process.stdout.isTTY && process.stdout.hasColors()));
+}
+
+/** The only object with this name, of any kind. The error lists the alternatives. */
+async function findNamed(
+  client: ControlClient,
+  name: string,
+  namespace?: string,
+): Promise<ObjectQuery> {
+  const { objects } = await client.call<TreePage>('GET', 'tree', { query: { search: name } });
+  const similar = (objects?.items ?? []).filter((each) =>
+    ['', namespace ?? each.namespace].includes(each.namespace),
+  );
+  const named = similar.filter((each) => each.name === name);
+  const [only] = named;
+  if (only !== undefined && named.length === 1)
+    return { resource: only.resource, namespace: only.namespace, name };
+  const problem =
+    only === undefined ? `No object is named "${name}"` : `Several objects are named "${name}"`;
+  const choices = (only === undefined ? similar : named).map(choiceLine);
+  throw new CommandError(
+    [
+      `${problem}. Expected KIND/NAME, such as${choices.length === 0 ? ' deploy/web.' : ':'}`,
+      ...choices,
+    ].join('\n'),
+  );
+}
+
+function choiceLine({ resource, namespace, name, count }: TreeNode): string {
+  const place = namespace === '' ? '' : ` -n ${namespace}`;
+  return `  ${resource}/${name}${place}${count === 0 ? ' (deleted)' : ''}`;
 }
 
 function notFound({ resource, name, namespace, compactRevision }: ObjectHistory): string {

@@ -4,8 +4,8 @@ import { useState } from 'preact/hooks';
 import type { Change, SkippedLine } from '../../../apiserver/control/inspection/contract';
 import {
   formatDateTime,
-  formatManager,
   formatTime,
+  formatWriter,
   plural,
   qualifiedName,
 } from '../../model/format';
@@ -21,15 +21,16 @@ interface ChangeRowProps {
 /** Creations and deletions start collapsed, because their diff is the whole object. */
 export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
   const [isOpen, setOpen] = useState(change.type === 'MODIFIED');
+  const writer = formatWriter(change);
   const href = objectHref(change, { tab: 'history', to: String(change.revision) });
   return (
     <details class="change" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary data-row>
         <time title={formatDateTime(change.timeMs)}>{formatTime(change.timeMs) || '–'}</time>
-        <ChangeBadge type={change.type} />
+        <ChangeBadge change={change} />
         <span class="subject">
           <bdi>{change.kind}</bdi> <a href={href}>{qualifiedName(change)}</a>
-          {change.manager && <bdi class="muted"> by {formatManager(change.manager)}</bdi>}
+          {writer !== '' && <bdi class="muted"> by {writer}</bdi>}
         </span>
         <span class="muted revision">rev {change.revision}</span>
       </summary>

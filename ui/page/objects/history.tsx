@@ -1,7 +1,7 @@
 /** An object's revisions, and the diff between any two. */
 import type { VNode } from 'preact';
 import type { Change, ObjectHistory } from '../../../apiserver/control/inspection/contract';
-import { formatDateTime, formatManager } from '../../model/format';
+import { formatDateTime, formatWriter } from '../../model/format';
 import { selectRevisions, type RevisionRange } from '../../model/revision-range';
 import { formatRoute, parseRevision } from '../../model/route';
 import { ChangeBadge } from '../components/change-badge';
@@ -40,7 +40,7 @@ export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }):
                 <th>To</th>
                 <th>Revision</th>
                 <th>Change</th>
-                <th class="fill">Field manager</th>
+                <th class="fill">By</th>
                 <th class="wide-only">Time</th>
               </tr>
             </thead>
@@ -88,9 +88,9 @@ function RevisionRow({ route, change, range }: RevisionRowProps): VNode {
         </a>
       </td>
       <td>
-        <ChangeBadge type={change.type} />
+        <ChangeBadge change={change} />
       </td>
-      <td class="fill">{formatManager(change.manager) || '–'}</td>
+      <td class="fill">{formatWriter(change) || '–'}</td>
       <td class="muted wide-only">{formatDateTime(change.timeMs)}</td>
     </tr>
   );

@@ -1,8 +1,8 @@
 /** The key tree. Only the path in the URL is open, and each level holds one page. */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { TreeNode } from '../../../apiserver/control/inspection/contract';
-import { formatBytes, formatCount } from '../../model/format';
+import type { NameMatches, TreeNode } from '../../../apiserver/control/inspection/contract';
+import { formatBytes, formatCount, qualifiedName } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { isOnPath, labelOf, routeAfterClick } from '../../model/tree-path';
 import { Filter } from '../components/controls';
@@ -30,7 +30,7 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
     limit: isRoot ? ROOT_PAGE_NODES : PAGE_NODES,
   };
   const live = usePoll('tree', query, POLL_MS);
-  const { items = [], next } = live.value ?? {};
+  const { items = [], next, objects } = live.value ?? {};
   const nodes = items.filter((node) => node.count > 0 || search !== '' || isOnPath(node, route));
   // Once shown the filter stays, so that it keeps the focus while its results load.
   const hasFilter = useRef(isRoot);
@@ -42,7 +42,7 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
         <Filter
           route={route}
           name={filter}
-          label={isRoot ? 'Find a resource' : `Find in ${labelOf(parent)}`}
+          label={isRoot ? 'Find a resource or an object' : `Find in ${labelOf(parent)}`}
         />
       )}
       <LoadState live={live} />
@@ -56,7 +56,10 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
       {nodes.map((node) => (
         <Branch key={node.key} route={route} node={node} />
       ))}
-      {live.value && nodes.length === 0 && <p class="empty">{search ? 'No match' : 'Empty'}</p>}
+      {objects && <Matches route={route} matches={objects} />}
+      {live.value && nodes.length + (objects?.total ?? 0) === 0 && (
+        <p class="empty">{search ? 'No match' : 'Empty'}</p>
+      )}
       <p class="pager">
         {cursors.length > 0 && (
           <button onClick={() => setCursors(cursors.slice(0, -1))}>Previous</button>
@@ -64,6 +67,35 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
         {next !== undefined && <button onClick={() => setCursors([...cursors, next])}>Next</button>}
       </p>
     </div>
+  );
+}
+
+/** The objects of all resources that a search at the root has found. */
+function Matches({ route, matches }: RouteProps & { matches: NameMatches }): VNode {
+  const unlisted = matches.total - matches.items.length;
+  return (
+    <>
+      {matches.items.map((node) => {
+        const isDeleted = node.count === 0;
+        const selected = routeAfterClick(node, route);
+        return (
+          <a
+            key={node.key}
+            class="node"
+            data-row
+            title={node.key}
+            href={formatRoute(isDeleted ? { ...selected, tab: 'history' } : selected)}
+            aria-current={isOnPath(node, route)}
+          >
+            <bdi>
+              <span class="muted">{node.kind}</span> {qualifiedName(node)}
+            </bdi>
+            <span>{isDeleted ? 'deleted' : formatBytes(node.bytes)}</span>
+          </a>
+        );
+      })}
+      {unlisted > 0 && <p class="empty">{formatCount(unlisted)} more</p>}
+    </>
   );
 }
 
