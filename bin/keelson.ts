@@ -13,6 +13,7 @@ const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver'];
 
 /** The first run fills a cache, and Go's envtest runs `--help` before each start. */
 function cacheNameOf([command = '', ...flags]: readonly string[]): string {
+  if (command === 'run' && flags.includes('--')) return 'memory';
   const isShort = flags.some((flag) => ['--help', '-h', '--version'].includes(flag));
   if (isShort || !PROCESSES.includes(command)) return 'other';
   return flags.includes('--memory') ? 'memory' : command;

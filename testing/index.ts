@@ -4,6 +4,7 @@ export type {
   FailureClass,
   FaultSpec,
   FaultStatus,
+  Finding,
   LoggedRequest,
   ObjectHistory,
   ObjectQuery,
@@ -20,7 +21,7 @@ export type { Cluster } from './cluster/cluster';
 export type { ClusterOptions } from './cluster/options';
 export { startCluster } from './cluster/start-cluster';
 export type { ClusterTime } from './control/clock';
-export type { MinimalRolesOptions, RequestFilter } from './control/control-api';
+export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
 export type { WaitOptions } from './control/wait-for';
 export { explore, type ExploreOptions, type ExploreResult } from './explore/explore';

@@ -6,7 +6,7 @@ export { controlNotFound } from './route-table';
 export type { FaultStatus, HeldRequest } from './faults/fault';
 export type { FaultSpec } from './faults/spec';
 export { changesField } from './faults/write-faults';
-export type { Finding } from './findings/finding';
+export type * from './findings/finding';
 export type { RequestMatch } from './match';
 export type { FollowEvent } from './observation/follow';
 export type { ResolvedResource } from './observation/resolve';

@@ -21,9 +21,9 @@ export function dataDirOption(what = 'cluster data directory'): Option {
 }
 
 /** The flags of {@link LogOptions}. */
-export function logOptions(): readonly Option[] {
+export function logOptions(level: (typeof LOG_LEVELS)[number] = 'info'): readonly Option[] {
   return [
-    new Option('--log-level <level>', 'minimum log level').choices([...LOG_LEVELS]).default('info'),
+    new Option('--log-level <level>', 'minimum log level').choices([...LOG_LEVELS]).default(level),
     new Option('--log-format <format>', 'log format').choices(['human', 'json']).default('human'),
   ];
 }

@@ -65,7 +65,7 @@ export class ObjectClient {
     for (const manifest of manifests.toSorted((a, b) => installRank(a) - installRank(b))) {
       stored.set(manifest, await this.apply(manifest.object, options));
     }
-    return manifests.flatMap((manifest) => stored.get(manifest) ?? []);
+    return manifests.map((manifest) => stored.get(manifest) as AnyObject);
   }
 
   /** A server-side apply; a create for `generateName`. A CRD is served when it resolves. */

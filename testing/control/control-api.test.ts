@@ -260,7 +260,7 @@ t.test('apply, get, list and delete work on any kind', async (t) => {
   const inTeam = { ...widget('b'), metadata: { name: 'b', namespace: 'team', labels: { x: 'y' } } };
   const applied = await k.apply([widget('a'), inTeam, widgetCrd(), text]);
   t.same(
-    applied.map(({ kind }) => kind),
+    applied.map(({ kind }) => kind as string),
     ['Widget', 'Widget', 'CustomResourceDefinition', 'Namespace'],
   );
   const read = await k.get({ resource: 'widgets', name: 'a' });

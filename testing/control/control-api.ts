@@ -1,6 +1,7 @@
 /** The fault and observation methods of a `startKeelson()` instance. */
 import type {
   FailureClass,
+  Finding,
   LoggedRequest,
   ObjectHistory,
   ObjectQuery,
@@ -39,6 +40,14 @@ export interface MinimalRolesOptions {
   readonly acrossResets?: boolean;
 }
 
+/** Options of `findings()`. */
+export interface FindingsOptions {
+  /** Cover everything since the start, instead of since the last reset. */
+  readonly acrossResets?: boolean;
+  /** How long a terminating object may stay unchanged; 3000 by default. */
+  readonly finalizerMs?: number;
+}
+
 /** See docs/faults.md. No fault affects these calls, and the request log omits them. */
 export interface ControlApi {
   readonly faults: Faults;
@@ -50,6 +59,8 @@ export interface ControlApi {
   requests(filter?: RequestFilter): Promise<LoggedRequest[]>;
   /** The watches that clients have open. */
   watches(match?: RequestMatch): Promise<WatchStatus[]>;
+  /** Likely bugs of clients, such as hot loops. See docs/findings.md. */
+  findings(options?: FindingsOptions): Promise<Finding[]>;
   /** The smallest roles that cover what a user did, each followed by its binding. */
   minimalRoles(user: string, options?: MinimalRolesOptions): Promise<RbacObject[]>;
   /** Every retained revision of an object, oldest first, with field manager and diff. */
@@ -78,6 +89,7 @@ export function controlApi(
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
+    findings: async (options) => items('findings', 'findings', queryOf('findings', options)),
     minimalRoles: async (user, options) => {
       checkArgument('minimalRoles', 'user', user, STRING);
       return items('minimalRoles', 'rbac', { ...queryOf('minimalRoles', options), user });

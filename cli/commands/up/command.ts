@@ -4,7 +4,8 @@ import { apiOptionGroups } from '../../flags/api-flags';
 import { backupOptions } from '../../flags/backup-flags';
 import { storageOptions } from '../../flags/etcd-flags';
 import { dataDirOption, DEFAULT_API_PORT, logOptions, retentionOptions } from '../../flags/flags';
-import { fileList, host, nameList, port, replicaCount, wholeNumber } from '../../flags/parsers';
+import { port, replicaCount, wholeNumber } from '../../flags/parsers';
+import { manifestsOption, servingOptions } from '../../flags/serving-flags';
 import { addOptionGroups } from '../../output/help';
 import type { UpFlags } from './up';
 
@@ -37,18 +38,12 @@ export function registerUp(program: Command): void {
       port,
       DEFAULT_API_PORT,
     )
-    .option('--kubeconfig <file>', 'kubeconfig file to write (default: in the data directory)')
     .option('--no-restart', 'do not restart processes that exit')
-    .option(
-      '--bind-address <host>',
-      'address the API servers listen on; replicas stay on loopback',
-      host,
-      '127.0.0.1',
-    )
-    .option(
-      '--tls-san <name>',
-      'additional host name or IP for the serving certificate; repeatable',
-      nameList,
+    .addOption(
+      new Option(
+        '--exit-on-stdin-close',
+        'stop when standard input ends, so that a pipe ties the cluster to its parent process',
+      ).conflicts('detach'),
     )
     .addHelpText(
       'after',
@@ -60,6 +55,7 @@ export function registerUp(program: Command): void {
       const { runUp } = require('./up') as typeof import('./up');
       await runUp(flags);
     });
+  for (const option of servingOptions()) command.addOption(option);
   addOptionGroups(command, {
     'In memory': memoryOptions(),
     Backups: backupOptions(),
@@ -79,9 +75,6 @@ function memoryOptions(): readonly Option[] {
       '--memory',
       'run one process that keeps its data in memory, for tests; enables keelson reset and fault',
     ).conflicts(['replicas', 'apiservers', 'restart', ...durable]),
-    new Option(
-      '--manifests <path>',
-      'with --memory: file, folder or - (stdin) to install at start, which resets keep; repeatable',
-    ).argParser(fileList),
+    manifestsOption('with --memory: '),
   ];
 }

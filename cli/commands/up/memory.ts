@@ -10,30 +10,28 @@ import {
   startMemoryCluster,
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
+import type { LogOptions } from '../../../runtime/options';
+import type { ServiceContext } from '../../../runtime/service';
 import { workloadsLine } from '../../output/workloads';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached, reportStart } from './detach';
-import { onStopRequest, stopHint } from './stopping';
+import { onStopRequest, stopHint, type StopFlags } from './stopping';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
 /** Prints the banner on standard output, and logs to standard error. */
-export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void> {
+export async function serveFromMemory(flags: MemoryClusterOptions & StopFlags): Promise<void> {
   const manifests = await withStandardInput(flags.manifests ?? []);
-  const clock = new RealClock();
-  const { logLevel: level, logFormat: format } = flags;
-  const describeDropped = (count: number): string => droppedLine(format, count);
-  const out = new LineWriter({ fd: 1, describeDropped });
-  const writer = new LineWriter({ fd: 2, describeDropped });
-  const logger = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
+  const { context, flush } = loggingContext(flags);
+  const out = new LineWriter({
+    fd: 1,
+    describeDropped: (count) => droppedLine(flags.logFormat, count),
+  });
   let outlivesParent = false;
   const stopRequested = new Promise<void>((resolve) =>
-    onStopRequest(resolve, () => outlivesParent),
+    onStopRequest(flags, resolve, () => outlivesParent),
   );
-  const server = await startMemoryCluster(
-    { ...flags, manifests },
-    { clock, logger, random: systemRandom().random, hint: (text) => logger.info(`hint: ${text}`) },
-  );
+  const server = await startMemoryCluster({ ...flags, manifests }, context);
   try {
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
@@ -51,12 +49,31 @@ export async function serveFromMemory(flags: MemoryClusterOptions): Promise<void
   } finally {
     await server.close();
     out.write('stopped');
-    await Promise.all([out.flush(FLUSH_TIMEOUT_MS), writer.flush(FLUSH_TIMEOUT_MS)]);
+    await Promise.all([out.flush(FLUSH_TIMEOUT_MS), flush()]);
   }
 }
 
+/** The context of a server that logs to standard error. Call `flush` before the process ends. */
+export function loggingContext({ logLevel: level, logFormat: format }: LogOptions): {
+  readonly context: ServiceContext;
+  readonly flush: () => Promise<unknown>;
+} {
+  const clock = new RealClock();
+  const writer = new LineWriter({ fd: 2, describeDropped: (count) => droppedLine(format, count) });
+  const logger = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
+  return {
+    context: {
+      clock,
+      logger,
+      random: systemRandom().random,
+      hint: (text) => logger.info(`hint: ${text}`),
+    },
+    flush: () => writer.flush(FLUSH_TIMEOUT_MS),
+  };
+}
+
 /** Replaces `-` with the text of standard input. */
-async function withStandardInput(
+export async function withStandardInput(
   sources: readonly ManifestSource[],
 ): Promise<readonly ManifestSource[]> {
   if (!sources.includes('-')) return sources;

@@ -11,12 +11,12 @@ import { quoteForShell } from '../../../base/encoding/shell';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart, startDetached } from './detach';
-import { onStopRequest, stopHint } from './stopping';
+import { onStopRequest, stopHint, type StopFlags } from './stopping';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
 /** The flags of the command. */
-export interface UpFlags extends MemoryClusterOptions {
+export interface UpFlags extends MemoryClusterOptions, StopFlags {
   readonly detach?: boolean;
   readonly memory?: boolean;
 }
@@ -27,6 +27,9 @@ export async function runUp(flags: UpFlags): Promise<void> {
     throw new CommandError(
       '--manifests requires --memory. Use kubectl apply on a durable cluster.',
     );
+  }
+  if (flags.exitOnStdinClose === true && flags.manifests?.includes('-') === true) {
+    throw new CommandError('--manifests - cannot be used with --exit-on-stdin-close. Use a file.');
   }
   if (flags.detach === true && !isDetached()) return startDetached(flags.dataDir);
   try {
@@ -39,7 +42,7 @@ export async function runUp(flags: UpFlags): Promise<void> {
 }
 
 /** The first signal stops it gracefully; a second one kills its processes. */
-async function supervise(flags: ClusterOptions): Promise<void> {
+async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
   const startMs = performance.now();
   const out = new LineWriter({
     fd: 1,
@@ -60,7 +63,7 @@ async function supervise(flags: ClusterOptions): Promise<void> {
       else cluster.kill();
       resolve(undefined);
     };
-    onStopRequest(stop, () => outlivesParent);
+    onStopRequest(flags, stop, () => outlivesParent);
   });
   try {
     const info = await Promise.race([cluster.start(), stopRequested]);

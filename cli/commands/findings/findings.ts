@@ -1,0 +1,40 @@
+/** `keelson findings`: reads a server's findings and prints them. */
+import type { FindingPage } from '../../../apiserver/control';
+import { ControlClient, type ControlTarget } from '../../../runtime/control/client';
+import { formatFindings } from '../../../runtime/control/format-findings';
+import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
+import type { FindingFlags } from '../../flags/finding-flags';
+import { print, printJson } from '../../output/print';
+
+/** The flags of the command. */
+export interface FindingsFlags extends TargetOptions, FindingFlags {
+  readonly acrossResets?: boolean;
+  readonly output: 'text' | 'json';
+}
+
+/** Sets the exit code as `--fail-on-findings` asks. */
+export async function runFindings(flags: FindingsFlags): Promise<void> {
+  const page = await fetchFindings(findControlTarget(flags), flags);
+  if (flags.output === 'json') printJson(page);
+  else print(formatFindings(page) || 'No findings.');
+  if (isFailure(page, flags)) process.exitCode = 1;
+}
+
+/** Calls the route over a connection of its own. */
+export async function fetchFindings(
+  target: ControlTarget,
+  { acrossResets, finalizerTimeout }: Pick<FindingsFlags, 'acrossResets' | 'finalizerTimeout'>,
+): Promise<FindingPage> {
+  const client = new ControlClient(target);
+  try {
+    const query = { acrossResets, finalizerMs: finalizerTimeout };
+    return await client.call<FindingPage>('GET', 'findings', { query });
+  } finally {
+    client.close();
+  }
+}
+
+/** Whether `--fail-on-findings` applies to one of the findings. */
+export function isFailure({ items }: FindingPage, { failOnFindings = [] }: FindingFlags): boolean {
+  return items.some(({ kind }) => failOnFindings === true || failOnFindings.includes(kind));
+}

@@ -1,0 +1,42 @@
+/** Flags and help of `keelson run`. */
+import { Option, type Command } from 'commander';
+import { apiOptionGroups } from '../../flags/api-flags';
+import { findingOptions } from '../../flags/finding-flags';
+import { logOptions } from '../../flags/flags';
+import { port } from '../../flags/parsers';
+import { manifestsOption, servingOptions } from '../../flags/serving-flags';
+import { addOptionGroups } from '../../output/help';
+import type { RunFlags } from './run';
+
+const USAGE = '[options] -- COMMAND [ARGUMENT...]';
+
+/** Adds `keelson run`. */
+export function registerRun(program: Command): void {
+  const command = program
+    .command('run')
+    .description(
+      'Run a command against a new in-memory server.\n\n' +
+        'Sets KUBECONFIG, runs the command, prints likely bugs of its clients, stops everything ' +
+        "and exits with the command's exit code.",
+    )
+    .usage(USAGE)
+    .argument('<command...>', 'a program and its arguments, such as pytest -q')
+    .addOption(manifestsOption())
+    .addOption(new Option('--memory').hideHelp())
+    .option('--data-dir <dir>', 'directory for the kubeconfig and lock (default: a temporary one)')
+    .option('--port <port>', 'port of the API server; 0 picks a free one', port, 0)
+    .showHelpAfterError(`(usage: keelson run ${USAGE})`)
+    .action(async (words: string[], flags: RunFlags) => {
+      // Without the separator, a flag that both programs have would silently go to keelson.
+      if (process.argv.slice(-words.length).some((word, i) => word !== words[i])) {
+        command.error('error: put the options first, then --, then the command');
+      }
+      await (require('./run') as typeof import('./run')).runRun(words, flags);
+    });
+  for (const option of servingOptions()) command.addOption(option);
+  addOptionGroups(command, {
+    Findings: findingOptions(),
+    ...apiOptionGroups(),
+    Logging: logOptions('warn'),
+  });
+}

@@ -1,0 +1,110 @@
+/**
+ * `keelson run`: an in-memory server around one command. The server runs in this process, so it
+ * cannot outlive it. Standard output belongs to the command.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { isatty } from 'node:tty';
+import { describeFailure } from '../../../base/failure';
+import { CommandStartError, startCommand } from '../../../runtime/command/start-command';
+import type { ControlTarget } from '../../../runtime/control/client';
+import { formatFindings } from '../../../runtime/control/format-findings';
+import { findControlTarget } from '../../../runtime/control/target';
+import {
+  startMemoryCluster,
+  type MemoryCluster,
+  type MemoryClusterOptions,
+} from '../../../runtime/memory/memory-cluster';
+import { DATA_DIR_VARIABLE } from '../../flags/control-flags';
+import type { FindingFlags } from '../../flags/finding-flags';
+import { reportFailure } from '../../output/failure';
+import { fetchFindings, isFailure } from '../findings/findings';
+import { loggingContext, withStandardInput } from '../up/memory';
+import { SignalRelay } from './signal-relay';
+
+/** The flags of the command. */
+export interface RunFlags
+  extends Omit<MemoryClusterOptions, 'dataDir' | 'apiservers' | 'restart'>, FindingFlags {
+  readonly dataDir?: string;
+}
+
+interface Run {
+  readonly words: readonly string[];
+  readonly flags: RunFlags;
+  readonly dataDir: string;
+  readonly relay: SignalRelay;
+}
+
+/** Sets the exit code. */
+export async function runRun(words: readonly string[], flags: RunFlags): Promise<void> {
+  const manifests = await withStandardInput(flags.manifests ?? []);
+  const relay = new SignalRelay({ sharesTerminal: isatty(0) && isatty(1) });
+  const dataDir = resolve(flags.dataDir ?? mkdtempSync(join(tmpdir(), 'keelson-run-')));
+  const { context, flush } = loggingContext(flags);
+  let server: MemoryCluster | undefined;
+  try {
+    const options = { ...flags, dataDir, manifests, apiservers: 1, restart: false };
+    server = await startMemoryCluster(options, context);
+    process.exitCode =
+      relay.earlyExitCode ?? (await runAgainst(server, { words, flags, dataDir, relay }));
+  } catch (error) {
+    if (!(error instanceof CommandStartError)) throw error;
+    reportFailure(error);
+    process.exitCode = error.exitCode;
+  } finally {
+    await server?.close();
+    if (flags.dataDir === undefined) rmSync(dataDir, { recursive: true, force: true });
+    await flush();
+  }
+}
+
+/** Resolves with the exit code, once all processes of the command have ended. */
+async function runAgainst(server: MemoryCluster, run: Run): Promise<number> {
+  const { words, flags, dataDir, relay } = run;
+  const { kubeconfig } = server;
+  // Read now, because the command may edit the file.
+  const target = findControlTarget({ dataDir, kubeconfig, context: 'keelson' });
+  const command = await startCommand(words, {
+    env: environmentOf(kubeconfig, dataDir),
+    sharesTerminal: relay.sharesTerminal,
+    ...(flags.dataDir === undefined && { temporaryDirectory: dataDir }),
+  });
+  relay.attach(command);
+  try {
+    await Promise.race([command.exited, server.ended]);
+  } finally {
+    await command.stop();
+  }
+  const { code } = await command.exited;
+  const hasFailed = await reportFindings(target, flags);
+  return code === 0 && hasFailed ? 1 : code;
+}
+
+/** In a Pod, as in some CI systems, many clients would prefer that Pod's cluster to KUBECONFIG. */
+function environmentOf(kubeconfig: string, dataDir: string): NodeJS.ProcessEnv {
+  return {
+    ...process.env,
+    KUBERNETES_SERVICE_HOST: undefined,
+    KUBERNETES_SERVICE_PORT: undefined,
+    KUBECONFIG: kubeconfig,
+    [DATA_DIR_VARIABLE]: dataDir,
+  };
+}
+
+/** Prints the findings of the whole run, and resolves with whether they fail it. */
+async function reportFindings(target: ControlTarget, flags: RunFlags): Promise<boolean> {
+  try {
+    const page = await fetchFindings(target, { ...flags, acrossResets: true });
+    const count = page.items.length;
+    if (count === 0) return false;
+    const hasFailed = isFailure(page, flags);
+    const heading = `${count} ${count === 1 ? 'finding' : 'findings'}`;
+    const effect = hasFailed ? ', so the run fails (--fail-on-findings)' : '';
+    process.stderr.write(`\nkeelson: ${heading}${effect}\n\n${formatFindings(page)}\n`);
+    return hasFailed;
+  } catch (error) {
+    process.stderr.write(`keelson: Cannot read the findings: ${describeFailure(error)}\n`);
+    return flags.failOnFindings !== undefined;
+  }
+}

@@ -1,0 +1,112 @@
+/** `keelson run`, as a shell or a test runner in another language uses it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readdirSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t from 'tap';
+import { builtPath } from '../../base/node/package-info';
+import { isLongRun } from '../../base/test-support/run-size';
+import { findProcess } from '../../runtime/command/process-table';
+
+const KEELSON = [process.execPath, builtPath('bin/keelson.ts')];
+const skip = !isLongRun;
+
+/** Starts a program with a temporary folder of its own. Scripts find keelson as `$KEELSON`. */
+function start(folder: string, [program = '', ...words]: readonly string[]) {
+  const env = {
+    ...process.env,
+    TMPDIR: folder,
+    KEELSON: KEELSON.join(' '),
+    KUBERNETES_SERVICE_HOST: 'pod.invalid',
+  };
+  const child = spawn(program, words, { env });
+  const ended = Promise.all([once(child, 'exit'), text(child.stderr)]).then(([[code], stderr]) => ({
+    code: code as number,
+    stderr,
+  }));
+  const firstLine = async () => String(await once(child.stdout, 'data')).trim();
+  return { child, ended, firstLine };
+}
+
+const script = (line: string, ...flags: string[]) => [
+  ...KEELSON,
+  'run',
+  ...flags,
+  '--',
+  'sh',
+  '-c',
+  line,
+];
+
+/** A request as a user without roles. */
+const DENIED = `${process.execPath} -e '
+  const { findControlTarget } = require("${builtPath('runtime/control/target.ts')}");
+  const { url, tls } = findControlTarget({ kubeconfig: process.env.KUBECONFIG });
+  const headers = { "impersonate-user": "dev" };
+  https.get(url + "/api/v1/pods", { ...tls, headers, agent: false }, (response) => response.resume());'`;
+
+t.test('findings from before a reset are printed at the end, and fail the run', async (t) => {
+  const folder = t.testdir();
+  const line = `${DENIED} && $KEELSON reset >&2 && echo "$($KEELSON findings)$KUBERNETES_SERVICE_HOST"`;
+  const run = start(folder, script(line, '--fail-on-findings'));
+  t.equal(await run.firstLine(), 'No findings.');
+  t.match(await run.ended, {
+    code: 1,
+    stderr:
+      /1 finding, so the run fails.*\n\nrbac-denied: RBAC denied user dev permission to list pods/,
+  });
+  t.notMatch(readdirSync(folder).join(), 'keelson');
+});
+
+t.test(
+  'a signal reaches the command while the server runs, and its exit code returns',
+  async (t) => {
+    const line = `trap '$KEELSON reset && exit 7' TERM; sleep 60 & echo $!; wait`;
+    const run = start(t.testdir(), script(line));
+    const pid = Number(await run.firstLine());
+    run.child.kill('SIGTERM');
+    t.same(await run.ended, { code: 7, stderr: '' });
+    t.equal(findProcess(pid), undefined);
+  },
+);
+
+t.test('a missing command and misplaced flags are clear errors', async (t) => {
+  const folder = t.testdir();
+  const run = (...words: string[]) => start(folder, [...KEELSON, 'run', ...words]).ended;
+  t.same(await run('--', 'keelson-absent'), {
+    code: 127,
+    stderr: 'keelson: Cannot run "keelson-absent": command not found.\n',
+  });
+  t.match(await run('true', '--port', '0'), { code: 1, stderr: 'then --, then the command' });
+  t.notMatch(readdirSync(folder).join(), 'keelson');
+});
+
+t.test('other kinds of findings do not fail the run', { skip }, async (t) => {
+  const run = start(t.testdir(), script(DENIED, '--fail-on-findings=hot-loop,fight'));
+  t.match(await run.ended, { code: 0, stderr: '1 finding\n' });
+});
+
+for (const victim of ['keelson', 'its parent']) {
+  t.test(`nothing is left when ${victim} is killed`, { skip }, async (t) => {
+    const parent = victim === 'keelson' ? [] : ['sh', '-c', '"$@"; true', 'sh'];
+    const line = 'sleep 60 & echo $PPID $$ $! "$KEELSON_DATA_DIR"; wait';
+    const run = start(t.testdir(), [...parent, ...script(line)]);
+    const words = (await run.firstLine()).split(' ');
+    const dataDir = words.pop() ?? '';
+    const alive = () => words.filter((pid) => findProcess(Number(pid)) !== undefined);
+    t.same([alive().length, existsSync(dataDir)], [3, true]);
+    run.child.kill('SIGKILL');
+    // The test's timeout bounds this.
+    while (alive().length > 0 || existsSync(dataDir)) await sleep(10);
+  });
+}
+
+t.test('up stops when its standard input closes', { skip }, async (t) => {
+  const folder = t.testdir();
+  const flags = ['--memory', '--port=0', '--exit-on-stdin-close', `--data-dir=${folder}`];
+  const up = start(folder, [...KEELSON, 'up', ...flags]);
+  t.match(await up.firstLine(), 'in memory');
+  up.child.stdin.end();
+  t.match(await up.ended, { code: 0 });
+});
