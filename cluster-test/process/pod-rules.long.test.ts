@@ -1,5 +1,6 @@
 /** Pod rules, Node failures and logs from the command line, on a durable cluster that restarts. */
 import t from 'tap';
+import { startCluster } from '../../testing';
 import { runKeelson } from '../harness/command';
 import { ProcessCluster } from './process-cluster';
 
@@ -54,4 +55,12 @@ void t.test('rules reach the elected API server, and outlive a restart', async (
   await cluster.up([...FLAGS, '--nodes=0']);
   await kubectl('wait nodes,pods --all --for=delete');
   t.equal(await kubectl('get nodes,pods -o name'), '');
+});
+
+void t.test('with several API servers, the kit offers Pod rules but no faults', async (t) => {
+  const k = await startCluster({ replicas: 1, apiservers: 2, workloads: true, enableFaults: true });
+  t.teardown(() => k.stop());
+  await k.pods.add({ action: 'manual' });
+  t.match(await k.pods.list(), [{ spec: { action: 'manual' } }]);
+  await t.rejects(k.faults.add({ action: 'hold' }), /requires a single API server/);
 });

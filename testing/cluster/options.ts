@@ -36,7 +36,8 @@ export function checkClusterOptions(options: ClusterOptions): void {
     ...API_OPTION_RULES,
   });
   checkRequirements('startCluster', options);
-  if (options.enableFaults === true && (options.apiservers ?? 1) > 1) {
+  // Pod rules need the option too, and reach every API server.
+  if (options.enableFaults === true && !options.workloads && (options.apiservers ?? 1) > 1) {
     throw new TypeError('startCluster: "enableFaults" requires a single API server');
   }
 }

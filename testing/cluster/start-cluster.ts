@@ -40,6 +40,11 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     if (stopping === undefined) return;
     throw new Error(`${method}() was called after stop(): this keelson cluster is stopped`);
   };
+  const checkControl = (method: string): void => {
+    checkRunning(method);
+    if (!method.startsWith('faults.') || info.apiServerUrls.length <= 1) return;
+    throw new Error(`${method}() requires a single API server: each one has its own faults`);
+  };
   const clients = new ApiClients(info.url, checkRunning);
   const control = new ControlClient({ url: info.apiServerUrls[0] ?? info.url, tls: info.admin });
   const stop = (): Promise<void> =>
@@ -58,7 +63,7 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     };
   return {
     ...clients.add('keelson-admin', info.admin),
-    ...controlApi(control, checkRunning, () => thread.call('ui')),
+    ...controlApi(control, checkControl, () => thread.call('ui')),
     dataDir: info.dataDir,
     replicas: info.replicas,
     apiservers: info.apiservers,
