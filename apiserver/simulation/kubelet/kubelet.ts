@@ -111,9 +111,13 @@ class Kubelet {
   }
 
   async #write(pod: Pod, { status, containers, events }: PodStep): Promise<void> {
-    const { [LOGS_ANNOTATION]: _old, ...others } = pod.metadata.annotations ?? {};
+    const others = Object.entries(pod.metadata.annotations ?? {}).filter(
+      ([name]) => name !== LOGS_ANNOTATION,
+    );
     const logs = logsAnnotation(pod, containers);
-    const annotations = logs === undefined ? others : { ...others, [LOGS_ANNOTATION]: logs };
+    const annotations = Object.fromEntries(
+      logs === undefined ? others : [...others, [LOGS_ANNOTATION, logs]],
+    );
     const metadata = { ...pod.metadata, annotations };
     await this.#context.client.updateStatus(PODS, { ...pod, metadata, status });
     for (const { type, reason, message, fieldPath } of events) {

@@ -64,7 +64,7 @@ for (let seed = 0; seed < SEEDS; seed++) {
     const random = new SeededRandom(`pods-${seed}`);
     const sim = await startPodSimulation(t);
     const { client } = sim;
-    const removers: (() => Promise<void>)[] = [];
+    const removers: (() => Promise<unknown>)[] = [];
     const pods = () => client.list(PODS, { namespace: 'default' });
     await sim.run('first');
     for (let step = 0; step < STEPS; step++) {

@@ -90,7 +90,7 @@ function allowsTopology(storageClass: StorageClass | undefined, node: Node): boo
   return (
     terms.length === 0 ||
     terms.some(({ matchLabelExpressions = [] }) =>
-      matchLabelExpressions.every(({ key, values = [] }) =>
+      matchLabelExpressions.every(({ key, values }) =>
         values.some((value) => value === domainOf(node, key)),
       ),
     )

@@ -12,8 +12,8 @@ export interface PodSimulation extends Simulation {
   readonly pod: (name: string) => Promise<Pod>;
   readonly exists: (name: string) => Promise<boolean>;
   /** Resolves with the function that removes the rule. */
-  readonly rule: (spec: PodRuleSpec) => Promise<() => Promise<void>>;
-  readonly node: (name: string, verb: 'fail' | 'recover') => Promise<void>;
+  readonly rule: (spec: PodRuleSpec) => Promise<() => Promise<unknown>>;
+  readonly node: (name: string, verb: 'fail' | 'recover') => Promise<unknown>;
   /** The Pod's Events as `Reason: message`. */
   readonly story: (name: string) => Promise<string[]>;
 }
@@ -56,9 +56,9 @@ export async function startPodSimulation(
     },
     rule: async (spec) => {
       const { id } = (await control('POST', 'pod-rules', spec)) as PodRuleStatus;
-      return async () => void (await control('DELETE', `pod-rules/${id}`));
+      return () => control('DELETE', `pod-rules/${id}`);
     },
-    node: async (name, verb) => void (await control('POST', `nodes/${name}/${verb}`)),
+    node: (name, verb) => control('POST', `nodes/${name}/${verb}`),
     story: async (name) => {
       await idle();
       const events = await sim.events({ metadata: { name } });
