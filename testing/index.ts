@@ -12,6 +12,7 @@ export type {
   RequestMatch,
   WatchStatus,
 } from '../apiserver/control';
+export type { PodMatch, PodRuleSpec, PodRuleStatus } from '../apiserver/simulation';
 export type { ApplyOptions, DeleteOptions } from '../runtime/objects/object-client';
 export type { CollectionTarget, ObjectTarget } from '../runtime/objects/object-target';
 export type { ListTarget } from './client/object-calls';
@@ -23,6 +24,7 @@ export { startCluster } from './cluster/start-cluster';
 export type { ClusterTime } from './control/clock';
 export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
+export type { Nodes, PodRule, Pods } from './control/pod-rules';
 export type { WaitOptions } from './control/wait-for';
 export { explore, type ExploreOptions, type ExploreResult } from './explore/explore';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
