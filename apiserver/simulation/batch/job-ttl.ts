@@ -4,6 +4,12 @@ import type { SimulationContext } from '../context';
 import { finalCondition } from './finished';
 import { requeueAt, timeOf } from './times';
 
+/**
+ * Helm starts to watch a hook after creating it, and waits in vain if it is gone by then. A real Job
+ * takes seconds, but a simulated one finishes at once.
+ */
+const HELM_HOOK_TTL_SECONDS_MIN = 30;
+
 /** The `job-ttl` controller. */
 export function jobTtlController(context: SimulationContext): Controller {
   const { client, clock } = context;
@@ -25,5 +31,7 @@ export function jobTtlController(context: SimulationContext): Controller {
 
 function expiryMs(job: Job): number {
   const finishedMs = timeOf(finalCondition(job)?.lastTransitionTime) ?? Infinity;
-  return finishedMs + (job.spec.ttlSecondsAfterFinished ?? Infinity) * 1000;
+  const secondsMin =
+    job.metadata.annotations?.['helm.sh/hook'] === undefined ? 0 : HELM_HOOK_TTL_SECONDS_MIN;
+  return finishedMs + Math.max(job.spec.ttlSecondsAfterFinished ?? Infinity, secondsMin) * 1000;
 }
