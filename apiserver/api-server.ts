@@ -115,8 +115,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const running = new AbortController();
   const background = new Background();
   const kept = keptObjectsOf(options, clusterIpRanges);
-  const forControllers = { client: loopback, keptObjects: kept, resources };
-  const controllers = createControllers(given, { ...forControllers, types });
+  const forControllers = { client: loopback, keptObjects: kept, resources, types };
+  const controllers = createControllers(given, forControllers);
   return {
     handle,
     metrics,
@@ -131,9 +131,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       await storages.whenReady();
       checkDecodable(storages, options);
       for (const loop of loops) background.add(loop(running.signal));
-      const { logger, bootstrap: steps, undecodable } = options;
-      const toCreate = { steps, loopback, keptObjects: kept, definitions, clock, logger };
-      await bootstrap({ ...toCreate, undecodable }, running.signal);
+      const toCreate = { steps: options.bootstrap, loopback, keptObjects: kept, definitions };
+      await bootstrap({ ...options, ...toCreate }, running.signal);
       background.add(controllers.run(address));
       state.isStarted = true;
     },

@@ -112,7 +112,7 @@ export function argumentsOf<Table extends Settings>(
   table: Table,
   options: NoInfer<GivenOptions<Table>>,
 ): string[] {
-  const values: Readonly<Record<string, Values[keyof Values] | undefined>> = options as never;
+  const values: Readonly<Record<string, Values[keyof Values] | undefined>> = options;
   return Object.entries(table).flatMap(([name, { kind, placeholder }]) => {
     const value = values[name];
     const isOffByDefault = kind === 'switch' || placeholder?.startsWith('[') === true;

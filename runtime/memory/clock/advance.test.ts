@@ -38,7 +38,7 @@ t.test('an endless schedule stops at the limit, which TTLs do not count towards'
   const expire = () => clock.expiries.after(25_000, () => void expire());
   repeat();
   expire();
-  await t.rejects(advance(parts, 365 * 86_400_000), { message: /stopped at \d{4}-.* 2000 steps/ });
+  await t.rejects(advance(parts, 365 * 86_400_000), { message: /stopped at \d{4}-.* 500 steps/ });
   t.equal(runs, STEPS_MAX);
   await advance(parts, 60_000);
   t.equal(runs, STEPS_MAX + 1);

@@ -3,8 +3,8 @@ import { ApiError } from '../../../apiserver/machinery/status';
 import { formatTime } from '../../../apiserver/machinery/time';
 import type { ClusterClock } from './cluster-clock';
 
-/** A day of a CronJob that runs every minute takes 1,440 steps. */
-export const STEPS_MAX = 2_000;
+/** A run of a CronJob is one step of some 20 ms, so an endless schedule fails within seconds. */
+export const STEPS_MAX = 500;
 
 /** What an advance works with. */
 export interface AdvanceParts {
