@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import t from 'tap';
 import { packageRoot, packageVersion } from '../../base/node/package-info';
 import { npm } from '../fixtures/cache';
-import { findKubectl, run } from './kubectl';
+import { findHelm, findKubectl, newestKubectl, run } from './kubectl';
 
 t.test('the examples pass on the packed tarball', async (t) => {
   const project = mkdtempSync(join(tmpdir(), 'keelson-examples-'));
@@ -15,9 +15,10 @@ t.test('the examples pass on the packed tarball', async (t) => {
   npm(packageRoot(), 'pack', '--ignore-scripts', '--pack-destination', project);
   npm(project, 'install', '--no-save', '--prefer-offline', `./keelson-${packageVersion()}.tgz`);
   symlinkSync(findKubectl(), join(project, 'node_modules', '.bin', 'kubectl'));
+  symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 
   const result = await run('npm', ['--prefix', project, 'test'], { ms: 120_000 });
   t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);
-  t.match(result.stdout, /\bpass 7\b/);
+  t.match(result.stdout, /\bpass 11\b/);
   t.match(result.stdout, 'configmaps "settings" not found', 'the shell script ran to its end');
 });
