@@ -83,7 +83,7 @@ t.test('a durable cluster carries on after a restart, and has no clock', async (
   await kubectl.ok(['rollout', 'status', 'deployment/web']);
   t.equal((await cluster.list({ resource: 'pods' })).length, 30);
   t.match(await cluster.list({ resource: 'nodes' }), [{ status: { capacity: { cpu: '2' } } }]);
-  await t.rejects(cluster.clock.advance('1m'), /keelson\/v1\/clock\/advance/);
+  await t.rejects(cluster.clock.advance('1m'), /a durable cluster never serves it/);
 });
 
 t.test('a year of a CronJob meets the limit, while the server responds', async (t) => {
