@@ -52,7 +52,7 @@ function run(edit: (objects: KubernetesObject[]) => KubernetesObject[] = (all) =
   ]);
   const changes = objects.map((current, revision) => {
     const key = current.metadata.name!;
-    return { revision, step: 1, key, resource: '', previous: undefined, current } as ObjectChange;
+    return { revision, step: 1, key, resource: '', previous: undefined, current };
   });
   const operatorWrites = new Map(changes.map(({ revision }) => [revision, { verb: 'create' }]));
   return { changes, operatorWrites, stepWrites: new Set(), watched: new Map() } as never;
@@ -82,6 +82,27 @@ t.test('an object that was created and deleted again still counts', (t) => {
     'Job b-* was created twice instead of once',
     'Job b-* was deleted once instead of 0 times',
   ]);
+  t.end();
+});
+
+t.test('an object that was created for a deleted owner does not count', (t) => {
+  const withOrphans = (count: number): Recording => {
+    const recording = run();
+    const created = recording.changes.at(-1)!;
+    const ownerReferences = [{ kind: 'Backup', name: 'b', uid: created.current!.metadata.uid! }];
+    const orphans = Array.from({ length: count }, () => {
+      const current = { kind: 'Job', metadata: { name: 'late', uid: uid(), ownerReferences } };
+      return { ...created, key: 'late', current };
+    });
+    const removal = (change: ObjectChange) => ({
+      ...change,
+      previous: change.current,
+      current: undefined,
+    });
+    const later = [removal(created), ...orphans.flatMap((each) => [each, removal(each)])];
+    return { ...recording, changes: [...recording.changes, ...later] };
+  };
+  t.same(judge(withOrphans(2), [0, 0, 0].map(withOrphans)), []);
   t.end();
 });
 

@@ -35,7 +35,7 @@ export interface TimelineEntry {
   readonly isDisturbed?: boolean;
 }
 
-/** One run. Leases, Events and ignored kinds are left out. */
+/** One run. Leases, Events, IPAddresses and ignored kinds are left out. */
 export interface Recording {
   readonly changes: readonly ObjectChange[];
   /** The requests that stored something, by the revision that they wrote. */

@@ -51,20 +51,39 @@ export function stateAfter(changes: readonly ObjectChange[], names: NameRules): 
   }
   const normalized = (object: KubernetesObject | undefined): readonly JsonObject[] =>
     object === undefined ? [] : [normalize(object, aliases)];
+  const orphans = createdForDeletedOwners(changes);
   const state = new Map<string, Group>();
   for (const history of histories.values()) {
     const first = history[0] as ObjectChange;
     const identity = identityOf(objectOf(first), aliases);
     const group = state.get(identity.label) ?? untouched(identity, []);
+    const counted = history.filter((change) => !orphans.has(objectOf(change).metadata.uid));
     state.set(identity.label, {
       identity,
       objects: [...group.objects, ...normalized(history.at(-1)?.current)],
-      creates: group.creates + history.filter(({ previous }) => previous === undefined).length,
-      deletes: group.deletes + history.filter(({ current }) => current === undefined).length,
+      creates: group.creates + counted.filter(({ previous }) => previous === undefined).length,
+      deletes: group.deletes + counted.filter(({ current }) => current === undefined).length,
       initial: [...group.initial, ...normalized(first.previous)],
     });
   }
   return state;
+}
+
+/**
+ * The uids of objects whose owner was already gone. Any operator with a cache creates these until
+ * it sees the deletion, and the garbage collector removes them.
+ */
+function createdForDeletedOwners(changes: readonly ObjectChange[]): ReadonlySet<unknown> {
+  const deleted = new Set<unknown>();
+  const orphans = new Set<unknown>();
+  for (const change of changes) {
+    const { metadata } = objectOf(change);
+    if (change.current === undefined) deleted.add(metadata.uid);
+    if (change.previous !== undefined) continue;
+    const owners = objectsAt(metadata, 'ownerReferences');
+    if (owners.some((owner) => deleted.has(owner['uid']))) orphans.add(metadata.uid);
+  }
+  return orphans;
 }
 
 /** For each identity in any of the states, its group in each of them. */

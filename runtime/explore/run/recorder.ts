@@ -10,8 +10,8 @@ import type { Testbed } from './testbed';
 
 const LEASES = 'leases.coordination.k8s.io';
 
-/** They change all the time, and say nothing about the result. */
-const NOISE = new Set([LEASES, 'events', 'events.events.k8s.io']);
+/** They say nothing about the result. An IPAddress only mirrors the address of a Service. */
+const NOISE = new Set([LEASES, 'events', 'events.events.k8s.io', 'ipaddresses.networking.k8s.io']);
 
 /** The parts of a recording that the server tells. */
 export class Recorder {

@@ -6,6 +6,7 @@
  * - a ConfigMap with the content, which has no owner and which it deletes itself
  * - one Secret with a generated name, which the Site owns
  */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { call, get, inform, StatusError, type Item } from './kube-client';
 
@@ -67,7 +68,7 @@ async function ensureSecret({ metadata: { name, uid = '' } }: Item): Promise<voi
   if (found?.some(({ metadata }) => metadata.labels?.['uid'] === uid) === true) return;
   const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Site', name, uid }];
   const metadata = { generateName: `${name}-token-`, labels: { site: name, uid }, ownerReferences };
-  const secret = { metadata, stringData: { token: String(Math.random()) } };
+  const secret = { metadata, stringData: { token: randomBytes(8).toString('hex') } };
   const created = call('POST', SECRETS, secret);
   // It takes a timeout for a failure.
   await (bug === 'timeout' ? created.catch(() => call('POST', SECRETS, secret)) : created);
@@ -89,12 +90,12 @@ function onChild(before: Item | undefined, after: Item | undefined): void {
 /** Holds the Lease for an hour, so a restart depends on `explore` expiring it. */
 async function lead(): Promise<void> {
   const spec = { holderIdentity: String(process.pid), leaseDurationSeconds: 3600 };
-  for (; ; await sleep(RETRY_MS)) {
-    const lease = await get(LEASE);
-    if (lease?.spec?.['holderIdentity']) continue;
-    await call('PUT', LEASE, { metadata: { name: 'sites' }, ...lease, spec });
-    return;
+  let lease = await get(LEASE);
+  while (lease?.spec?.['holderIdentity']) {
+    await sleep(RETRY_MS);
+    lease = await get(LEASE);
   }
+  await call('PUT', LEASE, { metadata: { name: 'sites' }, ...lease, spec });
 }
 
 async function main(): Promise<never> {
