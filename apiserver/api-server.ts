@@ -164,7 +164,7 @@ function requestClock({ clock, clusterClock }: ApiServerOptions): Clock {
 }
 
 function createParts(
-  { clock, random, logger, https, serviceAddress }: ApiServerOptions,
+  { clock, random, logger, https, serviceAddress, workloads }: ApiServerOptions,
   server: {
     readonly metrics: MetricsRegistry;
     readonly storages: Storages;
@@ -173,7 +173,12 @@ function createParts(
 ): ApiServerParts {
   const storageOf: ApiServerParts['storageOf'] = (resource) => server.storages.of(resource);
   const addresses = parseServiceAddresses(serviceAddress);
-  const services = new ServiceResolver({ addresses, storageOf, random: random.fork('services') });
+  const services = new ServiceResolver({
+    addresses,
+    storageOf,
+    random: random.fork('services'),
+    hasWorkloads: Boolean(workloads),
+  });
   return {
     clock,
     random,

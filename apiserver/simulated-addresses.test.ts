@@ -13,6 +13,7 @@ import { allPlugins } from './test-support/guarded-api';
 import { startTestApi } from './test-support/test-api';
 
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
+const NODES = '/api/v1/nodes';
 const SERVICES = '/api/v1/namespaces/default/services';
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const VALIDATING = `${ADMISSION_API}/validatingwebhookconfigurations`;
@@ -39,6 +40,8 @@ async function start(
     },
     ...options,
   });
+  const labels = { 'keelson.dev/simulated': 'true' };
+  await api.post(NODES, { metadata: { name: 'left-behind', labels } });
   const ports = [{ port: 443 }];
   const backed = async (name: string, addresses: string[], spec = {}) => {
     await api.post(SERVICES, { metadata: { name }, spec: { ports, ...spec } });
@@ -122,3 +125,15 @@ t.test('the option skips only webhooks without a process, with a warning', async
   t.equal((await writeThrough(service('named'))).status, 500);
   t.same(dialed, [REAL, '198.18.9.9']);
 });
+
+t.test(
+  'without simulated Nodes, the addresses count as real unless workloads are on',
+  async (t) => {
+    for (const workloads of [false, { controllers: [] }]) {
+      const { api, dialed, writeThrough } = await start(t, { workloads });
+      await api.delete(NODES);
+      for (const [clientConfig] of SIMULATED) await writeThrough(clientConfig);
+      t.equal(dialed.length, workloads ? 0 : SIMULATED.length);
+    }
+  },
+);

@@ -1,8 +1,9 @@
 /** How the parts of the simulation recognize a simulated Node and its state. */
 import type { Node } from '../controllers';
+import { SIMULATED_LABEL } from '../webhook';
 
-/** With the value `true`, marks a Node whose kubelet is simulated. */
-export const SIMULATED_LABEL = 'keelson.dev/simulated';
+export { SIMULATED_LABEL };
+
 /** With the value `true`, marks a simulated Node whose kubelet has stopped. */
 export const FAILED_ANNOTATION = 'keelson.dev/failed';
 /** The well-known label of a Node's zone. */

@@ -8,6 +8,6 @@ export {
   serviceHostName,
   type ServiceReference,
 } from './service-resolver';
-export { LOAD_BALANCER_NETWORK } from './simulated-addresses';
+export { LOAD_BALANCER_NETWORK, SIMULATED_LABEL } from './simulated-addresses';
 export type { SlowCalls } from './slow-calls';
 export { decodeCaBundle } from './target';

@@ -1,16 +1,16 @@
 /**
  * Finds the address behind a Service. In order of precedence: `--service-address`, an ExternalName,
- * a ready endpoint. There is no cluster network, so neither a cluster IP nor the address of a
- * simulated Pod, Node or load balancer is ever dialed.
+ * a ready endpoint. A cluster with simulated workloads has no network, so there neither a cluster
+ * IP nor the address of a Pod, Node or load balancer is ever dialed.
  */
 import type { Random } from '../../base/ports/random';
 import { numberAt, objectsAt, textAt, textsAt, valueAt } from '../machinery/fields';
 import type { Freshness } from '../machinery/list-options';
-import type { GroupResource, JsonObject } from '../machinery/object';
+import type { GroupResource, JsonObject, KubernetesObject } from '../machinery/object';
 import { ApiError, quoted } from '../machinery/status';
 import { everything, type Storage } from '../storage';
 import type { Endpoint } from './service-addresses';
-import { canonicalAddress, simulatedHolder } from './simulated-addresses';
+import { canonicalAddress, SIMULATED_LABEL, simulatedHolder } from './simulated-addresses';
 
 /** A port of a Service. */
 export interface ServiceReference {
@@ -46,8 +46,10 @@ interface Dependencies {
   readonly addresses: ReadonlyMap<string, Endpoint>;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get' | 'list'>;
   readonly random: Random;
+  readonly hasWorkloads: boolean;
 }
 
+const NODES = { group: '', resource: 'nodes' };
 const SERVICES = { group: '', resource: 'services' };
 const SLICES = { group: 'discovery.k8s.io', resource: 'endpointslices' };
 const IP_ADDRESSES = { group: 'networking.k8s.io', resource: 'ipaddresses' };
@@ -81,9 +83,33 @@ export class ServiceResolver {
   /** Returns the address of a URL, or rejects with a {@link NoProcessError} if it is simulated. */
   async verify(endpoint: Endpoint, signal?: AbortSignal): Promise<Endpoint> {
     const holder = await this.#simulatedHolder(endpoint.host, signal);
-    if (holder === undefined) return endpoint;
+    if (holder === undefined || !(await this.#isSimulatedCluster(signal))) return endpoint;
     const problem = `${endpoint.host} is the address of a simulated ${holder}, which runs no process`;
     throw new NoProcessError({ problem, isSimulated: true });
+  }
+
+  /** A cluster that never ran the simulation may have a real network with these addresses. */
+  async #isSimulatedCluster(signal: AbortSignal | undefined): Promise<boolean> {
+    if (this.#dependencies.hasWorkloads) return true;
+    const nodes = await this.#list(NODES, undefined, { kind: 'consistent' }, signal);
+    return nodes.some((node) => textAt(node.metadata, 'labels', SIMULATED_LABEL) === 'true');
+  }
+
+  async #list(
+    resource: GroupResource,
+    namespace: string | undefined,
+    freshness: Freshness,
+    signal: AbortSignal | undefined,
+  ): Promise<readonly KubernetesObject[]> {
+    const { items } = await this.#dependencies.storageOf(resource).list({
+      scope: { namespace, name: undefined },
+      freshness,
+      predicate: everything,
+      limit: 0,
+      continueToken: undefined,
+      ...(signal === undefined ? {} : { signal }),
+    });
+    return items.map(({ object }) => object);
   }
 
   async #simulatedHolder(host: string, signal?: AbortSignal): Promise<string | undefined> {
@@ -110,6 +136,7 @@ export class ServiceResolver {
       if ((await this.#simulatedHolder(picked.host, signal)) === undefined) return picked;
       candidates.splice(candidates.indexOf(picked), 1);
     }
+    if (!(await this.#isSimulatedCluster(signal))) return this.#dependencies.random.pick(endpoints);
     const problem = `service ${quoted(name)} has only simulated endpoints, which run no process`;
     return { problem, isSimulated: true };
   }
@@ -130,17 +157,9 @@ export class ServiceResolver {
     if (servicePort === undefined) {
       return { problem: `no service port ${port} found for service ${quoted(name)}` };
     }
-    const { items } = await storageOf(SLICES).list({
-      scope: { namespace, name: undefined },
-      freshness,
-      predicate: everything,
-      limit: 0,
-      continueToken: undefined,
-      ...(signal === undefined ? {} : { signal }),
-    });
-    const slices = items
-      .map(({ object }) => object)
-      .filter((slice) => textAt(slice.metadata, 'labels', SERVICE_LABEL) === name);
+    const slices = (await this.#list(SLICES, namespace, freshness, signal)).filter(
+      (slice) => textAt(slice.metadata, 'labels', SERVICE_LABEL) === name,
+    );
     const [family] = textsAt(spec, 'ipFamilies');
     const preferred = slices.filter((slice) => slice['addressType'] === family);
     let found: Endpoint | Problem = {

@@ -5,6 +5,9 @@
  */
 import { IPv4, IPv6, isValid, parse, parseCIDR } from 'ipaddr.js';
 
+/** With the value `true`, marks a Node whose kubelet is simulated. */
+export const SIMULATED_LABEL = 'keelson.dev/simulated';
+
 /** The first three bytes of the addresses of LoadBalancer Services and Ingresses. */
 export const LOAD_BALANCER_NETWORK = '203.0.113';
 

@@ -16,6 +16,7 @@ function resolver(addresses: string[], spec?: JsonObject, slices: JsonObject[] =
   return new ServiceResolver({
     addresses: parseServiceAddresses(addresses),
     random: new SeededRandom('test'),
+    hasWorkloads: false,
     storageOf: () => ({
       // The cache lags: only a consistent read finds the Service.
       get: (_path, { kind }) =>
