@@ -26,10 +26,7 @@ const network = (): typeof import('./network') =>
 const storage = (): typeof import('./storage') =>
   require('./storage') as typeof import('./storage');
 
-/**
- * By the names that turn them off. An entry reads
- * `job: () => (require('./batch') as typeof import('./batch')).jobController`.
- */
+/** By the names that turn them off. */
 const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>> = {
   // Deployments, ReplicaSets, StatefulSets and DaemonSets.
   deployment: () => apps().deploymentController,

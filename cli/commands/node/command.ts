@@ -5,7 +5,10 @@ import { outputOption } from '../../flags/flags';
 import type { ControlFlags } from '../control-output';
 
 const COMMANDS = [
-  ['fail', "Stop a Node's kubelet. The Node becomes NotReady, and its Pods are evicted in time."],
+  [
+    'fail',
+    "Stop a Node's kubelet.\n\nThe Node becomes NotReady, and its Pods are evicted in time.",
+  ],
   ['recover', "Start a failed Node's kubelet again."],
 ] as const;
 
