@@ -11,6 +11,7 @@ import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
+import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N]
                               [--keys N] [--versions N]
@@ -22,6 +23,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
+       npm run bench -- workloads [--only PART,...]
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
@@ -36,6 +38,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
+  workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
+          (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
 
   --only PART   these parts (default: all)
   --json        print JSON (store only)
@@ -59,6 +63,7 @@ const BENCHMARKS = [
   'failover',
   'operators',
   'testing',
+  'workloads',
 ];
 const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
 
@@ -112,6 +117,9 @@ async function main(): Promise<number> {
   } else if (name === 'operators') {
     const parts = partsOf(OPERATOR_PARTS, only);
     return parts === undefined ? 2 : benchOperators(parts);
+  } else if (name === 'workloads') {
+    const parts = partsOf(WORKLOAD_PARTS, only);
+    return parts === undefined ? 2 : benchWorkloads(parts);
   } else if (name === 'api') {
     const parts = partsOf(API_PARTS, only);
     if (parts === undefined) return 2;

@@ -1,0 +1,121 @@
+/**
+ * The state of a namespace without what differs between two correct runs: uids, times, addresses,
+ * generated names, template hashes, the choice among equal Nodes, and the number of steps taken.
+ */
+import { stringify } from 'yaml';
+import { EVENTS, type Pod, type StoredObject } from '../../apiserver/controllers';
+import { textAt, valueAt } from '../../apiserver/machinery/fields';
+import { canonicalJson, isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
+import type { Json, JsonObject } from '../../apiserver/machinery/object';
+import { ObjectSet, type Change } from './recorded-cluster';
+
+const MASKS: readonly (readonly [RegExp, string])[] = [
+  [/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UID'],
+  [/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME'],
+  [/\b\d+(\.\d+){3}\b/g, 'IP'],
+  [/kube-api-access-\w{5}/g, 'kube-api-access'],
+  [/-\w{5}" is forbidden/g, '-*" is forbidden'],
+  // Preemption is not simulated.
+  [/ (no new claims to deallocate, )?preemption: .*/g, ''],
+];
+const IGNORED_FIELDS = [
+  'resourceVersion',
+  'generation',
+  'zone',
+  'topology.kubernetes.io/zone',
+  'endpoints.kubernetes.io/last-change-trigger-time',
+];
+/** Lists whose order has no meaning. */
+const SETS = ['addresses', 'notReadyAddresses', 'endpoints', 'subsets', 'conditions', 'finalizers'];
+/** These report a race between two controllers, which either side may or may not run into. */
+const RACY_REASONS = [
+  'FailedToUpdateEndpoint',
+  'FailedToUpdateEndpointSlices',
+  'FailedToCreateEndpoint',
+];
+
+const RACY_MESSAGES = [
+  /unbound immediate|persistentvolumeclaim ".*" not found/,
+  /skip schedule deleting pod|Binding rejected|running Bind plugin/,
+  /object has been modified/,
+];
+
+/** YAML with sorted keys and objects, so that two states can be compared as text. */
+export function comparableState(changes: readonly Change[]): string {
+  const state = new ObjectSet(changes);
+  const names = stableNames(changes.map(({ object }) => object));
+  const mask = (text: string): string => {
+    const named = names.reduce((result, [from, to]) => result.replaceAll(from, to), text);
+    return MASKS.reduce((result, [pattern, to]) => result.replace(pattern, to), named);
+  };
+  const objects = state
+    .all()
+    .filter(({ kind }) => kind !== EVENTS.kind)
+    .map((object) => normalized(withoutChance(object), mask));
+  const reasons = state
+    .of(EVENTS)
+    .filter(({ reason = '', message = '' }) => !RACY_REASONS.includes(reason) && !isRace(message))
+    .map(({ involvedObject, type = '', reason = '' }) =>
+      [involvedObject.kind, type, reason].join(' '),
+    );
+  const nameOf = (object: Json): string =>
+    `${textAt(object, 'kind')} ${textAt(object, 'metadata', 'name')} ${canonicalJson(object)}`;
+  const sorted = objects.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  const options = { sortMapEntries: true, lineWidth: 0, aliasDuplicateObjects: false };
+  return stringify({ events: [...new Set(reasons)].sort(), objects: sorted }, options);
+}
+
+function isRace(message: string): boolean {
+  return RACY_MESSAGES.some((pattern) => pattern.test(message));
+}
+
+/** Replacements for generated names, then for the hashes that those may contain. */
+function stableNames(objects: readonly StoredObject[]): readonly (readonly [string, string])[] {
+  const generated = new Map<string, string>();
+  const hashes = new Map<string, string>();
+  for (const object of objects) {
+    const { name, generateName, labels = {} } = object.metadata;
+    const isGenerated = generateName !== undefined && name.length === generateName.length + 5;
+    if (isGenerated) generated.set(name, `${generateName}*`);
+    const hash =
+      labels['pod-template-hash'] ??
+      labels['controller.kubernetes.io/hash'] ??
+      labels['controller-revision-hash'];
+    if (hash === undefined || object.kind === 'Pod') continue;
+    const template = valueAt(object, object.kind === 'ReplicaSet' ? 'spec' : 'data');
+    hashes.set(hash, `(${/"image":"(.*?)"/.exec(JSON.stringify(template))?.[1] ?? ''})`);
+  }
+  return [...generated, ...hashes];
+}
+
+function withoutChance(object: StoredObject): JsonObject {
+  if (object.kind === 'Pod') {
+    // Both sides have the same kubelet, which writes the rest of the status.
+    const { phase, conditions = [] } = (object as Pod).status;
+    const kept = conditions.filter(({ type }) => type === 'PodScheduled' || type === 'Ready');
+    return { ...object, status: { phase, conditions: kept } };
+  }
+  const status = valueAt(object, 'status');
+  if (!isJsonObject(status) || status['observedGeneration'] === undefined) return object;
+  const observedGeneration = status['observedGeneration'] === object.metadata.generation;
+  return { ...object, status: { ...status, observedGeneration } };
+}
+
+function normalized(value: Json, mask: (text: string) => string, field = ''): Json {
+  if (typeof value === 'string') return field === 'nodeName' ? 'NODE' : mask(value);
+  if (isJsonArray(value)) {
+    const items = value.map((item) => normalized(item, mask));
+    if (!SETS.includes(field)) return items;
+    return items.sort((a, b) => (canonicalJson(a) < canonicalJson(b) ? -1 : 1));
+  }
+  if (!isJsonObject(value)) return value;
+  const entries = Object.entries(value)
+    .filter(([name]) => !IGNORED_FIELDS.includes(name))
+    .map(([name, each = null]) => [name, normalized(each, mask, name)] as const)
+    .filter(([name, each]) => each !== null && !(name === 'annotations' && isEmpty(each)));
+  return Object.fromEntries(entries);
+}
+
+function isEmpty(value: Json): boolean {
+  return isJsonObject(value) && Object.keys(value).length === 0;
+}

@@ -1,0 +1,130 @@
+/**
+ * Runs seeded scenarios on two servers: one with the simulated controllers, and one with the real
+ * kube-controller-manager and kube-scheduler beside the simulated kubelet. After each step both
+ * must settle in the same state, and both must have kept the step's invariants at every revision.
+ * `KEELSON_SEEDS=from..to` chooses other seeds.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createTwoFilesPatch } from 'diff';
+import t, { type Test } from 'tap';
+import { NAMESPACES } from '../../apiserver/controllers';
+import { inParallel } from '../../base/async/in-parallel';
+import { SeededRandom } from '../../base/ports/random';
+import { isLongRun } from '../../base/test-support/run-size';
+import { startKeelson, type Keelson } from '../../testing';
+import * as apps from './apps-scenarios';
+import * as batch from './batch-scenarios';
+import { comparableState } from './comparable-state';
+import { violations } from './invariants';
+import { missingRealControllers, runRealControllers } from './real-controllers';
+import { RecordedCluster } from './recorded-cluster';
+import { POD_RULES, type Scenario, type Step } from './scenario';
+
+const { slowDeployment, ...quickApps } = apps;
+const SCENARIOS: Record<string, Scenario> = {
+  ...quickApps,
+  ...batch,
+  ...(isLongRun && { slowDeployment }),
+};
+const STEPS = isLongRun ? 10 : 3;
+const [FROM = 0, TO = isLongRun ? 6 : 1] =
+  process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
+
+/** The real Job controller batches for a second, and creation times must differ between steps. */
+const QUIET_MS = 1_200;
+const PATIENCE_MS = 15_000;
+
+/** What neither real program does. Garbage collection and quotas are keelson's on both sides. */
+const SHARED_PARTS = ['nodes', 'kubelet', 'storage-class', 'volume-provisioner'];
+const REAL_CONTROLLERS = [
+  ...['deployment', 'replicaset', 'statefulset', 'daemonset', 'job', 'ttl-after-finished'],
+  ...['endpoint', 'endpointslice', 'persistentvolume-binder'],
+];
+
+interface Sides {
+  readonly ours: RecordedCluster;
+  readonly real: RecordedCluster;
+}
+
+async function startSide(t: Test, workloads: true | string[]): Promise<[RecordedCluster, Keelson]> {
+  const server = await startKeelson({ workloads });
+  t.teardown(() => server.stop());
+  for (const rule of POD_RULES) await server.pods.add(rule);
+  const cluster = new RecordedCluster(server);
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
+  const recording = cluster.record(stop.signal);
+  t.teardown(() => (stop.abort(), recording));
+  return [cluster, server];
+}
+
+async function startSides(t: Test): Promise<Sides> {
+  const [real, { kubeconfigPath }] = await startSide(t, SHARED_PARTS);
+  runRealControllers(t, kubeconfigPath, REAL_CONTROLLERS);
+  const [ours] = await startSide(t, true);
+  return { ours, real };
+}
+
+/** Neither side tells when it has settled, so this waits until both are quiet and agree. */
+async function difference({ ours, real }: Sides, namespace: string): Promise<string[]> {
+  const quietMs = (): number => Math.min(ours.quietMs(namespace), real.quietMs(namespace));
+  const deadlineMs = performance.now() + 4 * PATIENCE_MS;
+  for (; ; await sleep(200)) {
+    const isLate = quietMs() > PATIENCE_MS || performance.now() > deadlineMs;
+    if (quietMs() < QUIET_MS && !isLate) continue;
+    const [a = '', b = ''] = [real, ours].map((side) => comparableState(side.changes(namespace)));
+    if (a === b && quietMs() >= QUIET_MS) return [];
+    if (isLate) return [createTwoFilesPatch('real', 'ours', a, b, '', '', { context: 8 })];
+  }
+}
+
+async function runStep(sides: Sides, namespace: string, step: Step): Promise<string[]> {
+  const runs = Object.entries({ ...sides }).map(([name, side]) => ({
+    name,
+    side,
+    from: side.changes(namespace).length,
+  }));
+  await Promise.all(runs.map(({ side }) => step.run(side.client, namespace)));
+  await sleep(Math.max(step.waitMs ?? 0, QUIET_MS));
+  return [
+    ...(await difference(sides, namespace)),
+    ...runs.flatMap(({ name, side, from }) =>
+      violations(side.changes(namespace), from, step.invariants ?? []).map(
+        (text) => `${name}, ${text}`,
+      ),
+    ),
+  ];
+}
+
+async function runScenario(t: Test, sides: Sides, name: string, seed: number): Promise<void> {
+  const namespace = `${name.toLowerCase()}-${seed}`;
+  for (const { client } of [sides.ours, sides.real]) {
+    await client.create(NAMESPACES, { metadata: { name: namespace } });
+  }
+  const titles: string[] = [];
+  let problems: string[] = [];
+  for (const step of SCENARIOS[name]!(new SeededRandom(namespace))) {
+    titles.push(step.title);
+    problems = await runStep(sides, namespace, step);
+    if (problems.length > 0 || titles.length === STEPS) break;
+  }
+  const title = `${name}, KEELSON_SEEDS=${seed}..${seed + 1}: ${titles.length} steps`;
+  const details = { steps: titles.join('\n'), problems: problems.join('\n') };
+  t.ok(problems.length === 0 && sides.real.changes(namespace).length > 1, title, details);
+  // Frees the Nodes for later scenarios.
+  for (const { client } of [sides.ours, sides.real]) {
+    await client.delete(NAMESPACES, { metadata: { name: namespace } });
+  }
+}
+
+const timeout = 1_200_000;
+t.setTimeout(timeout);
+const skip = missingRealControllers();
+
+t.test('workloads settle as with the real controllers', { skip, timeout }, async (t) => {
+  const sides = await startSides(t);
+  const seeds = Array.from({ length: TO - FROM }, (_, index) => FROM + index);
+  const runs = seeds.flatMap((seed) => Object.keys(SCENARIOS).map((name) => ({ name, seed })));
+  await inParallel(runs, 16, ({ name, seed }) => runScenario(t, sides, name, seed));
+});

@@ -1,0 +1,30 @@
+/** The real controller manager and scheduler, as peers of the simulated ones. */
+import {
+  missingPrograms,
+  runControllerManager,
+  runScheduler,
+  type Owner,
+} from '../upstream/programs';
+
+const UNLIMITED = ['--leader-elect=false', '--kube-api-qps=5000', '--kube-api-burst=5000'];
+
+/** The reason why they cannot run, or false. */
+export function missingRealControllers(): string | false {
+  return missingPrograms('kube-controller-manager', 'kube-scheduler');
+}
+
+/** Runs both without elections, and with client rate limits that they do not reach. */
+export function runRealControllers(
+  owner: Owner,
+  kubeconfig: string,
+  controllers: readonly string[],
+): void {
+  runScheduler(owner, kubeconfig, UNLIMITED);
+  runControllerManager(owner, kubeconfig, [
+    ...UNLIMITED,
+    `--controllers=${controllers.join()}`,
+    '--pvclaimbinder-sync-period=1s',
+    // On by default in the version that keelson serves.
+    '--feature-gates=DeploymentReplicaSetTerminatingReplicas=true',
+  ]);
+}

@@ -1,0 +1,108 @@
+/** An in-memory server, with a record of every revision of the objects that workloads involve. */
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import * as kinds from '../../apiserver/controllers';
+import { asStored, Client, collectionPath, type StoredObject } from '../../apiserver/controllers';
+import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
+import { ApiError } from '../../apiserver/machinery/status';
+import type { ApiAccess } from '../../testing';
+
+const RECORDED: readonly kinds.Kind[] = [
+  kinds.CONTROLLER_REVISIONS,
+  kinds.CRON_JOBS,
+  kinds.DAEMON_SETS,
+  kinds.DEPLOYMENTS,
+  kinds.ENDPOINT_SLICES,
+  kinds.ENDPOINTS,
+  kinds.EVENTS,
+  kinds.JOBS,
+  kinds.PERSISTENT_VOLUME_CLAIMS,
+  kinds.PERSISTENT_VOLUMES,
+  kinds.PODS,
+  kinds.REPLICA_SETS,
+  kinds.STATEFUL_SETS,
+];
+
+/** One write. */
+export interface Change {
+  readonly revision: number;
+  readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
+  readonly object: StoredObject;
+}
+
+/** A client of a server, and the changes that its watches have delivered. */
+export class RecordedCluster {
+  readonly client: Client;
+  readonly #api: ApiAccess;
+  readonly #changes = new Map<string, Change[]>();
+  readonly #changedMs = new Map<string, number>();
+
+  constructor(api: ApiAccess) {
+    this.#api = api;
+    this.client = new Client(async ({ method, path, query, body }) => {
+      const url = `${path}?${new URLSearchParams(query).toString()}`;
+      const response = await api.fetch(url, { method, body: JSON.stringify(body) });
+      const json = (await response.json()) as Json;
+      if (response.ok) return json;
+      throw new ApiError(json as unknown as ConstructorParameters<typeof ApiError>[0]);
+    });
+  }
+
+  /** Records until the signal aborts. Rejects if a watch ends before that. */
+  async record(signal: AbortSignal): Promise<void> {
+    try {
+      await Promise.all(RECORDED.map((kind) => this.#follow(kind, signal)));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  /** The changes in a namespace, in the store's order. A volume belongs to that of its claim. */
+  changes(namespace: string): readonly Change[] {
+    return (this.#changes.get(namespace) ?? []).toSorted((a, b) => a.revision - b.revision);
+  }
+
+  /** The time since the last change in a namespace. */
+  quietMs(namespace: string): number {
+    return performance.now() - (this.#changedMs.get(namespace) ?? 0);
+  }
+
+  async #follow(kind: kinds.Kind, signal: AbortSignal): Promise<void> {
+    const path = `${collectionPath(kind)}?watch=true&timeoutSeconds=86400`;
+    const { body } = await this.#api.fetch(path, { signal });
+    const input = Readable.fromWeb(body as Parameters<typeof Readable.fromWeb>[0]);
+    for await (const line of createInterface({ input })) {
+      const event = JSON.parse(line) as { type: Change['type']; object: KubernetesObject };
+      const object = asStored(kind, event.object);
+      const { claimRef } = (object as Partial<kinds.PersistentVolume>).spec ?? {};
+      const namespace = object.metadata.namespace ?? claimRef?.namespace ?? '';
+      const changes = this.#changes.get(namespace) ?? [];
+      changes.push({ revision: Number(object.metadata.resourceVersion), type: event.type, object });
+      this.#changes.set(namespace, changes);
+      this.#changedMs.set(namespace, performance.now());
+    }
+    throw new Error(`The watch of ${kind.resource} has ended`);
+  }
+}
+
+/** The objects that exist after a sequence of changes. */
+export class ObjectSet {
+  readonly #objects = new Map<string, StoredObject>();
+
+  constructor(changes: readonly Change[] = []) {
+    for (const change of changes) this.apply(change);
+  }
+
+  apply({ type, object }: Change): void {
+    if (type === 'DELETED') this.#objects.delete(object.metadata.uid);
+    else this.#objects.set(object.metadata.uid, object);
+  }
+
+  all(): StoredObject[] {
+    return [...this.#objects.values()];
+  }
+
+  of<T extends StoredObject>({ kind }: kinds.Kind<T>): T[] {
+    return this.all().filter((object) => object.kind === kind) as T[];
+  }
+}
