@@ -11,7 +11,6 @@ import {
   watch,
   type Controller,
   type ControllerContext,
-  type StoredObject,
 } from './framework';
 
 const API_SERVICES = kindOf('apiregistration.k8s.io/v1', 'APIService', 'apiservices');
@@ -31,7 +30,7 @@ export function apiServices({ client, lister }: ControllerContext): Controller {
       if (definition !== undefined && present === undefined) {
         const version = name.slice(0, name.indexOf('.'));
         const service = customApiService({ group: definition.spec.group, version });
-        await client.create(API_SERVICES, service as StoredObject);
+        await client.create(API_SERVICES, service);
       }
       if (definition === undefined && present?.metadata.labels?.[AUTOMANAGED_LABEL] === 'true') {
         const { resourceVersion } = present.metadata;

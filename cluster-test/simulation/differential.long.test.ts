@@ -55,7 +55,10 @@ async function startSide(t: Test, workloads: true | string[]): Promise<[Recorded
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
   const recording = cluster.record(stop.signal);
-  t.teardown(() => (stop.abort(), recording));
+  t.teardown(() => {
+    stop.abort();
+    return recording;
+  });
   return [cluster, server];
 }
 

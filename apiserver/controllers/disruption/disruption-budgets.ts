@@ -14,7 +14,6 @@ import {
   type Controller,
   type ControllerContext,
   type Pod,
-  type PodDisruptionBudgetStatus,
 } from '../framework';
 import { budgetStatus, failedStatus, needsScale, nextExpiryMs } from './budget-status';
 import { expectedScale, type ExpectedScale } from './expected-scale';
@@ -83,7 +82,7 @@ export function disruptionBudgets(context: ControllerContext): Controller {
       if (!sameJson(status, budget.status)) {
         await client.updateStatus(BUDGETS, {
           ...budget,
-          status: status as PodDisruptionBudgetStatus,
+          status,
         });
       }
       const waitMs = scale.kind === 'found' ? nextExpiryMs(status) - nowMs : Infinity;
