@@ -19,6 +19,6 @@ t.test('the examples pass on the packed tarball', async (t) => {
 
   const result = await run('npm', ['--prefix', project, 'test'], { ms: 120_000 });
   t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);
-  t.match(result.stdout, /\bpass 11\b/);
+  t.match(result.stdout, /\bpass 12\b/);
   t.match(result.stdout, 'configmaps "settings" not found', 'the shell script ran to its end');
 });

@@ -5,8 +5,8 @@ import { finalCondition } from './finished';
 import { requeueAt, timeOf } from './times';
 
 /**
- * Helm starts to watch a hook after creating it, and waits in vain if it is gone by then. A real Job
- * takes seconds, but a simulated one finishes at once.
+ * Helm starts to watch a hook after creating it, and waits in vain if it is gone by then. A real
+ * Job takes seconds, but a simulated one finishes at once.
  */
 const HELM_HOOK_TTL_SECONDS_MIN = 30;
 
