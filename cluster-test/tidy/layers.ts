@@ -123,7 +123,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
-  [/^node:fs\/promises$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
+  [/^node:fs(\/promises)?$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
   // The WebSocket code needs the types of the HTTP server that carries its upgrades.
   [
