@@ -5,4 +5,4 @@ export { mergeConfiguration } from './merge';
 export { MergeTypes, type MergeType } from './merge-type';
 export { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 export { serverSideApply, type ApplyRequest } from './server-side-apply';
-export { withoutIdleTimes, withOwners, type PlainWrite } from './update-tracking';
+export { withoutIdleTimes, withOwners } from './update-tracking';

@@ -1,5 +1,5 @@
 /** Authentication and authorization (layer 6). */
-export { ANONYMOUS, authenticate, type AuthenticateOptions } from './authenticate';
+export { ANONYMOUS, authenticate } from './authenticate';
 export type { AuthenticationResult, Authenticator } from './authenticator';
 export {
   allowAllAuthorizer,
@@ -13,7 +13,6 @@ export type {
   AuthorizationAttributes,
   AuthorizationDecision,
   Authorizer,
-  HeldRules,
   PolicyRule,
 } from './authorizer';
 export { bearerToken, StaticTokenAuthenticator, type StaticToken } from './bearer';
@@ -24,13 +23,13 @@ export {
   BOOTSTRAP_ROLES,
 } from './default-roles';
 export { describeRules, goList, missingRules } from './escalation';
-export { impersonationOf, type Impersonation } from './impersonation';
+export { impersonationOf } from './impersonation';
 export { RbacAuthorizer } from './rbac';
 export { RbacPolicy } from './rbac-policy';
-export { bindingOf, RBAC_GROUP, rulesOf } from './rbac-rules';
-export { rbacAuthorizer, type RbacAuthorizerParts } from './rbac-storage';
+export { RBAC_GROUP, rulesOf } from './rbac-rules';
+export { rbacAuthorizer } from './rbac-storage';
 export { changeFor, type Change } from './reconciliation';
-export { builtinReviews, type Review, type ReviewParts } from './reviews';
+export { builtinReviews, type Review } from './reviews';
 export { ServiceAccountAuthenticator } from './service-account-authenticator';
 export {
   parseServiceAccountUser,

@@ -1,4 +1,4 @@
 /** The watch cache: an in-memory `Storage` in front of the store. */
-export { Cacher, type CacherOptions } from './cacher';
+export { Cacher } from './cacher';
 export { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 export type { DecodeFailure } from './watch-cache';

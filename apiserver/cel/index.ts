@@ -1,7 +1,6 @@
 /** The Common Expression Language as Kubernetes configures it, as pure functions (layer 1). */
 export { admissionScope, variableType, type AdmissionEnvironment } from './admission-scope';
 export { dyn, fullTypeText, objectType, typeNamed, typeText, type Type } from './cel-type';
-export type { TypeScope } from './checker/inference';
 export { withSchema } from './collections';
 export { compileExpression, type CompiledExpression, type Origin } from './compile';
 export { estimateCost } from './cost';
@@ -26,7 +25,6 @@ export {
   optionalOf,
   type AccessDecision,
   type AccessQuery,
-  type CelList,
   type CelMap,
   type CelValue,
   type MapSchema,

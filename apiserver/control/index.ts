@@ -1,6 +1,6 @@
 /** keelson's own routes under `/keelson/v1/` (layer 8). See docs/faults.md. */
 export { Control, type ControlOptions, type ControlParts } from './control';
-export { booleanQuery, choiceQuery, integerQuery, oneOf } from './query';
+export { oneOf } from './query';
 export type { ControlRequest, ControlRoute } from './route';
 export { controlNotFound } from './route-table';
 export type { FaultStatus, HeldRequest } from './faults/fault';

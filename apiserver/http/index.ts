@@ -24,20 +24,9 @@ export type {
   RequestContext,
   WatchTap,
 } from './request-context';
-export {
-  CONTROL_PREFIX,
-  isControlPath,
-  isLongRunning,
-  requestInfoOf,
-  type RequestInfo,
-} from './request-info';
-export {
-  Router,
-  type CustomResourceTable,
-  type NonResourceEndpoint,
-  type RoutedResource,
-} from './router';
-export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from './served-resource';
+export { CONTROL_PREFIX, isControlPath, isLongRunning, requestInfoOf } from './request-info';
+export { Router, type NonResourceEndpoint, type RoutedResource } from './router';
+export type { PodLogRequest, PodLogSource, ServedResource } from './served-resource';
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
 export { observedBody } from './filters/observed-body';

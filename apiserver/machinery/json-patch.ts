@@ -9,9 +9,6 @@ import { isJsonArray, isJsonObject, sameJson } from './json';
 import { jsonDepthMax, setField } from './json-parser';
 import type { Json, JsonObject } from './object';
 
-/** A patch with more operations is rejected with 413 (K52). */
-export const jsonPatchOperationsMax = 10_000;
-
 /**
  * The approximate total size that a patch's `copy` operations may add, as in Kubernetes. Without
  * it, thirty copies that each double the document would exhaust memory.

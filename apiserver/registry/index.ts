@@ -2,7 +2,6 @@
 export { singleVersion } from './admission-versions';
 export { NO_ADMISSION, operationOptions } from './admit';
 export type { UpdateTarget } from './before-update';
-export type { Application } from './apply-object';
 export {
   apiServiceName,
   AUTOMANAGED_LABEL,
@@ -17,11 +16,9 @@ export {
   keptObjects,
   kubernetesEndpoints,
   type Authorities,
-  type BootstrapStore,
   type KeptObject,
 } from './bootstrap/objects';
 export type { BeginClaims } from './claims';
-export type { DeletionRequest, DeletionResult } from './delete-object';
 export type { PropagationPolicy } from './finalizers';
 export { newUid } from '../machinery/uid';
 export {
@@ -30,25 +27,15 @@ export {
   withMetadata,
   withoutSystemFields,
   withOwnersOf,
-  type MetaChanges,
 } from './object-meta';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';
 export { RegistryStore } from './registry-store';
-export type {
-  CustomVersion,
-  ResourceDefinition,
-  SubresourceDefinition,
-  TableColumn,
-  Verb,
-  VersionConversion,
-} from './resource';
+export type { CustomVersion, ResourceDefinition, SubresourceDefinition, Verb } from './resource';
 export {
   builtinResources,
   DEFINITION_FINALIZER,
-  isDefinitionResource,
   NAMESPACE_FINALIZER,
-  NAMESPACE_NAME_LABEL,
   namespaceFinalizers,
   parseClusterIpRanges,
   ClaimRepair,
@@ -57,9 +44,9 @@ export {
   type ClusterIpRanges,
 } from './resources';
 export { applyScale, checkScalable, SCALE_KIND, scaleOf } from './scale';
-export type { StoreParts, WriteContext } from './store-parts';
-export { strategyOf, type Strategy, type StrategyContext } from './strategy';
-export type { ObjectChange, UpdateResult } from './update-object';
+export type { WriteContext } from './store-parts';
+export { strategyOf, type Strategy } from './strategy';
+export type { UpdateResult } from './update-object';
 export { builtinConversion, builtinVersions, type ResourceVersions } from './versions';
 export { containerNames } from './resources/workloads/pod/container-lists';
 export { scalePrinter } from './resources/printers/scale';

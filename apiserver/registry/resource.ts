@@ -16,8 +16,6 @@ import type { DecodeResult, KindCodec, StructuralSchema } from '../schema';
 import type { ValueFormat } from '../storage';
 import type { Strategy } from './strategy';
 
-export type { TableColumn } from '../machinery/table';
-
 /** A verb of the generic API. */
 export type Verb =
   'create' | 'delete' | 'deletecollection' | 'get' | 'list' | 'patch' | 'update' | 'watch';

@@ -13,7 +13,7 @@ import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 
 export type { SimulationContext, WorkloadOptions } from './context';
-export { checkNodeOptions, NODE_DEFAULTS, NODES_MAX, type NodeOptions } from './node-options';
+export { checkNodeOptions } from './node-options';
 export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 
 const kubelet = (): typeof import('./kubelet') =>

@@ -4,7 +4,6 @@ export {
   attributesOf,
   everything,
   parseSelection,
-  type FieldRequirement,
   type LabelRequirement,
   type ObjectAttributes,
   type SelectableField,
@@ -12,24 +11,12 @@ export {
 } from './selection-predicate';
 export { translated } from './errors';
 export { KvStorage } from './kv-storage';
-export { Encryption, type Sealer, type SealKey } from './encryption';
-export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';
-export {
-  decodePair,
-  isDecodeFailure,
-  isDecryptFailure,
-  type KvResource,
-  type KvStorageOptions,
-} from './kv-resource';
+export { Encryption } from './encryption';
+export { parseEncryptionConfig } from './encryption-config';
+export { decodePair, isDecodeFailure, isDecryptFailure, type KvResource } from './kv-resource';
 export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
-export {
-  decodeStored,
-  EncodedObject,
-  objectAtRevision,
-  withoutKind,
-  type Decoded,
-} from './object-codec';
+export { decodeStored, EncodedObject, objectAtRevision, withoutKind } from './object-codec';
 export {
   comparePaths,
   isInScope,
@@ -38,7 +25,7 @@ export {
   pointPath,
   scopePrefix,
 } from './object-key';
-export { ObjectLeases, type ObjectLeaseLimits } from './object-lease';
+export { ObjectLeases } from './object-lease';
 export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 export { ReadWarnings } from './read-warnings';
 export { SharedParts } from './shared-bytes';

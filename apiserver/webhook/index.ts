@@ -1,5 +1,5 @@
 /** Calls from the API server to webhooks and Services (layer 5). */
-export { WebhookClient, type WebhookCall } from './client';
+export { WebhookClient } from './client';
 export { goJsonType, WebhookError } from './response';
 export { parseServiceAddresses, type Endpoint } from './service-addresses';
 export {

@@ -6,13 +6,6 @@ import { assert } from '../assert';
 
 const TWO_32 = 0x1_0000_0000;
 
-/** Adds two safe integers; the sum must be safe too. */
-export function addSafe(a: number, b: number): number {
-  const sum = a + b;
-  assert(Number.isSafeInteger(sum), 'a sum of counters is a safe integer', { a, b });
-  return sum;
-}
-
 /** Whether `value` is an integer in [0, 2^53-1]. */
 export function isCounter(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;

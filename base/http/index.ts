@@ -1,5 +1,5 @@
 /** Memory and flood limits around `node:http2`, shared by the API server and the gRPC server. */
-export { Http2Connection, type Http2ConnectionOptions } from './connection';
+export { Http2Connection } from './connection';
 export { decodeHeaderValue, HEADER_BYTES_MAX, utf8HeaderValue, type Http2Headers } from './headers';
 export { withMaskedAuthority } from './mask-authority';
 export type { Http2Stream, StreamReader } from './stream';

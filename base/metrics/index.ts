@@ -4,7 +4,6 @@ export type {
   CounterSeries,
   Gauge,
   Histogram,
-  HistogramOptions,
   HistogramSeries,
   MetricOptions,
 } from './instruments';

@@ -11,13 +11,11 @@ export {
   createAuthority,
   issueCertificate,
   renewAuthority,
-  type AuthorityRequest,
-  type CertificateDemand,
   type CertificateRequest,
   type CertifiedKey,
 } from './certificates';
 export { ciphers } from './ciphers';
-export { NODE_ERRORS, nodeError, systemCode, type NodeErrorCode } from './errors';
+export { systemCode } from './errors';
 export {
   startHttpListener,
   type HttpAnswer,
@@ -27,7 +25,7 @@ export {
 } from './http-listener';
 export { http2Client, type Http2ClientTls } from './http2-client';
 export { NodeHttpsClient } from './https-client';
-export { LineWriter, type LineWriterOptions } from './line-writer';
+export { LineWriter } from './line-writer';
 export { installNativeCrc32 } from './native-crc32';
 export { lockDirectory, lockName } from './directory-lock';
 export { withFileLock } from './file-lock';
@@ -35,7 +33,7 @@ export { openFilesLimit } from './open-files-limit';
 export { RealClock } from './real-clock';
 export { realCredentials } from './real-credentials';
 export { RealDisk } from './real-disk';
-export { systemRandom, type SystemRandom } from './real-random';
+export { systemRandom } from './real-random';
 export { createSigningKey, publicKeyOf } from './signing-key';
 export {
   droppedLine,
@@ -43,9 +41,7 @@ export {
   StderrLogger,
   type LogFormat,
   type LogLevel,
-  type StderrLoggerOptions,
 } from './stderr-logger';
 export { type Traffic } from './traffic';
-export { WS_NETWORK_LIMITS, type WsNetworkLimits } from './ws-link';
-export { sendMessages, type Upgrade } from './ws-messages';
+export { sendMessages } from './ws-messages';
 export { WsNetwork, type WsNetworkOptions } from './ws-network';

@@ -17,13 +17,6 @@ export const CATALOGUE: readonly Fault[] = [
   ...MEMBER_FAULTS,
 ];
 
-/** Finds a fault by name; throws if it is not in the catalogue. */
-export function faultNamed(name: string): Fault {
-  const fault = CATALOGUE.find((each) => each.name === name);
-  if (fault === undefined) throw new Error(`Unknown fault ${name}`);
-  return fault;
-}
-
 /** Resolves a comma-separated list of faults and groups; undefined if a name is unknown. */
 export function faultsOf(scenario: string): readonly Fault[] | undefined {
   const chosen = new Set<Fault>();

@@ -1,3 +1,3 @@
 /** The HTML report of a run. */
-export type { FaultAvailability, ReportedRun } from './reported-run';
+export type { FaultAvailability } from './reported-run';
 export { writeReport } from './write-report';

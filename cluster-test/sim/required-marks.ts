@@ -41,16 +41,6 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'watch at compactRevision with tombstone': RARE_WATCH,
 };
 
-/** Marks that have no code in the product, and why. */
-export const LATER_MARKS: Readonly<Record<string, string>> = {
-  'amnesiac refused': 'phantom entries are wave 2',
-  'claim kept': 'phantom entries are wave 2',
-  'claim repaired': 'phantom entries are wave 2',
-  'copy on supersede': 'every superseded version is copied: no rare branch',
-  'hash difference repaired': 'repair from peers is wave 2',
-  'nack truncation': 'phantom entries are wave 2',
-};
-
 /** The marks that a nightly run must hit. */
 export const REQUIRED_MARKS: readonly MarkName[] = MARK_NAMES.filter(
   (name) => NOT_REQUIRED[name] === undefined,

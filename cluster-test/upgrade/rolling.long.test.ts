@@ -81,26 +81,30 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
 
 const skip = isLongRun ? whyUnavailable('0.1.0') : 'only in a long run';
 
-t.test('old followers keep an idle new leader, and replace a stopped one (R15)', { skip }, async (t) => {
-  const old = releasedCommand('0.1.0');
-  const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
-  t.teardown(() => cluster.destroy());
-  const inDataDir = `--data-dir=${cluster.dataDir}`;
-  const { name, pid } = cluster.replicas()[0]!;
-  process.kill(pid, 'SIGTERM');
-  await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
-  const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
-  const upgraded = await startService(KEELSON, 'replica', ...flags);
-  t.teardown(() => upgraded.stop());
-  const status = async () => (await cluster.status()).find((row) => row.name === name)!;
-  await eventually(`${name} leads`, async () => {
-    await Promise.allSettled([outputOf(old, 'transfer-leadership', `--to=${name}`, inDataDir)]);
-    return (await status()).role === 'leader';
-  });
-  const { term, revision } = await status();
-  // The old API server renews its Lease every 1.5 s, and the log is idle in between.
-  await eventually('eight renewals', async () => (await status()).revision >= revision + 8);
-  t.match(await status(), { role: 'leader', term });
-  await upgraded.stop();
-  await t.resolves(cluster.kubectl().ok(['create', 'configmap', 'after']));
-});
+t.test(
+  'old followers keep an idle new leader, and replace a stopped one (R15)',
+  { skip },
+  async (t) => {
+    const old = releasedCommand('0.1.0');
+    const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
+    t.teardown(() => cluster.destroy());
+    const inDataDir = `--data-dir=${cluster.dataDir}`;
+    const { name, pid } = cluster.replicas()[0]!;
+    process.kill(pid, 'SIGTERM');
+    await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
+    const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
+    const upgraded = await startService(KEELSON, 'replica', ...flags);
+    t.teardown(() => upgraded.stop());
+    const status = async () => (await cluster.status()).find((row) => row.name === name)!;
+    await eventually(`${name} leads`, async () => {
+      await Promise.allSettled([outputOf(old, 'transfer-leadership', `--to=${name}`, inDataDir)]);
+      return (await status()).role === 'leader';
+    });
+    const { term, revision } = await status();
+    // The old API server renews its Lease every 1.5 s, and the log is idle in between.
+    await eventually('eight renewals', async () => (await status()).revision >= revision + 8);
+    t.match(await status(), { role: 'leader', term });
+    await upgraded.stop();
+    await t.resolves(cluster.kubectl().ok(['create', 'configmap', 'after']));
+  },
+);

@@ -4,11 +4,7 @@
  */
 export type { CreateError, FailureKind } from './failures';
 export { decodeFencedProposal, encodeFencedProposal, fenceAnew } from './fenced-proposal';
-export {
-  LinearizableRead,
-  type LinearizableReadOptions,
-  type ReadConfirmation,
-} from './linearizable-read';
+export { LinearizableRead } from './linearizable-read';
 export {
   MemberPeers,
   peersOf,

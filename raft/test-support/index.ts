@@ -1,13 +1,7 @@
 /** Clusters of cores in memory, for tests of the core. */
 export { elected, ELECTION_TICKS, withLearner } from './clusters';
-export { CoreChecker, type CheckCounts } from './core-checker';
-export { CoreMember, testRandom, type CoreMemberOptions, type CoreObserver } from './core-member';
-export {
-  CoreNetwork,
-  type CoreNetworkOptions,
-  type InitialMember,
-  type MessageFilter,
-} from './core-network';
+export { CoreMember, testRandom } from './core-member';
+export { CoreNetwork } from './core-network';
 export {
   change,
   entriesByTerm,

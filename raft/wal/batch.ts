@@ -3,7 +3,6 @@
  * entries, then the seal, in a different block from the hard state (docs/wal-format.md).
  */
 import { assert } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { Entry, EntryKind, HardState, Index, SnapshotMeta, Term } from '../core';
 import { simpleConfState } from '../core';
 import {
@@ -148,6 +147,3 @@ export function positionOf(batch: ScannedBatch): LogEnd | undefined {
   );
   return mark && { lastIndex: mark.index, lastTerm: mark.term };
 }
-
-/** The empty payload of a truncate record, which needs only its index. */
-export const TRUNCATE_PAYLOAD = EMPTY_BYTES;

@@ -6,20 +6,12 @@ export {
   readAll,
   type EngineBatch,
   type EngineEntry,
-  type EngineIterateOptions,
   type EngineIterator,
-  type EngineRange,
-  type EngineReadOptions,
   type EngineSnapshot,
   type KvEngine,
 } from './engine';
 export type { EngineHome } from './engine-home';
-export {
-  MemoryEngine,
-  type EngineGate,
-  type MemoryEngineOptions,
-  type WriteObserver,
-} from './memory-engine';
+export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';
 export { MemoryHome } from './memory-home';
 export { OverlayEngine } from './overlay/overlay-engine';
 export { OverlayHome } from './overlay/overlay-home';

@@ -1,4 +1,4 @@
 /** Leases, and the leader's expiry timers for them. */
 export type { Lease } from './lease';
 export { checkLeaseId, checkLeaseTtl } from './lease-check';
-export { Lessor, type Renewal, type TimeLeft } from './lessor';
+export { Lessor, type TimeLeft } from './lessor';

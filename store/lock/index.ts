@@ -1,5 +1,5 @@
 /** Locks and elections in etcd's key layout, for the etcd API and the store client alike. */
-export { observeFirst, type FirstEntry, firstEntry } from './observe';
+export { observeFirst, firstEntry } from './observe';
 export {
   awaitRemoval,
   awaitTurn,

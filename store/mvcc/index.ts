@@ -17,8 +17,8 @@ export {
   decodeCurrent,
   type CurrentRecord,
 } from './current-column';
-export { decodeHistory, type HistoryRecord } from './history';
-export { beginJournal, decodeJournal, type JournalRecord } from './journal';
+export { decodeHistory } from './history';
+export { beginJournal, decodeJournal } from './journal';
 export {
   currentBounds,
   currentKey,
@@ -41,13 +41,7 @@ export {
   putLease,
   type LeaseRecord,
 } from './lease-record';
-export {
-  decodeMember,
-  decodeRemovedMember,
-  putMember,
-  type MemberRecord,
-  type RemovedMember,
-} from './member-record';
+export { decodeMember, decodeRemovedMember, putMember } from './member-record';
 export {
   afterConfiguration,
   afterContact,
@@ -55,7 +49,6 @@ export {
   EMPTY_MEMBER_TABLE,
   initialConfiguration,
   initialMemberTable,
-  memberIdsOf,
   type MemberTable,
   type NewMember,
 } from './member-table';
@@ -82,7 +75,6 @@ export {
   type AppliedRecord,
   type Configuration,
   type FlushedRecord,
-  type InstalledRecord,
 } from './meta';
 export { isInRange, isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
 export { continueFold, decodeRevisionLog, startFold, type RevisionLogRecord } from './revision-log';
@@ -92,13 +84,11 @@ export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
 export {
-  checkLease,
   checkReadRevision,
   compactedError,
   evaluateTxn,
-  futureError,
   leaseNotFound,
   type Evaluated,
 } from './txn';
 export { checkKey, checkRequestBytes, checkTxn, txnBytes } from './txn-check';
-export { tombstone, WriteTxn, type Committed } from './write-txn';
+export { tombstone, WriteTxn } from './write-txn';

@@ -1,5 +1,5 @@
 /** Watches: pure scheduling of events to bounded queues. */
 export type { RevisionEvents, WatchSink } from './event';
-export { WatchHub, type CatchUp, type HubRevisions, type WatchRequest } from './watch-hub';
+export { WatchHub } from './watch-hub';
 export { checkWatch } from './watch-range';
 export type { Watcher } from './watcher';

@@ -1,13 +1,8 @@
 /** The wire between API servers and replicas: `TxnKv` over a `Network`. */
-export { createKvClient, type KvClient, type KvClientOptions } from './client/kv-client';
+export { createKvClient, type KvClient } from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
-export {
-  KvServer,
-  type Elections,
-  type KvServerOptions,
-  type LeaderHealth,
-} from './server/kv-server';
-export { openRemoteSnapshot, type RemoteSnapshotOptions } from './client/remote-snapshot';
+export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
+export { openRemoteSnapshot } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';
 export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot';
 export { serveStatusOnly } from './server/status-only';

@@ -11,7 +11,7 @@ import type { Review } from './review';
 import { selfSubjectRulesReview } from './rules-review';
 import { tokenRequest, type TokenRequestParts } from './token-request';
 
-export type { Review, ReviewRequest } from './review';
+export type { Review } from './review';
 
 /** Dependencies of the reviews. */
 export interface ReviewParts extends TokenRequestParts {

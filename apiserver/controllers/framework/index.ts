@@ -1,10 +1,10 @@
 /** What controllers are written with: listers, a typed client, work queues and Events. */
 export { Activity } from './activity';
 export { settleAll, slowStart } from './batches';
-export { claimOwned, type SelectingOwner } from './claim-owned';
+export { claimOwned } from './claim-owned';
 export { Client } from './client';
 export type { Controller, ControllerContext, ControllerFactory } from './controller';
-export type { EventDetails, EventRecorder } from './event-recorder';
+export type { EventRecorder } from './event-recorder';
 export type * from './generated/objects';
 export type { Observer, WhenPopulated } from './informer';
 export * from './keys';
@@ -13,6 +13,6 @@ export type { Lister } from './lister';
 export * from './objects';
 export { Pacer } from './pacer';
 export * from './pod-control';
-export { runTerm, type TermParts } from './term';
+export { runTerm } from './term';
 export { watch, watchChanges, type Watch } from './watches';
 export { WorkQueue, type Requeue } from './work-queue';

@@ -108,12 +108,6 @@ export const ENDPOINT_SLICES = kindOf<api.EndpointSlice>(
 );
 /** Ingresses. */
 export const INGRESSES = kindOf<api.Ingress>('networking.k8s.io/v1', 'Ingress', 'ingresses');
-/** IngressClasses. */
-export const INGRESS_CLASSES = kindOf<api.IngressClass>(
-  'networking.k8s.io/v1',
-  'IngressClass',
-  'ingressclasses',
-);
 /** PodDisruptionBudgets. */
 export const POD_DISRUPTION_BUDGETS = kindOf<api.PodDisruptionBudget>(
   'policy/v1',

@@ -134,11 +134,6 @@ export function withHeaders(
   return { ...response, headers: { ...headers, ...response.headers } };
 }
 
-/** The size of a body that is written whole; undefined for a stream. */
-export function bodyLength({ body }: ApiResponse): number | undefined {
-  return body instanceof Uint8Array ? body.length : undefined;
-}
-
 function respond(status: number, mediaType: string, body: Uint8Array): ApiResponse {
   return { status, headers: { 'content-type': mediaType }, body };
 }

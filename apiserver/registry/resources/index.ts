@@ -10,9 +10,9 @@ import { builtinStrategy, otherVersion, type BuiltinKind } from './builtin-kind'
 import * as kinds from './kinds';
 import { storedFormat } from './stored-format';
 
-export { NAMESPACE_FINALIZER, NAMESPACE_NAME_LABEL, namespaceFinalizers } from './core/namespaces';
+export { NAMESPACE_FINALIZER, namespaceFinalizers } from './core/namespaces';
 export { conversionCaErrors } from './extensions/conversion-ca';
-export { DEFINITION_FINALIZER, isDefinitionResource } from './extensions/crds';
+export { DEFINITION_FINALIZER } from './extensions/crds';
 export { ClaimRepair } from './networking/service/claim-repair';
 export { ClaimStore } from './networking/service/claim-store';
 export { ServiceClaims } from './networking/service/claims';

@@ -1,3 +1,3 @@
 /** The store's contract, implemented on an external etcd. */
 export { EtcdCompactor } from './compactor';
-export { EtcdKv, type EtcdKvOptions } from './etcd-kv';
+export { EtcdKv } from './etcd-kv';

@@ -11,13 +11,6 @@ export {
 export type { HeldBytes } from './held-bytes';
 export { frameMessage, MessageReader } from './message-frames';
 export { GrpcServer } from './server';
-export {
-  errorOfTrailers,
-  GRPC_CODES,
-  GrpcError,
-  trailersOf,
-  type GrpcErrorCode,
-  type GrpcTrailers,
-} from './status';
+export { errorOfTrailers, GRPC_CODES, GrpcError, trailersOf, type GrpcErrorCode } from './status';
 export { formatTimeout, parseTimeoutMs } from './timeout';
-export { exchangeOfHttp1, exchangeOfHttp2, type WebExchange } from './web-exchange';
+export { exchangeOfHttp1, type WebExchange } from './web-exchange';

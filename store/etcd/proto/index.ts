@@ -21,7 +21,6 @@ export {
   Lease,
   Lock,
   Maintenance,
-  Member,
   Permission,
   PutRequest,
   RangeRequest,

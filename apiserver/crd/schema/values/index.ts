@@ -1,14 +1,7 @@
 /** Pruning, defaulting and validation of custom resources by their schema. */
-export {
-  conform,
-  pruned,
-  unknownFieldsOf,
-  type Conformed,
-  type DecodedPart,
-  type DecodeResourceField,
-} from './conform';
+export { conform, pruned, unknownFieldsOf, type DecodeResourceField } from './conform';
 export { defaultsOnTheWay } from './defaults-on-the-way';
 export { embeddedResourceErrors, isResourceField } from './embedded-resources';
 export { duplicateItems, oldItemsOf } from './list-types';
 export { isUnchanged } from './unchanged';
-export { PATTERN_STEPS_MAX, validateValue, type ValidationOptions } from './validate-value';
+export { PATTERN_STEPS_MAX, validateValue } from './validate-value';

@@ -13,7 +13,7 @@ import { always, onCreate } from '../validation/change';
 import { eachUnindexed, fields, object } from '../validation/check';
 
 /** The label that lets a selector match a namespace by name (k8s: on every one since 1.21). */
-export const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name';
+const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name';
 
 /** The finalizer that only the namespace controller removes, through `/finalize`. */
 export const NAMESPACE_FINALIZER = 'kubernetes';

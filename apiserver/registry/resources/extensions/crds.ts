@@ -7,7 +7,7 @@ import {
   type DefinitionCondition,
 } from '../../../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
-import type { GroupResource, KubernetesObject } from '../../../machinery/object';
+import type { KubernetesObject } from '../../../machinery/object';
 import { withOwnersOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
 import type { BuiltinKind } from '../builtin-kind';
@@ -62,11 +62,6 @@ const webhookAndVersions = fields({
 
 /** Blocks the removal of a CRD until its custom resources are deleted (K87). */
 export const DEFINITION_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
-
-/** Whether the resource is `customresourcedefinitions`. */
-export function isDefinitionResource({ group, resource }: GroupResource): boolean {
-  return group === 'apiextensions.k8s.io' && resource === 'customresourcedefinitions';
-}
 
 const deletionPending: DefinitionCondition = {
   type: 'Terminating',
