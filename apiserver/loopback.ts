@@ -70,6 +70,11 @@ export class Loopback implements Authenticator {
     return this.#own.get(request) === 'local';
   }
 
+  /** Whether a controller or its informers sent a request, which a fault may have copied. */
+  isController(user: UserInfo, request: ApiRequest): boolean {
+    return this.isOwnUser(user) && request.headers['user-agent'] !== 'keelson-apiserver';
+  }
+
   /** Whether a user is the loopback user. A client with the same name is not. */
   isOwnUser(user: UserInfo): boolean {
     return user === API_SERVER_USER;

@@ -52,6 +52,8 @@ export class Control implements Interceptor {
   readonly #routes: ControlRoute[];
   readonly #stopping = new AbortController();
   readonly #log: RequestLog;
+  /** Apart, so that a rollout does not push the requests of clients out. */
+  readonly #controllerLog: RequestLog;
   readonly #writes: WriteStats;
   readonly #authors: WriteAuthors;
   readonly #watches = new Set<TrackedWatch>();
@@ -59,18 +61,21 @@ export class Control implements Interceptor {
   readonly #usage: PermissionUsage | undefined;
   readonly #findings: Findings | undefined;
   readonly #onWrite: ControlOptions['onWrite'];
+  readonly #allowsFaults: boolean;
   #lastWatchId = 0;
 
   constructor(dependencies: ControlDependencies, options: ControlOptions = {}) {
     this.#dependencies = dependencies;
     this.#onWrite = options.onWrite;
+    this.#allowsFaults = options.faults === true;
     this.#log = new RequestLog(dependencies.clock);
+    this.#controllerLog = new RequestLog(dependencies.clock);
     this.#faults = new FaultSet(dependencies, this.#watches);
     this.#writes = new WriteStats(dependencies.clock);
     this.#authors = new WriteAuthors(dependencies.clock);
     const cluster = new ClusterMonitor(dependencies.clock, this.#writes, options.members);
     this.#routes = [
-      requestsRoute(this.#log, dependencies),
+      requestsRoute({ clients: this.#log, controllers: this.#controllerLog }, dependencies),
       watchesRoute(this.#watches, dependencies),
       followRoute(dependencies),
       resolveRoute(dependencies),
@@ -101,6 +106,8 @@ export class Control implements Interceptor {
     const isWatch = context.info.verb === 'watch';
     const hasFaults = this.#faults.all.length > 0;
     if ((!isWatch && !hasFaults) || this.#isExempt(context)) return next(context);
+    // Tracking the informers' watches is worth its cost only where a fault can hit them.
+    if (!this.#allowsFaults && this.#isController(context)) return next(context);
     if (isWatch) context.tapWatch = this.#watchTap(context);
     if (!hasFaults) return next(context);
     return new FaultedRequest(this.#dependencies, this.#faults, context).serve(next);
@@ -111,8 +118,8 @@ export class Control implements Interceptor {
     if (this.#isExempt(context)) return;
     // A request that a reset has released belongs to the log that the reset cleared.
     if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;
-    this.#log.add(context, status, latencyMs);
-    this.#findings?.onResponse(context, status);
+    this.#logOf(context).add(context, status, latencyMs);
+    if (!this.#isController(context)) this.#findings?.onResponse(context, status);
   }
 
   /** Ends everything that would delay a shutdown. */
@@ -124,6 +131,7 @@ export class Control implements Interceptor {
   #reset(): void {
     this.#faults.abort();
     this.#log.clear();
+    this.#controllerLog.clear();
     this.#usage?.reset();
     this.#findings?.reset();
   }
@@ -136,9 +144,18 @@ export class Control implements Interceptor {
     };
   }
 
-  #isExempt({ request, info }: RequestContext): boolean {
+  #isExempt({ request, info, user }: RequestContext): boolean {
     if (info.kind === 'nonResource' && isControlPath(info.path)) return true;
-    return this.#dependencies.loopback.isOwn(request);
+    const { loopback } = this.#dependencies;
+    return loopback.isOwn(request) && !loopback.isController(user, request);
+  }
+
+  #isController({ request, user }: RequestContext): boolean {
+    return this.#dependencies.loopback.isController(user, request);
+  }
+
+  #logOf(context: RequestContext): RequestLog {
+    return this.#isController(context) ? this.#controllerLog : this.#log;
   }
 
   #watchTap(context: RequestContext): WatchTap {
@@ -146,10 +163,17 @@ export class Control implements Interceptor {
       if (end.signal.aborted) return events;
       const { clock } = this.#dependencies;
       const id = ++this.#lastWatchId;
-      const watch = new TrackedWatch({ id, context, events, end, clock, log: this.#log });
+      const watch = new TrackedWatch({
+        id,
+        context,
+        events,
+        end,
+        clock,
+        log: this.#logOf(context),
+      });
       this.#watches.add(watch);
       end.signal.addEventListener('abort', () => this.#watches.delete(watch), { once: true });
-      this.#findings?.onWatch(context, end.signal);
+      if (!this.#isController(context)) this.#findings?.onWatch(context, end.signal);
       this.#faults.onWatchOpened(watch);
       return watch;
     };

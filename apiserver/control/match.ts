@@ -1,4 +1,5 @@
 /** Selects requests, for faults and for queries of the request log. */
+import { API_SERVER_USER } from '../auth';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json } from '../machinery/object';
 import { badRequest, quoted } from '../machinery/status';
@@ -24,7 +25,7 @@ export interface RequestMatch {
   readonly namespace?: OneOrMore<string>;
   /** Exact, or a prefix followed by `*`. */
   readonly name?: OneOrMore<string>;
-  /** Exact, or a prefix followed by `*`. */
+  /** Exact, or a prefix followed by `*`. Only `system:apiserver` alone selects the controllers. */
   readonly user?: OneOrMore<string>;
   /** A substring of the User-Agent header. */
   readonly userAgent?: OneOrMore<string>;
@@ -46,12 +47,18 @@ export class Matcher {
     return this.#values.verb;
   }
 
+  /** Whether it asks for the server's own controllers, which no other match selects. */
+  get selectsControllers(): boolean {
+    return this.#values.user?.every((name) => name === API_SERVER_USER.name) ?? false;
+  }
+
   matches(subject: RequestSubject): boolean {
     return this.matchesExceptName(subject) && matchesPattern(this.#values.name, subject.name);
   }
 
   matchesExceptName(subject: RequestSubject): boolean {
     const { verb, resource, namespace, user, userAgent } = this.#values;
+    if (isControllerSubject(subject) && !this.selectsControllers) return false;
     return (
       (verb?.includes(subject.verb) ?? true) &&
       (resource?.includes(`${subject.group}/${subject.resource}/${subject.subresource}`) ?? true) &&
@@ -60,6 +67,10 @@ export class Matcher {
       (userAgent?.some((part) => subject.userAgent.includes(part)) ?? true)
     );
   }
+}
+
+function isControllerSubject({ user, userAgent }: RequestSubject): boolean {
+  return user === API_SERVER_USER.name && userAgent.startsWith('keelson-');
 }
 
 function matchesPattern(patterns: readonly string[] | undefined, value: string): boolean {

@@ -5,13 +5,7 @@
  */
 import { apiServiceName, AUTOMANAGED_LABEL, customApiService } from '../registry';
 import { DEFINITIONS, type DefinitionSummary } from './definitions';
-import {
-  keyOf,
-  kindOf,
-  watch,
-  type Controller,
-  type ControllerContext,
-} from './framework';
+import { keyOf, kindOf, watch, type Controller, type ControllerContext } from './framework';
 
 const API_SERVICES = kindOf('apiregistration.k8s.io/v1', 'APIService', 'apiservices');
 

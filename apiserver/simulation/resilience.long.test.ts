@@ -3,32 +3,22 @@
  * duplicate shows even if a controller deletes it again.
  */
 import t, { type Test } from 'tap';
-import { readApiFile } from '../../base/node';
-import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
 import {
-  Activity,
   CONTROLLER_NAMES,
   DAEMON_SETS,
   DEPLOYMENTS,
   JOBS,
-  Pacer,
   PODS,
-  ResourceTable,
-  runTerm,
   STATEFUL_SETS,
 } from '../controllers';
-import { Loopback } from '../loopback';
-import { builtinResources } from '../registry';
-import { loadBuiltinTypes } from '../schema';
 import { allPlugins } from '../test-support/guarded-api';
 import { TestApi, type TestWatch } from '../test-support/test-api';
-import { loadSimulation } from '.';
 import { startSimulation, type Simulation } from './test-support';
 
 const SEEDS = Array.from({ length: isLongRun ? 3 : 1 }, (_, seed) => seed);
-const CONTROLLERS = { user: 'controllers' };
+const CONTROLLERS = { user: 'system:apiserver' };
 /** Each of the first three is rolled out twice, and the DaemonSet has three Nodes. */
 const EXPECTED = { deployment: 16, statefulset: 6, daemonset: 6, job: 6 };
 
@@ -95,49 +85,13 @@ async function countCreations(watch: TestWatch): Promise<Record<string, number>>
   }
 }
 
-/** Faults spare a server's own controllers, so these run as the ordinary user `controllers`. */
-function runAsClient(t: Test, { api, clock }: Simulation): void {
-  const read = (name: string): unknown => JSON.parse(readApiFile(name));
-  const types = loadBuiltinTypes({
-    resources: read('resources.json'),
-    schemas: () => read('schemas.json'),
-    messages: () => read('proto.json'),
-  });
-  const loopback = new Loopback();
-  loopback.connect((request) =>
-    api.server.handle({ ...request, headers: { ...request.headers, 'x-user': 'controllers' } }),
-  );
-  const parts = {
-    loopback,
-    resources: new ResourceTable(builtinResources(types)),
-    activity: new Activity(clock),
-    pacer: new Pacer(clock),
-    clock,
-    realClock: clock,
-    logger: nullLogger,
-    random: new SeededRandom('controllers'),
-  };
-  const controllers = loadSimulation({
-    workloads: {},
-    hasFaults: false,
-    kubernetesVersion: '1.36',
-  });
-  const stop = new AbortController();
-  const running = runTerm(controllers, parts, stop.signal);
-  t.teardown(() => (stop.abort(), running));
-}
-
 function turn({ clock }: Simulation): Promise<void> {
   return new Promise((resolve) => clock.after(0, resolve));
 }
 
 for (const seed of SEEDS) {
   t.test(`errors, lost responses and late watches cause no duplicate Pods (${seed})`, async (t) => {
-    const sim = await startSimulation(t, {
-      controllers: [],
-      server: { control: { faults: true } },
-    });
-    runAsClient(t, sim);
+    const sim = await startSimulation(t, { server: { control: { faults: true } } });
     const faults = [
       { action: 'error', code: 500, probability: 0.1 },
       { action: 'error', code: 429, probability: 0.05 },
@@ -154,8 +108,11 @@ for (const seed of SEEDS) {
       sim.clock.advance(200);
       await turn(sim);
     });
-    const lost = await sim.api.get('/keelson/v1/requests?verb=create&resource=pods&status=504');
-    t.ok(lost.json.items.length > 0, 'a creation timed out after its commit');
+    const creates = '/keelson/v1/requests?verb=create&resource=pods';
+    const lost = await sim.api.get(`${creates}&user=system:apiserver&status=504`);
+    t.match(lost.json.items, [{ userAgent: /^keelson-(replicaset|statefulset|daemonset|job)$/ }]);
+    const ofClients = (await sim.api.get(creates)).json.items;
+    t.same([ofClients.length, ofClients[0]], [1, { ...ofClients[0], user: 'admin' }]);
   });
 
   t.test(`restarts of the API server cause no duplicate Pods (${seed})`, async (t) => {

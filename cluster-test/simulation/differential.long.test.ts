@@ -73,7 +73,8 @@ async function startSides(t: Test): Promise<Sides> {
 async function difference({ ours, real }: Sides, namespace: string): Promise<string[]> {
   const quietMs = (): number => Math.min(ours.quietMs(namespace), real.quietMs(namespace));
   const deadlineMs = performance.now() + 4 * PATIENCE_MS;
-  for (; ; await sleep(200)) {
+  for (;;) {
+    await sleep(200);
     const isLate = quietMs() > PATIENCE_MS || performance.now() > deadlineMs;
     if (quietMs() < QUIET_MS && !isLate) continue;
     const [a = '', b = ''] = [real, ours].map((side) => comparableState(side.changes(namespace)));

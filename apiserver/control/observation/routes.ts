@@ -14,7 +14,10 @@ import type { RequestLog } from './request-log';
 import type { TrackedWatch } from './tracked-watch';
 
 /** `GET requests`. */
-export function requestsRoute(log: RequestLog, sources: ResourceSources): ControlRoute {
+export function requestsRoute(
+  logs: Readonly<Record<'clients' | 'controllers', RequestLog>>,
+  sources: ResourceSources,
+): ControlRoute {
   return {
     method: 'GET',
     path: 'requests',
@@ -25,6 +28,7 @@ export function requestsRoute(log: RequestLog, sources: ResourceSources): Contro
       const status = integerQuery(query, 'status');
       const failure = choiceQuery(query, 'failure', FAILURE_CLASSES);
       const limit = integerQuery(query, 'limit') ?? Infinity;
+      const log = matcher.selectsControllers ? logs.controllers : logs.clients;
       const page = log.read(integerQuery(query, 'after'));
       const items = page.items
         .filter((entry) => matcher.matches(entry))
