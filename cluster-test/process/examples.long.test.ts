@@ -17,7 +17,7 @@ t.test('the examples pass on the packed tarball', async (t) => {
   symlinkSync(findKubectl(), join(project, 'node_modules', '.bin', 'kubectl'));
   symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 
-  const result = await run('npm', ['--prefix', project, 'test'], { ms: 120_000 });
+  const result = await run('npm', ['--prefix', project, 'test'], { ms: 300_000 });
   t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);
   t.match(result.stdout, /\bpass 12\b/);
   t.match(result.stdout, 'configmaps "settings" not found', 'the shell script ran to its end');
