@@ -370,7 +370,7 @@ t.test('a child leaves Control-C, which reaches the whole group, to the supervis
   const body = `process.on('SIGINT', () => process.exit(7)); ${READY}`;
   const watched = new Watched({ restart: false });
   await watched.supervisor.start(specOf(childScript(t, body)), []);
-  process.kill(watched.supervisor.processes[0]!.pid!, 'SIGINT');
+  process.kill(watched.supervisor.processes[0]!.pid, 'SIGINT');
   await watched.until(() => watched.lines.length > 0);
   t.match(watched.lines[0], /exit code 7/);
   await watched.supervisor.stop('replica', 30_000);
