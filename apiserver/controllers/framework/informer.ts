@@ -177,14 +177,16 @@ export class Informer {
     const requested = this.#relists.length;
     const releaseWrites = this.#expectations.beforeList();
     try {
-      const uids = new Set<string>();
+      // An object that was written straight to the store may lack a uid.
+      const [uids, keys] = [new Set<string>(), new Set<string>()];
       const resourceVersion = await this.#readPages(signal, (object) => {
         uids.add(object.metadata.uid ?? '');
+        keys.add(keyOf(object));
         this.#store(keyOf(object), object);
         for (const observer of this.#observers) observer.changed?.(this.#resource, object);
       });
-      for (const object of this.#cached?.cache.all() ?? []) {
-        if (!uids.has(object.metadata.uid)) this.#store(keyOf(object), undefined);
+      for (const key of this.#cached?.cache.all().map(keyOf) ?? []) {
+        if (!keys.has(key)) this.#store(key, undefined);
       }
       this.#resourceVersion = resourceVersion;
       this.#announceList(uids);
