@@ -33,6 +33,8 @@ module.exports = tseslint.config(
         'error',
         { allowNumber: true, allowBoolean: true },
       ],
+      // Slow, and `erasableSyntaxOnly` rules out enums.
+      '@typescript-eslint/no-unsafe-enum-assignment': 'off',
       // A bounds check that noUncheckedIndexedAccess cannot see is written `as T`.
       '@typescript-eslint/no-non-null-assertion': 'error',
       '@typescript-eslint/no-unnecessary-condition': [

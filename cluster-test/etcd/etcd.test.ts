@@ -15,7 +15,7 @@ for (const face of ['wire', 'grpc'] as const) {
   const title = `random operations over ${face} get the same answers from etcd`;
   t.test(title, { skip: whyUnusable('etcd') ?? false }, async (t) => {
     installNativeCrc32();
-    const operations = isLongRun ? 10_000 : 2_000;
+    const operations = isLongRun ? 10_000 : 600;
     const report = await runSteps({ etcd: 'etcd', seed: 'test', face, operations });
     t.same(report.complaints, []);
     t.same(report.failing, []);

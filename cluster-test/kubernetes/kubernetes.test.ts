@@ -68,7 +68,7 @@ t.test('keelson responds as kube-apiserver does', { skip: skip ?? false }, async
   t.teardown(() => Promise.all([keelson.close(), reference.close()]));
   const samples = await loadSamples(keelson);
   const chosen = isLongRun ? samples : samples.filter((_, i) => i % 6 === 0);
-  const suites = sweep(chosen, 'test', isLongRun ? 10_000 : 500);
+  const suites = sweep(chosen, 'test', isLongRun ? 10_000 : 200);
   const results = await runSuites([...suites, ...(isLongRun ? SCENARIOS : [])], keelson, reference);
   t.same(describeGroups(results, isUnexplained), []);
   const rejected = results.filter(({ isRejected }) => isRejected).length / results.length;

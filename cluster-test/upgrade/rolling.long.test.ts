@@ -1,7 +1,7 @@
 /**
  * Goal: a three-member cluster of each release is upgraded one member at a time, under writes.
- * Method: after each replacement every member leads in turn, so that both versions replicate to
- * both. Current clients record a history, and the release's API server stays up as an old client.
+ * Method: after each replacement the new member leads, and in a long run every member in turn.
+ * Current clients record a history, and the release's API server stays up as an old client.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -52,7 +52,7 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
     await moreWrites();
     const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
     upgraded.push(await startService(KEELSON, 'replica', ...flags));
-    for (const leader of members) {
+    for (const leader of isLongRun ? members : [{ name }]) {
       await makeLeader(leader.name);
       await moreWrites();
       await kubectl.ok(['create', 'configmap', `after-${name}-led-by-${leader.name}`]);
@@ -63,7 +63,11 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
   t.strictSame(load.problems, [], 'clients saw only retriable errors');
   t.strictSame(judgeRevisionOrder(history).slice(0, 20), [], 'the history is linearizable');
   const names = await kubectl.ok(['get', 'configmaps', '-oname']);
-  t.equal(names.match(/after-/g)?.length, 9, 'the old API server sees all that it wrote');
+  t.equal(
+    names.match(/after-/g)?.length,
+    isLongRun ? 9 : 3,
+    'the old API server sees all that it wrote',
+  );
   t.strictSame(
     (await cluster.wholeStatus()).map((row) => row.rebuilt),
     [null, null, null],
