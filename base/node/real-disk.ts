@@ -18,7 +18,7 @@ import { systemCode } from './errors';
 const readAsync = promisify(fs.read);
 const writeAsync = promisify(fs.write);
 /** Yarn Plug'n'Play replaces `FileHandle` with a class whose `sync` throws. */
-const fsyncAsync = promisify(fs.fsync);
+const fsyncAsync = (fd: number): Promise<void> => promisify(fs.fsync)(fd);
 const openAsync = promisify(fs.open);
 const closeAsync = promisify(fs.close);
 const fdatasyncAsync = promisify(fs.fdatasync);

@@ -95,11 +95,9 @@ t.test('no file gets its name before it is on the disk (power cut)', async (t) =
   const onRename = (_: unknown, from: fs.PathLike, to: fs.PathLike): void => {
     named.set(basename(String(to)), synced.has(statSync(from).ino));
   };
-  const sample = await promises.open(paths.root);
-  const handles = Object.getPrototypeOf(sample) as promises.FileHandle;
-  await sample.close();
-  spy(t, [fs, 'fsyncSync'], (_, fd: number) => synced.add(fs.fstatSync(fd).ino));
-  spy(t, [handles, 'sync'], (self) => synced.add(fs.fstatSync((self as typeof sample).fd).ino));
+  for (const name of ['fsync', 'fsyncSync']) {
+    spy(t, [fs, name], (_, fd: number) => synced.add(fs.fstatSync(fd).ino));
+  }
   spy(t, [fs, 'renameSync'], onRename);
   spy(t, [promises, 'rename'], onRename);
   const made = await newCluster(1, '127.0.0.1', new SeededRandom('power'));
