@@ -9,17 +9,14 @@ import { readSources } from './tidy/source-tree';
 interface Series {
   readonly letter: string;
   readonly page: string;
-  /** The heading above the definitions, if the page has several series. */
-  readonly section?: string;
-  /** Whether the letter means this series in a file. */
-  readonly appliesTo: (path: string) => boolean;
+  /** Whether the letter means this series in a file; in all by default. */
+  readonly appliesTo?: (path: string) => boolean;
   readonly needsTests: boolean;
 }
 
-const isAboutApi = (path: string) => /^(apiserver|docs|cluster-test(?!\/sim\/))\//.test(path);
-
 const SERIES: readonly Series[] = [
-  { letter: 'R', page: 'raft-rules.md', appliesTo: () => true, needsTests: true },
+  { letter: 'R', page: 'raft-rules.md', needsTests: true },
+  { letter: 'N', page: 'raft-rules.md', needsTests: true },
   {
     letter: 'S',
     page: 'store-rules.md',
@@ -27,21 +24,8 @@ const SERIES: readonly Series[] = [
     appliesTo: (path) => !path.startsWith('raft/'),
     needsTests: true,
   },
-  { letter: 'K', page: 'api-rules.md', appliesTo: () => true, needsTests: false },
-  {
-    letter: 'T',
-    page: 'api-rules.md',
-    section: 'Client pitfalls',
-    appliesTo: isAboutApi,
-    needsTests: true,
-  },
-  {
-    letter: 'T',
-    page: 'api-rules.md',
-    section: 'Raft transport',
-    appliesTo: (path) => !isAboutApi(path),
-    needsTests: false,
-  },
+  { letter: 'K', page: 'api-rules.md', needsTests: false },
+  { letter: 'T', page: 'api-rules.md', needsTests: true },
 ];
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
@@ -70,15 +54,12 @@ const testStrings = sourceFiles
     return { path, text: strings.join('\n') };
   });
 
-function definedIds({ letter, page, section }: Series): readonly string[] {
-  const text = read(`docs/${page}`)
-    .split('\n## ')
-    .filter((part) => section === undefined || part.startsWith(`${section}\n`))
-    .join('\n');
+function definedIds({ letter, page }: Series): readonly string[] {
+  const text = read(`docs/${page}`);
   return text.match(new RegExp(`(?<=^\\| )${letter}\\d+(?= \\|)`, 'gm')) ?? [];
 }
 
-function citations({ letter, appliesTo }: Series, sources: typeof files) {
+function citations({ letter, appliesTo = () => true }: Series, sources: typeof files) {
   // The lookahead skips the hour of a timestamp.
   const pattern = new RegExp(`\\b${letter}\\d{1,3}\\b(?!:\\d)`, 'g');
   return sources
@@ -87,7 +68,7 @@ function citations({ letter, appliesTo }: Series, sources: typeof files) {
 }
 
 for (const series of SERIES) {
-  const name = `${series.letter} rule (${series.section ?? series.page})`;
+  const name = `${series.letter} rule (${series.page})`;
   const defined = definedIds(series);
 
   t.test(`every cited ${name} is defined once`, (t) => {

@@ -20,7 +20,7 @@ export const RAFT_LIMITS = {
   frameBytesMax: 16 * 1024 * 1024,
   /** Messages of one frame. */
   messagesPerFrameMax: 4_096,
-  /** The send queue of one peer. Beyond it appends are dropped, newest first (T5). */
+  /** The send queue of one peer. Beyond it appends are dropped, newest first (N5). */
   peerQueueBytesMax: 32 * 1024 * 1024,
   peerQueueMessagesMax: 4_096,
   /** One batch of the log on disk; one larger entry forms its own batch. */

@@ -6,7 +6,7 @@
  *
  * Frames of one turn leave in one write: the socket is corked at the first and uncorked after the
  * turn (1,000 frames of 300 B in flight: 2.2 instead of 9.5 µs CPU each side). A link that has
- * had nothing to read for `deadAfterMs` in spite of pings is dead (T8).
+ * had nothing to read for `deadAfterMs` in spite of pings is dead (N8).
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';

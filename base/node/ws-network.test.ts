@@ -95,12 +95,12 @@ t.test('plain WebSockets', (t) => {
   t.end();
 });
 
-t.test('WebSockets with certificates on both sides (T1)', async (t: Test) => {
+t.test('WebSockets with certificates on both sides (N1)', async (t: Test) => {
   const own = await identity(await newAuthority(), ['replica-1', PEER_NAME]);
   networkConformance(t, () => underTest(mutualTls(own)));
 });
 
-t.test('each end knows the verified names of the other (T1)', async (t) => {
+t.test('each end knows the verified names of the other (N1)', async (t) => {
   const authority = await newAuthority();
   const server = new WsNetwork({
     security: mutualTls(await identity(authority, ['replica-1', PEER_NAME])),
@@ -110,7 +110,7 @@ t.test('each end knows the verified names of the other (T1)', async (t) => {
   t.same(names, [['replica-1', PEER_NAME], ['client.test']]);
 });
 
-t.test('a peer from outside the cluster gets no link (T1)', async (t) => {
+t.test('a peer from outside the cluster gets no link (N1)', async (t) => {
   const authority = await newAuthority();
   const member = await identity(authority, ['replica-1', PEER_NAME]);
   const nameless = await identity(authority, ['client.test']);
@@ -172,7 +172,7 @@ t.test('bytes are counted by protocol and peer, over all their links', async (t)
   await listener.close();
 });
 
-t.test('an unresponsive peer is detected (T8)', async (t) => {
+t.test('an unresponsive peer is detected (N8)', async (t) => {
   const limits = { pingIntervalMs: 20, deadAfterMs: 100 };
   const server = new WsNetwork({ security: { kind: 'plaintext' } });
   const client = new WsNetwork({ security: { kind: 'plaintext' }, limits });
@@ -194,7 +194,7 @@ t.test('an unresponsive peer is detected (T8)', async (t) => {
   await listener.close();
 });
 
-t.test('a local stall does not count as silence of the peer (T8)', async (t) => {
+t.test('a local stall does not count as silence of the peer (N8)', async (t) => {
   const security = { kind: 'plaintext' } as const;
   const server = new WsNetwork({ security });
   // Long enough that only the explicit liveness checks below run.
@@ -368,7 +368,7 @@ async function slowLine(to: string): Promise<{ address: string; close: () => voi
   };
 }
 
-t.test('a frame slower than the liveness timeout does not close its link (T8)', async (t) => {
+t.test('a frame slower than the liveness timeout does not close its link (N8)', async (t) => {
   const security = { kind: 'plaintext' } as const;
   const limits = { pingIntervalMs: 100, deadAfterMs: 300 };
   const server = new WsNetwork({ security, limits });

@@ -1,5 +1,5 @@
 /**
- * Links as WebSockets, over mutual TLS (T1) or, on request, plaintext. A link's protocol is the
+ * Links as WebSockets, over mutual TLS (N1) or, on request, plaintext. A link's protocol is the
  * WebSocket subprotocol, so an incompatible wire change gets a new name, and old and new versions
  * reject each other before the first frame.
  *

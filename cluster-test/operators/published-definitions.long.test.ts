@@ -50,7 +50,7 @@ function nameOf(path: string): string {
   return `${/(\w+)\?/.exec(path)?.[1] ?? ''}.${group}`;
 }
 
-t.test('published CRDs are created, and their objects validate (K89, A8)', async (t) => {
+t.test('published CRDs are created, and their objects validate (K89)', async (t) => {
   const types = fixturePackage('crds', '@kubev2v/types');
   const more = process.env['KEELSON_DEFINITIONS'];
   const documents = [

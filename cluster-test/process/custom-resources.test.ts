@@ -1,6 +1,6 @@
 /**
  * A custom resource through a real kubectl: create the CRD, wait for it, describe it, use its names
- * and columns, and delete it with all its objects (A8, A9).
+ * and columns, and delete it with all its objects (K82, K89).
  */
 import t from 'tap';
 import { ProcessCluster } from './process-cluster';

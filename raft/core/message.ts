@@ -3,7 +3,7 @@
  * storage acknowledgements, transport reports) arrives as calls on `raw-node.ts` instead.
  *
  * The core never sends `installSnapshot`. The receiver builds it from the trailer of a snapshot
- * stream (T11), and it then passes the same checks as an append.
+ * stream (N11), and it then passes the same checks as an append.
  */
 import type { Entry, EntryKind, Index, MemberId, SnapshotMeta, Term } from './types';
 
@@ -123,7 +123,7 @@ export interface HeartbeatResponse extends MessageHeader {
   readonly isQuiet?: boolean;
 }
 
-/** A complete snapshot from the leader has arrived on a separate connection (Raft §5; T11). */
+/** A complete snapshot from the leader has arrived on a separate connection (Raft §5; N11). */
 export interface InstallSnapshot extends MessageHeader {
   readonly kind: 'installSnapshot';
   readonly meta: SnapshotMeta;

@@ -1,6 +1,6 @@
 /**
  * Snapshots in the core (Raft §5): which members need one, and how receiving one changes the log.
- * The content travels on separate connections and never passes through the core (T7, T11):
+ * The content travels on separate connections and never passes through the core (N7, N11):
  *
  *     leader: entries needed are released ──> snapshotting, Ready.snapshotsDue ──> driver sends
  *     receiver's driver: all there, checked, synced beside the state ──> step(installSnapshot)

@@ -1,6 +1,6 @@
 /**
  * Membership changes from any member. Only the leader can decide one, so a follower sends it there
- * as an application message (T10). Those may be lost, and every step is idempotent, so it is simply
+ * as an application message (N10). Those may be lost, and every step is idempotent, so it is simply
  * repeated until its deadline.
  */
 import { delay, type Clock } from '../../base/ports/clock';

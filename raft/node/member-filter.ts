@@ -1,5 +1,5 @@
 /**
- * Filters messages by their sender's membership (T6). Vote requests pass from any sender, since
+ * Filters messages by their sender's membership (N6). Vote requests pass from any sender, since
  * this member may have been promoted without knowing (R9). So do a leader's messages: this member
  * may not have applied the change that added the sender, and only the leader can bring it up to
  * date. Terms keep a removed leader from doing harm (R55, Raft §4.2.3). Other requests are accepted

@@ -118,7 +118,7 @@ export function proposalError(reason: DropReason): RaftError {
 }
 
 /**
- * A restarted follower receives from the leader before it can send to it (T3). A proposal forwarded
+ * A restarted follower receives from the leader before it can send to it (N3). A proposal forwarded
  * then would be lost silently and time out, whereas a rejected one can be retried.
  */
 export function forwardingError(

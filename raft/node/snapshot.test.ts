@@ -303,7 +303,7 @@ t.test(
   },
 );
 
-t.test('a member that was away while others joined is found by them (R8, T6)', async (t) => {
+t.test('a member that was away while others joined is found by them (R8, N6)', async (t) => {
   const cluster = await startCluster('strangers');
   const leader = await cluster.untilLeader();
   const { simulator } = cluster;

@@ -176,7 +176,7 @@ t.test('frames match raft.proto byte for byte through protobufjs', (t) => {
   t.end();
 });
 
-t.test('damaged and hostile frames throw only RangeError (R93)', (t) => {
+t.test('damaged and hostile frames throw only RangeError (R93, N4)', (t) => {
   const random = new SeededRandom('fuzz');
   const reseal = (frame: Uint8Array): void => {
     new DataView(frame.buffer, frame.byteOffset).setUint32(1, crc32(frame.subarray(5)), true);
@@ -220,7 +220,7 @@ t.test('damaged and hostile frames throw only RangeError (R93)', (t) => {
   t.end();
 });
 
-t.test('snapshot frames match raft.proto, and damage is a RangeError (R93, T11)', (t) => {
+t.test('snapshot frames match raft.proto, and damage is a RangeError (R93, N11)', (t) => {
   const root = loadProto('raft/transport/raft.proto');
   const type = root.lookupType('keelson.raft.SnapshotFrame');
   const random = new SeededRandom('frames');

@@ -1,5 +1,5 @@
 /**
- * Messages and hellos as frames (`raft.proto`; T2, T4). Frames are not trusted: sizes and counts
+ * Messages and hellos as frames (`raft.proto`; N2, N4). Frames are not trusted: sizes and counts
  * are limited, and anything malformed throws a `RangeError`, which closes the link (R93).
  */
 import { assert } from '../../base/assert';
@@ -14,7 +14,7 @@ import { messageFromProto, messageToProto } from './message-codec';
 /** Protocol versions that this build supports. */
 export const PROTOCOL_VERSIONS = { min: 1, max: 1 } as const;
 
-/** The first frame in each direction: identifies the sender, its log and the recipient (T2). */
+/** The first frame in each direction: identifies the sender, its log and the recipient (N2). */
 export interface Hello {
   readonly versionMin: number;
   readonly versionMax: number;
@@ -34,7 +34,7 @@ export interface DecodedBatch {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly messages: readonly Message[];
-  /** Application data, carried instead of messages (T10). */
+  /** Application data, carried instead of messages (N10). */
   readonly application: Uint8Array | undefined;
 }
 
@@ -94,7 +94,7 @@ export function encodeBatch(messages: readonly Message[]): Uint8Array {
   );
 }
 
-/** Encodes data that the application of one member sends to that of another (T10). */
+/** Encodes data that the application of one member sends to that of another (N10). */
 export function encodeApplication(from: MemberId, to: MemberId, data: Uint8Array): Uint8Array {
   assert(data.length > 0, 'application data is not empty');
   return sealFrame(proto.Batch.encode({ crc: 0, from, to, application: data }));

@@ -1,5 +1,5 @@
 /**
- * The peer handshake (T1, T2; R66). Each check has its own close code, so that the other end can
+ * The peer handshake (N1, N2; R66). Each check has its own close code, so that the other end can
  * report the cause. This is the only place that checks the certificate's names.
  */
 import { mark } from '../../base/mark';
@@ -12,7 +12,7 @@ import { PROTOCOL_VERSIONS, type Hello } from './codec';
 export const CLOSE_CODES = {
   /** This end is shutting down. */
   stopping: 4000,
-  /** A frame is malformed, or its sender may not send it (R93, T6). */
+  /** A frame is malformed, or its sender may not send it (R93, N6). */
   frameInvalid: 4001,
   /** No common protocol version. */
   version: 4002,
@@ -34,7 +34,7 @@ export const CLOSE_CODES = {
   replaced: 4010,
   /** No hello came in time. */
   helloTimeout: 4011,
-  /** The snapshot transfer has completed, was declined or was aborted (T11). */
+  /** The snapshot transfer has completed, was declined or was aborted (N11). */
   snapshotOver: 4012,
   /** The receiver of a snapshot is not responding; the sender reconnects and resumes. */
   snapshotStalled: 4013,

@@ -1,5 +1,5 @@
 /**
- * The send queue of a slow link (T5). On overflow, appends are dropped first, newest first: they
+ * The send queue of a slow link (N5). On overflow, appends are dropped first, newest first: they
  * will be resent, and the member needs the older ones next. Heartbeats and votes are dropped last.
  */
 import { mark } from '../../base/mark';

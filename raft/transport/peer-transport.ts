@@ -37,13 +37,13 @@ export interface PeerTransportOptions {
   readonly identity: WalIdentity;
   /** The other members. This member is ignored if listed. */
   readonly peers: readonly PeerOptions[];
-  /** Whether peers prove their names by certificates (T1). */
+  /** Whether peers prove their names by certificates (N1). */
   readonly isMutuallyAuthenticated: boolean;
   /** Version of the store's records. Peers with a different one are rejected. */
   readonly storeSchema: number;
   /** The newest version that this member could move to. Peers only note it. */
   readonly storeSchemaMax?: number;
-  /** The longest wait before dialling again; at most the minimum election timeout (T8). */
+  /** The longest wait before dialling again; at most the minimum election timeout (N8). */
   readonly reconnectMaxMs: number;
   /** Default {@link DEFAULT_SNAPSHOT_STREAM}, value by value. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
@@ -55,7 +55,7 @@ export interface PeerTransportOptions {
   readonly isRemovedMember?: (id: MemberId) => boolean;
   /** Called when a peer reports that this member was removed. */
   readonly onDismissed?: (message: string) => void;
-  /** Receives application data from peers (T10). The bytes are a view on the frame. */
+  /** Receives application data from peers (N10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
   /** Messages to a peer were dropped, or its link closed with some in transit. */
   readonly onUnreachable?: (id: MemberId) => void;
@@ -170,7 +170,7 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Sends application data to one peer, or to all (T10). Best effort: dropped while Raft messages
+   * Sends application data to one peer, or to all (N10). Best effort: dropped while Raft messages
    * are queued for the same link.
    */
   sendApplication(data: Uint8Array, to?: MemberId): void {

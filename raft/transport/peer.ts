@@ -1,11 +1,11 @@
 /**
- * One peer: two links (T3). This member receives on the link that it dialled and sends on the one
+ * One peer: two links (N3). This member receives on the link that it dialled and sends on the one
  * that the peer dialled, since frames from server to client are not masked.
  *
  *   dialled:   waiting -> dialling -> hello sent -> hello received: receiving -> waiting (jitter)
  *   accepted:  (peer-transport.ts checks the hello) -> attached: sending -> detached
  *
- * A frame is delivered only while its link is the current one (T9). A stale link keeps delivering
+ * A frame is delivered only while its link is the current one (N9). A stale link keeps delivering
  * until the peer has switched to its replacement and closes it, so new certificates lose no frame.
  *
  * A link that breaks is dialled again at once, to distinguish a crash from a connection reset
@@ -48,7 +48,7 @@ export interface PeerContext {
   readonly logger: Logger;
   /** Called when the peer reports that this member was removed (R56). */
   readonly onDismissed?: (message: string) => void;
-  /** Receives the peer's application data (T10). The bytes are a view on the frame. */
+  /** Receives the peer's application data (N10). The bytes are a view on the frame. */
   readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
   readonly onUnreachable?: (id: MemberId) => void;
 }
@@ -191,7 +191,7 @@ export class Peer {
   }
 
   /**
-   * Sends application data (T10), or drops it while Raft messages are queued. It has the lowest
+   * Sends application data (N10), or drops it while Raft messages are queued. It has the lowest
    * priority, and callers must retry.
    */
   sendApplication(data: Uint8Array): void {
@@ -202,7 +202,7 @@ export class Peer {
     link.send(encodeApplication(own.identity.memberId as MemberId, id, data));
   }
 
-  /** Ends both links; what arrives over them from now on is not delivered (T9). */
+  /** Ends both links; what arrives over them from now on is not delivered (N9). */
   close(code: number = CLOSE_CODES.stopping, message = 'member is shutting down'): void {
     this.#isClosed = true;
     this.#redial?.();
@@ -214,7 +214,7 @@ export class Peer {
     this.#outbound = undefined;
   }
 
-  /** Logs why the connection to this peer failed, at most once a minute (T2). */
+  /** Logs why the connection to this peer failed, at most once a minute (N2). */
   logRefusal(message: string): void {
     const { clock, logger, id, address } = this.#context;
     const now = clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** A line so slow that one snapshot chunk takes longer than the stall timeout (T7, T11). */
+/** A line so slow that one snapshot chunk takes longer than the stall timeout (N7, N11). */
 import t from 'tap';
 import { crc32 } from '../../base/encoding/crc32';
 import type { Link } from '../../base/ports/network';

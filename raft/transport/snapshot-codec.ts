@@ -1,5 +1,5 @@
 /**
- * Frames of a link that carries a snapshot (T11): the messages of raft.proto from `SnapshotFrame`
+ * Frames of a link that carries a snapshot (N11): the messages of raft.proto from `SnapshotFrame`
  * on. A frame holds one chunk, so its checksum is the chunk's. Anything malformed throws a
  * `RangeError`, upon which the link closes (R93).
  */

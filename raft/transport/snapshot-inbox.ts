@@ -1,5 +1,5 @@
 /**
- * The receiving half of a snapshot stream (T11): at most one at a time, across all senders (R46).
+ * The receiving half of a snapshot stream (N11): at most one at a time, across all senders (R46).
  *
  *   header -> wanted? -> sink -> chunks written, each acknowledged -> trailer -> finished -> end
  *

@@ -1,5 +1,5 @@
 /**
- * The sending half of a snapshot's stream (T11).
+ * The sending half of a snapshot's stream (N11).
  *
  *   dial -> hello -> hello -> header -> ack (where to begin) -> chunks, acks -> trailer -> end
  *      ^________________________ the link broke: after a pause ______________________|

@@ -1,6 +1,6 @@
 /**
  * Snapshot streams over the simulated network: loss, broken links, damage, slow receivers and peers
- * that disappear (T7, T11; R45, R46, R93).
+ * that disappear (N7, N11; R45, R46, R93).
  */
 import t from 'tap';
 import { concatBytes, copyBytes } from '../../base/encoding/bytes';
@@ -189,7 +189,7 @@ function equal(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
 
-t.test('a snapshot arrives intact, with few chunks in flight (T7, T11)', async (t) => {
+t.test('a snapshot arrives intact, with few chunks in flight (N7, N11)', async (t) => {
   const net = new Net('plain');
   const { a, b } = await net.start();
   const bytes = new SeededRandom('state').bytes(5_000);
@@ -228,7 +228,7 @@ t.test('no chunk is sent for an unwanted snapshot', async (t) => {
   t.equal(b.kept[0]!.state, 'aborted');
 });
 
-t.test('a stream resumes after lost frames and broken links (T11, R45)', async (t) => {
+t.test('a stream resumes after lost frames and broken links (N11, R45)', async (t) => {
   const resumes: string[] = [];
   const before = observeMarks((name) => resumes.push(name));
   for (let seed = 0; seed < 20; seed++) {
@@ -374,7 +374,7 @@ t.test('a stream without progress is given up at both ends (R45, R46)', async (t
   await a.transport.close();
 });
 
-t.test('a busy sink does not look like a dead link, and the rate limit holds (T7)', async (t) => {
+t.test('a busy sink does not look like a dead link, and the rate limit holds (N7)', async (t) => {
   const net = new Net('busy');
   net.settings = { bytesPerSecond: 1_000 };
   const { a, b } = await net.start();

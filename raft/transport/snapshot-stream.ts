@@ -1,6 +1,6 @@
 /**
- * Snapshots use dedicated links (T7), so heartbeats never queue behind them. The source dials, both
- * ends exchange hellos as on any peer link, and the snapshot stream follows (T11).
+ * Snapshots use dedicated links (N7), so heartbeats never queue behind them. The source dials, both
+ * ends exchange hellos as on any peer link, and the snapshot stream follows (N11).
  */
 import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';

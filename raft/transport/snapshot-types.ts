@@ -1,12 +1,12 @@
 /**
- * The transport's view of a snapshot (Raft §5; T11): a source to read from and a sink to write to.
+ * The transport's view of a snapshot (Raft §5; N11): a source to read from and a sink to write to.
  * The state machine provides both; the bytes are opaque in between.
  */
 import type { MemberId, SnapshotMeta, Term } from '../core';
 
 /** A frozen view of a state machine, read once from start to end. */
 export interface StateSnapshot {
-  /** 16 hex digits, new with each snapshot: a stream is resumed by it (T11). */
+  /** 16 hex digits, new with each snapshot: a stream is resumed by it (N11). */
   readonly id: string;
   /** The log position and configuration that it covers. */
   readonly meta: SnapshotMeta;

@@ -1,4 +1,4 @@
-/** Limits the average rate of snapshot streams (T7). Sending too much is paid back by waiting. */
+/** Limits the average rate of snapshot streams (N7). Sending too much is paid back by waiting. */
 import type { Clock } from '../../base/ports/clock';
 
 /** Allows a number of bytes per second, with bursts of a tenth of a second's worth. */

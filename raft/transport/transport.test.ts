@@ -1,6 +1,6 @@
 /**
- * The transport over the simulated network: the handshake (T2, R66), what a slow link drops (T5),
- * and links that close (T9).
+ * The transport over the simulated network: the handshake (N2, R66), what a slow link drops (N5),
+ * and links that close (N9).
  */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
@@ -17,7 +17,7 @@ import { PeerTransport, type PeerTransportOptions } from './peer-transport';
 const A = 'ffffffffffffffff' as MemberId;
 const B = '8000000000000001' as MemberId;
 
-t.test('a full queue drops appends first, the newest first, heartbeats last (T5)', (t) => {
+t.test('a full queue drops appends first, the newest first, heartbeats last (N5)', (t) => {
   const append = (n: number): Message => ({
     kind: 'appendEntries',
     from: A,
@@ -116,7 +116,7 @@ function beat(from: MemberId, to: MemberId, readBatch = 0): Message {
   return { kind: 'heartbeat', from, to, term: 1 as Term, commitIndex: 0 as Index, readBatch };
 }
 
-t.test('members connect both ways and reconnect after a restart (T3, T8, T9)', async (t) => {
+t.test('members connect both ways and reconnect after a restart (N3, N8, N9)', async (t) => {
   const net = new Net('connect');
   const a = await net.start(A, B);
   a.transport.send([beat(A, B)]);
@@ -145,7 +145,7 @@ t.test('members connect both ways and reconnect after a restart (T3, T8, T9)', a
   await net.simulator.runUntilSettled(a.transport.close());
 });
 
-t.test('application data reaches only the application, or is dropped (T10)', async (t) => {
+t.test('application data reaches only the application, or is dropped (N10)', async (t) => {
   const net = new Net('application');
   const heard: unknown[] = [];
   const onApplication = (from: MemberId, data: Uint8Array): unknown => heard.push([from, ...data]);
@@ -168,7 +168,7 @@ t.test('application data reaches only the application, or is dropped (T10)', asy
 });
 
 t.test(
-  'a wrong cluster, member, log, incarnation or schema is rejected (T1, T2, R66)',
+  'a wrong cluster, member, log, incarnation or schema is rejected (N1, N2, R66)',
   async (t) => {
     const cases: [string, Partial<WalIdentity>, object, string][] = [
       ['another cluster', { clusterId: '00000000000000c2' }, {}, 'cluster ID mismatch'],
@@ -203,7 +203,7 @@ t.test(
 );
 
 t.test(
-  'a clogged link queues within its limit, and drains when it is free (T5, R34)',
+  'a clogged link queues within its limit, and drains when it is free (N5, R34)',
   async (t) => {
     const net = new Net('clog');
     const a = await net.start(A, B);
@@ -249,7 +249,7 @@ t.test(
   },
 );
 
-t.test('a malformed or misrouted frame closes only its link (R93, T6)', async (t) => {
+t.test('a malformed or misrouted frame closes only its link (R93, N6)', async (t) => {
   const net = new Net('garbage');
   const a = await net.start(A, B);
   const intruder = net.simulator.process('intruder');
@@ -336,7 +336,7 @@ t.test(
   },
 );
 
-t.test('peers follow the member table, and newcomers are admitted (T6, T9)', async (t) => {
+t.test('peers follow the member table, and newcomers are admitted (N6, N9)', async (t) => {
   const net = new Net('table');
   const removed = new Set<MemberId>();
   const contacts: unknown[] = [];

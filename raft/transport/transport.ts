@@ -56,7 +56,7 @@ export interface Transport {
   readonly reportsDisconnects?: boolean;
   /** Starts listening and dialling, and delivering to `receiver`. */
   start(receiver: TransportReceiver): Promise<void>;
-  /** Sends all messages of one turn; those to the same peer share a frame (T4). */
+  /** Sends all messages of one turn; those to the same peer share a frame (N4). */
   send(messages: readonly Message[]): void;
   peers(): readonly PeerStatus[];
   /**
@@ -66,7 +66,7 @@ export interface Transport {
    */
   setPeers(peers: readonly PeerOptions[]): void;
   /**
-   * Streams a snapshot to a peer on dedicated links (T7, T11), as leader of `term`. Resolves when
+   * Streams a snapshot to a peer on dedicated links (N7, N11), as leader of `term`. Resolves when
    * the peer has all of it, the transfer has failed for good or `signal` aborts; never rejects.
    */
   sendSnapshot(

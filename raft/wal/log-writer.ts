@@ -14,7 +14,7 @@ import type { Reserve } from './reserve';
 import { SEGMENT_HEADER_BYTES, type ScannedRecord, type SegmentHeader } from './segment';
 import { isNoSpace, type SegmentFiles } from './segment-files';
 
-/** Identifies a log and its owner; sent to peers in the hello (T2). */
+/** Identifies a log and its owner; sent to peers in the hello (N2). */
 export interface WalIdentity {
   readonly clusterId: string;
   readonly memberId: string;

@@ -26,7 +26,7 @@ export const ADMIN_PROFILE: LeafProfile = {
 /** An API server as a client of aggregated API servers. */
 export const FRONT_PROXY_PROFILE: LeafProfile = clientProfile('front-proxy-client');
 
-/** The DNS name in every member's certificate, which clients and peers verify (T1). */
+/** The DNS name in every member's certificate, which clients and peers verify (N1). */
 export function peerNameOf(clusterId: string): string {
   return `peer.${clusterId}`;
 }

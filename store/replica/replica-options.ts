@@ -31,7 +31,7 @@ export interface ReplicaConfig {
   readonly peers: readonly ReplicaPeer[];
   /** This member joins a cluster: it starts without members, and waits for a snapshot (R42). */
   readonly isJoining?: boolean;
-  /** Whether peers prove their names by certificates (T1). Default false: a plain network. */
+  /** Whether peers prove their names by certificates (N1). Default false: a plain network. */
   readonly isMutuallyAuthenticated?: boolean;
   /** Default `RAFT_DEFAULTS`. */
   readonly raft?: RaftSettings;

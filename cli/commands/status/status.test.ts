@@ -64,12 +64,12 @@ t.test('the store is served if a member knows a leader, whatever the others repo
 
 t.test('replicas with the same backups share a line', (t) => {
   const settings = { directory: '/b', intervalSeconds: 60, keep: 2, failuresTotal: 0 };
-  const good = { ...settings, latest: { file: '/b/1', time: 'T1', bytes: 1 }, failure: null };
-  const bad = { ...settings, latest: null, failure: { time: 'T2', message: 'ENOSPC' } };
+  const good = { ...settings, latest: { file: '/b/1', time: '10:00', bytes: 1 }, failure: null };
+  const bad = { ...settings, latest: null, failure: { time: '11:00', message: 'ENOSPC' } };
   const rows = [good, bad, null, good].map((backups, i) => ({ name: `r${i}`, backups }));
   t.same(backupLines(rows), [
     'Backups of r0, r3: latest is /b/1',
-    'Backups of r1: FAILED at T2: ENOSPC; none yet in /b',
+    'Backups of r1: FAILED at 11:00: ENOSPC; none yet in /b',
   ]);
   t.end();
 });

@@ -16,7 +16,7 @@ export interface SimNetworkConditions {
   overtakeRate: number;
   /** Rate of frames with a flipped bit. */
   flipRate: number;
-  /** Rate of in-flight frames that are still delivered after their link has closed (T9). */
+  /** Rate of in-flight frames that are still delivered after their link has closed (N9). */
   staleRate: number;
 }
 

@@ -34,7 +34,7 @@ export interface StateComparisonOptions {
   readonly logger: Logger;
   readonly alarms: AlarmKeeper;
   readonly isLeader: () => boolean;
-  /** Sends to one member, or to all others. Delivery is not guaranteed (T10). */
+  /** Sends to one member, or to all others. Delivery is not guaranteed (N10). */
   readonly send: (data: Uint8Array, to?: string) => void;
   /** Called when a majority has a different state. This member must then exit. */
   readonly onOutvoted: (what: string) => void;

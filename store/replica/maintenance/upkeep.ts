@@ -29,7 +29,7 @@ export interface UpkeepOptions {
   readonly quotaBytes: number;
   readonly isLeader: () => boolean;
   readonly submit: (body: CommandBody) => Promise<unknown>;
-  /** Sends to one member, or to all others (T10). */
+  /** Sends to one member, or to all others (N10). */
   readonly send: (data: Uint8Array, to?: string) => void;
   /** Called after a full scrub has found no corruption. */
   readonly onWhole: () => Promise<void>;

@@ -1,4 +1,4 @@
-/** Values of custom resources: pruning, defaults, validation, formats, lists (K89, A8). */
+/** Values of custom resources: pruning, defaults, validation, formats, lists (K89). */
 import t from 'tap';
 import type { FieldError } from '../../../machinery/field-error';
 import { parseJsonText } from '../../../machinery/json';
