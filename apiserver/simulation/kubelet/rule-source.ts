@@ -12,6 +12,8 @@ export class RuleSource {
   readonly #configMaps: Lister<ConfigMap>;
   #resourceVersion: string | undefined;
   #rules = new PodRules();
+  #lastRead: Promise<unknown> = Promise.resolve();
+  #nextRead: Promise<PodRules> | undefined;
 
   constructor(context: SimulationContext) {
     this.#context = context;
@@ -22,10 +24,23 @@ export class RuleSource {
     return this.#context.hasFaults ? this.#decode(this.#configMaps.get(RULES_KEY)) : this.#rules;
   }
 
-  /** Includes every rule that was added before the call, even if the lister lags. */
-  async current(): Promise<PodRules> {
-    const { hasFaults, client } = this.#context;
-    return hasFaults ? this.#decode(await client.get(CONFIG_MAPS, RULES_KEY)) : this.#rules;
+  /**
+   * Includes every rule that was added before the call, even if the lister lags. A read in progress
+   * may be too old for that, so the calls that arrive during it share the next one.
+   */
+  current(): Promise<PodRules> {
+    if (!this.#context.hasFaults) return Promise.resolve(this.#rules);
+    this.#nextRead ??= this.#lastRead.then(() => {
+      this.#nextRead = undefined;
+      const read = this.#read();
+      this.#lastRead = Promise.allSettled([read]);
+      return read;
+    });
+    return this.#nextRead;
+  }
+
+  async #read(): Promise<PodRules> {
+    return this.#decode(await this.#context.client.get(CONFIG_MAPS, RULES_KEY));
   }
 
   #decode(configMap: ConfigMap | undefined): PodRules {
