@@ -1,6 +1,7 @@
 /**
  * Writes Events in the background (k8s: client-go's record package). A repeated Event raises the
- * count of the first. Events are best effort: one that exceeds a limit or is rejected is dropped.
+ * count of the first, and so do many similar ones. Events are best effort: one that exceeds a limit
+ * or is rejected is dropped.
  */
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../base/ports/clock';
@@ -10,6 +11,7 @@ import { formatTime } from '../../machinery/time';
 import type { Client } from './client';
 import type { Event } from './generated/objects';
 import { EVENTS, type Draft, type StoredObject } from './kinds';
+import { SimilarEvents } from './similar-events';
 import { WorkQueue, type WorkQueueOptions } from './work-queue';
 
 /** Where in the object, and on which Node, something happened. */
@@ -37,6 +39,7 @@ const NAME_PREFIX_LENGTH_MAX = 230;
 interface Series {
   readonly client: Client;
   readonly first: Draft<Event>;
+  message: string;
   count: number;
   lastMs: number;
   isStored: boolean;
@@ -55,6 +58,7 @@ export class EventWriter {
     maxSize: REMEMBERED_MAX,
     sizeCalculation: () => 1,
   });
+  readonly #similar = new SimilarEvents();
   readonly #pending = new Map<string, Series>();
   readonly #firstNanos: bigint;
   #lastNanos = 0n;
@@ -91,11 +95,14 @@ export class EventWriter {
   }
 
   #record(client: Client, event: Omit<Event, keyof StoredObject>): void {
-    const { involvedObject, source, type, reason, message } = event;
+    const { involvedObject, source, type, reason, message = '' } = event;
     const subject = [involvedObject.uid, source?.component, source?.host, type].join('\0');
-    const key = [subject, involvedObject.fieldPath, reason, message].join('\0');
+    const group = [subject, reason].join('\0');
     const nowMs = this.#clock.wallMs();
+    const isCombined = this.#similar.add(group, message, nowMs);
+    const key = isCombined ? group : [group, involvedObject.fieldPath, message].join('\0');
     const series = this.#pending.get(key) ?? this.#series.get(key) ?? this.#begin(client, event);
+    series.message = isCombined ? `(combined from similar events): ${message}` : message;
     series.count++;
     series.lastMs = nowMs;
     this.#series.set(key, series);
@@ -113,7 +120,7 @@ export class EventWriter {
     const prefix = name.slice(0, NAME_PREFIX_LENGTH_MAX);
     const metadata = { name: `${prefix}.${this.#lastNanos.toString(16)}`, namespace };
     const first = { ...event, metadata, firstTimestamp: formatTime(nowMs) };
-    return { client, first, count: 0, lastMs: nowMs, isStored: false };
+    return { client, first, message: '', count: 0, lastMs: nowMs, isStored: false };
   }
 
   #takeAllowance(subject: string, nowMs: number): boolean {
@@ -127,8 +134,8 @@ export class EventWriter {
     const series = this.#pending.get(key);
     this.#pending.delete(key);
     if (series === undefined) return;
-    const { client, first, count, lastMs } = series;
-    const repeated = { count, lastTimestamp: formatTime(lastMs) };
+    const { client, first, message, count, lastMs } = series;
+    const repeated = { message, count, lastTimestamp: formatTime(lastMs) };
     try {
       if (!series.isStored || !(await patchIfStored(client, first, repeated))) {
         series.isStored = true;
@@ -144,7 +151,7 @@ export class EventWriter {
 async function patchIfStored(
   client: Client,
   event: Draft<Event>,
-  changes: Pick<Event, 'count' | 'lastTimestamp'>,
+  changes: Pick<Event, 'message' | 'count' | 'lastTimestamp'>,
 ): Promise<boolean> {
   try {
     await client.patch(EVENTS, event, changes);

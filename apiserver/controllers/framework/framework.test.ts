@@ -111,7 +111,7 @@ t.test('idle covers a whole scale-up, whose writes carry the controller name', a
   const pods = await sim.api.get('/api/v1/pods');
   t.equal(pods.json.items.length, 40);
   t.match(pods.json.items[0]?.metadata.managedFields, [{ manager: 'keelson-own' }]);
-  t.equal((await sim.events(set)).length, 25, 'Events are limited per object');
+  t.equal((await sim.events(set)).length, 10, 'similar Events are combined');
   await sim.client.delete(PODS, pods.json.items[0]!);
   await sim.idle();
   t.equal((await sim.client.list(PODS)).length, 40, 'a deleted Pod queues its owner');
@@ -223,6 +223,21 @@ t.test('a repeated Event raises its count, within the allowance', async (t) => {
   events.warning(pod, 'BackOff', 'again', { host: 'n', fieldPath: 'spec.containers{c}' });
   await sim.idle();
   t.equal((await sim.events(pod))[1]?.count, 31);
+});
+
+t.test('from the tenth message on, similar Events are combined for ten minutes', async (t) => {
+  const sim = await start(t, () => ({ reconcile: () => Promise.resolve() }));
+  const pod = await createOrphan(sim, 'a');
+  const events = sim.context.recorder('replicas');
+  const record = async (message: string) => {
+    events.normal(pod, 'SuccessfulCreate', message);
+    await sim.idle();
+    return (await sim.events(pod)).map((event) => `${event.count} ${event.message}`).slice(8);
+  };
+  for (let i = 1; i < 12; i++) await record(`pod ${i}`);
+  t.same(await record('pod 12'), ['1 pod 9', '3 (combined from similar events): pod 12']);
+  await sim.advance(11 * 60_000);
+  t.equal((await record('pod 13')).at(-1), '1 pod 13');
 });
 
 t.test('a slow start stops after the batch that fails', async (t) => {
