@@ -16,7 +16,13 @@ module.exports = tseslint.config(
   { ignores: ['dist/', '**/generated/', 'node_modules/', '.tap/', '.cache/'] },
   ...tseslint.configs.strictTypeChecked,
   {
-    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: __dirname } },
+    languageOptions: {
+      parserOptions: {
+        // For the whole tree, this is faster than `projectService`.
+        project: ['./tsconfig.json', './ui/page/tsconfig.json'],
+        tsconfigRootDir: __dirname,
+      },
+    },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
     rules: {
       '@typescript-eslint/switch-exhaustiveness-check': [
