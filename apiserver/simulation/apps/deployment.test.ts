@@ -71,7 +71,7 @@ t.test('a Deployment comes up, reports it, and then causes no writes', async (t)
 });
 
 for (const [maxSurge, maxUnavailable, most, fewest] of [
-  ['25%', '25%', 5, 3],
+  ['10%', '30%', 5, 3],
   [2, 0, 6, 4],
   [0, '10%', 4, 3],
 ] as const) {

@@ -4,6 +4,7 @@
  * A revision holds a strategic merge patch that restores a template. `kubectl rollout undo` applies
  * it, and compares it byte by byte with a patch that it builds itself, so keys are in Go's order.
  */
+import { utf8 } from '../../../base/encoding/bytes';
 import {
   CONTROLLER_REVISIONS,
   controllerRef,
@@ -17,8 +18,7 @@ import {
   type StatefulSet,
 } from '../../controllers';
 import { objectAt } from '../../machinery/fields';
-import { canonicalJson, sameJson } from '../../machinery/json';
-import type { Json } from '../../machinery/object';
+import { canonicalJson, parseTrustedJson, sameJson } from '../../machinery/json';
 import { byAge } from './order';
 import { templateHash } from './template-hash';
 
@@ -41,7 +41,8 @@ export interface History {
 export function templateOf(revision: ControllerRevision): PodTemplateSpec {
   const { metadata, spec } = objectAt(revision.data, 'spec', 'template') as PodTemplateSpec;
   // Kubernetes before 1.34 wrote `creationTimestamp: null`, which a stored template lacks.
-  return { metadata: { ...metadata, creationTimestamp: undefined }, spec };
+  const creationTimestamp = metadata?.creationTimestamp ?? undefined;
+  return { metadata: { ...metadata, creationTimestamp }, spec };
 }
 
 function hasTemplate(revision: ControllerRevision, { spec }: Owner): boolean {
@@ -65,7 +66,7 @@ function newRevision(
       annotations: metadata.annotations,
       ownerReferences: [controllerRef(owner)],
     },
-    data: JSON.parse(canonicalJson(patch)) as Json,
+    data: parseTrustedJson(utf8(canonicalJson(patch))),
     revision,
   };
 }

@@ -5,6 +5,7 @@ import {
   PODS,
   STATEFUL_SETS,
 } from '../../controllers';
+import { JsonNumber } from '../../machinery/object';
 import { imageOf, SELECTOR, startApps, templateOf } from './test-support';
 
 const volumeClaimTemplates = [
@@ -129,6 +130,40 @@ t.test(
     );
   },
 );
+
+t.test('OrderedReady removes an unready Pod only if no other is unready', async (t) => {
+  const apps = await stateful(t);
+  await apps.startPods();
+  for (const name of ['web-1', 'web-2']) await apps.setReady(name, false);
+  await apps.change({ replicas: 1 });
+  t.equal(await apps.members(), '0:v1 1:v1 2:v1');
+  await apps.setReady('web-1');
+  t.equal(await apps.members(), '0:v1');
+});
+
+t.test('scaling down does not complete a partitioned update', async (t) => {
+  const apps = await stateful(t, { replicas: 4 });
+  await apps.startPods();
+  const first = (await apps.get(STATEFUL_SETS)).status.currentRevision;
+  await apps.change({
+    template: templateOf('v2'),
+    updateStrategy: { rollingUpdate: { partition: 1 } },
+  });
+  await apps.startPods();
+  await apps.change({ replicas: 2 });
+  t.equal((await apps.get(STATEFUL_SETS)).status.currentRevision, first);
+  await apps.remove(PODS, 'web-0');
+  t.equal(await apps.members(), '0:v1 1:v2');
+});
+
+t.test('an unusual template has one revision too', async (t) => {
+  const terminationGracePeriodSeconds = new JsonNumber('9223372036854775807');
+  const { metadata, spec } = templateOf('v1', { terminationGracePeriodSeconds });
+  const template = { metadata: { ...metadata, creationTimestamp: '2020-01-01T00:00:00Z' }, spec };
+  const apps = await stateful(t, { template });
+  await apps.startPods();
+  t.equal((await apps.list(CONTROLLER_REVISIONS)).length, 1);
+});
 
 t.test('OnDelete updates only the Pods of a StatefulSet that are deleted', async (t) => {
   const apps = await stateful(t, { updateStrategy: { type: 'OnDelete' } });

@@ -129,8 +129,10 @@ export function statefulSetStatus(observed: Observation): StatefulSetStatus {
   const countAt = ({ metadata }: ControllerRevision): number =>
     pods.filter((pod) => isLive(pod) && revisionOf(pod) === metadata.name).length;
   const updatedReplicas = countAt(history.latest);
+  // During a scale-down, updated Pods that are surplus must not stand in for outdated ones.
   const isComplete =
-    updateStrategy?.type === 'RollingUpdate' && Math.min(updatedReplicas, ready.length) >= replicas;
+    updateStrategy?.type === 'RollingUpdate' &&
+    [pods.length, updatedReplicas, ready.length].every((count) => count === replicas);
   const current = isComplete ? history.latest : currentRevision(observed);
   return {
     observedGeneration: set.metadata.generation,
