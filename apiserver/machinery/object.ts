@@ -19,6 +19,11 @@ export class JsonNumber {
     this.text = text;
   }
 
+  /** The nearest double, for arithmetic on an int64 field whose type says `number`. */
+  valueOf(): number {
+    return Number(this.text);
+  }
+
   /** A marker for `JSON.stringify`, which makes `stringifyJson` write the digits instead. */
   toJSON(): string {
     return bigNumberMark;

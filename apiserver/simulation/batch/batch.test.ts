@@ -234,6 +234,14 @@ t.test("another controller's Job is left alone, and a deleted Job frees its Pods
   }
 });
 
+t.test('a Job of a million parallel Pods gets none, until it is scaled down', async (t) => {
+  const j = await startJob({ parallelism: 1_000_000 });
+  t.match(await sim.events(j.job), [{ reason: 'FailedCreate', message: /at most 20000 Pods/ }]);
+  t.same(await j.pods(), []);
+  await j.change({ parallelism: 2 });
+  t.equal((await j.pods()).length, 2);
+});
+
 /** Starts on a full minute. The CronJob is deleted at the end, so that it stops running. */
 async function startCronJob(
   test: { teardown(fn: () => unknown): void },
@@ -272,6 +280,26 @@ t.test('a CronJob runs on schedule and keeps a limited history', async (t) => {
     lastSuccessfulTime: now,
   });
   t.same(await c.reasons(), ['SuccessfulCreate', 'SawCompletedJob', 'SuccessfulDelete']);
+});
+
+t.test('a CronJob reports a deleted Job as missing, but not one that it deletes', async (t) => {
+  const c = await startCronJob(t, { schedule: '* * * * *', successfulJobsHistoryLimit: 0 });
+  await sim.advance(MINUTE);
+  await end((await runningIn(c.namespace))[0], 0);
+  await sim.advance(MINUTE);
+  t.same(await c.reasons(), ['SuccessfulCreate', 'SuccessfulDelete']);
+  for (const job of await sim.client.list(JOBS, { namespace: c.namespace })) {
+    await sim.client.delete(JOBS, job, { propagationPolicy: 'Background' });
+  }
+  await sim.idle();
+  t.equal((await c.reasons()).at(-1), 'MissingJob');
+});
+
+t.test('a deadline beyond 2^53 seconds never ends', async (t) => {
+  const j = await startJob({ activeDeadlineSeconds: 2 ** 60 });
+  const c = await startCronJob(t, { schedule: '* * * * *', startingDeadlineSeconds: 2 ** 60 });
+  await sim.advance(MINUTE);
+  t.same([await j.conditions(), await c.runs()], [undefined, [1]]);
 });
 
 t.test('concurrency policies', async (t) => {

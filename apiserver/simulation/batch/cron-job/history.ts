@@ -15,6 +15,13 @@ export interface Review {
 
 /** Compares a CronJob with the Jobs that it controls. */
 export function reviewJobs({ spec, status }: CronJob, jobs: readonly Job[]): Review {
+  const ended = (type: string | undefined): Job[] =>
+    jobs.filter((job) => finalCondition(job)?.type === type);
+  const succeeded = ended('Complete');
+  const expired = [
+    ...oldestBeyond(succeeded, spec.successfulJobsHistoryLimit),
+    ...oldestBeyond(ended('Failed'), spec.failedJobsHistoryLimit),
+  ];
   const byUid = new Map(jobs.map((job) => [job.metadata.uid, job]));
   const notices: Notice[] = [];
   const active = (status.active ?? []).filter(({ uid = '', name = '' }) => {
@@ -22,12 +29,11 @@ export function reviewJobs({ spec, status }: CronJob, jobs: readonly Job[]): Rev
     const type = job && finalCondition(job)?.type;
     if (job === undefined) notices.push(normal('MissingJob', `Active job went missing: ${name}`));
     else if (type === undefined) return true;
-    else notices.push(normal('SawCompletedJob', `Saw completed job: ${name}, condition: ${type}`));
+    else if (!expired.includes(job)) {
+      notices.push(normal('SawCompletedJob', `Saw completed job: ${name}, condition: ${type}`));
+    }
     return false;
   });
-  const ended = (type: string | undefined): Job[] =>
-    jobs.filter((job) => finalCondition(job)?.type === type);
-  const succeeded = ended('Complete');
   // Stored times are in UTC, so they sort as strings.
   const lastSuccessfulTime = [status.lastSuccessfulTime]
     .concat(succeeded.map((job) => job.status.completionTime))
@@ -38,10 +44,7 @@ export function reviewJobs({ spec, status }: CronJob, jobs: readonly Job[]): Rev
   return {
     status: { ...status, active, lastSuccessfulTime },
     notices,
-    expired: [
-      ...oldestBeyond(succeeded, spec.successfulJobsHistoryLimit),
-      ...oldestBeyond(ended('Failed'), spec.failedJobsHistoryLimit),
-    ],
+    expired,
     unexpected: ended(undefined).filter(
       ({ metadata }) => !activeUids.has(metadata.uid) && metadata.deletionTimestamp === undefined,
     ),

@@ -25,6 +25,7 @@ import {
 import { isApiError } from '../../../machinery/status';
 import type { SimulationContext } from '../../context';
 import { announce } from '../../notices';
+import { oversizeError } from '../../pod-limit';
 import { finalCondition } from '../finished';
 import { requeueAt } from '../times';
 import { extendStreak, NO_FAILURES, type FailureStreak } from './backoff';
@@ -125,6 +126,7 @@ class JobReconciler {
   async #changePods(job: Job, plan: PodPlan): Promise<void> {
     const { client } = this.#context;
     if (plan.kind === 'create') {
+      if (this.#rejectsOversize(job)) return;
       await slowly(plan.pods, (pod) => createPod(client, this.#events, job, pod));
     } else if (plan.kind === 'delete') {
       await slowly(plan.pods, async (pod) => {
@@ -133,6 +135,15 @@ class JobReconciler {
         await deletePod(client, this.#events, job, pod);
       });
     }
+  }
+
+  /** Whether the Job asks for more Pods at once than are simulated, which it reports. */
+  #rejectsOversize(job: Job): boolean {
+    const { parallelism = 1, completions = Infinity } = job.spec;
+    const error = oversizeError(Math.min(parallelism, completions));
+    if (error === undefined) return false;
+    this.#events.warning(job, 'FailedCreate', `Error creating: ${error.message}`);
+    return true;
   }
 
   async #writeStatus(key: string, job: Job, streak: FailureStreak): Promise<void> {
