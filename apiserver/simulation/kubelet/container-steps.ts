@@ -16,12 +16,15 @@ import type { Referenced } from './references';
 import {
   backoffMs,
   COMPLETED,
+  endsReplica,
   isFailing,
   isRestarted,
   KILLED_EXIT_CODE,
   plannedExit,
   podLabel,
+  REPLICA_LIFE_MS_MIN,
   type Exit,
+  type PlannedExit,
   type PodEvent,
   type SimulatedContainer,
 } from './simulated-container';
@@ -77,8 +80,15 @@ function keepRunning(container: SimulatedContainer, around: Surroundings): Step 
     return { ...step, events: [normal('Killing', message), ...(step.events ?? [])] };
   }
   const exit = plannedExit(container, status.restartCount);
-  const isOver = exit !== undefined && nowMs >= startedMsOf(status) + exit.afterMs;
+  const isOver = exit !== undefined && nowMs >= exitMs(container, exit);
   return isOver ? terminate(container, exit, nowMs) : probe(container, nowMs);
+}
+
+/** When a running container exits. */
+function exitMs(container: SimulatedContainer, exit: PlannedExit | undefined): number {
+  if (exit === undefined) return Infinity;
+  const runMsMin = endsReplica(container, exit) ? REPLICA_LIFE_MS_MIN : 0;
+  return startedMsOf(container.status) + Math.max(exit.afterMs, runMsMin);
 }
 
 /** Sets the readiness of a running container. */
@@ -89,7 +99,9 @@ function probe(container: SimulatedContainer, nowMs: number): Step {
   const readyMs = rule?.action === 'slow-start' ? startedMs + rule.ms : -Infinity;
   const isStarting = nowMs < readyMs;
   // Even an instant of readiness would let a rollout of a crashing image proceed.
-  const exitsAtOnce = exit?.afterMs === 0 && (exit.exitCode !== 0 || isRestarted(container, 0));
+  const exitsAtOnce =
+    exit?.afterMs === 0 &&
+    (exit.exitCode !== 0 || isRestarted(container, 0) || endsReplica(container, exit));
   const isServing = role === 'app' || role === 'sidecar';
   const ready = isServing && !isStarting && !exitsAtOnce && rule?.action !== 'never-ready';
   const started = !exitsAtOnce && !(isStarting && spec.startupProbe !== undefined);
@@ -101,7 +113,7 @@ function probe(container: SimulatedContainer, nowMs: number): Step {
     ...container,
     status: { ...status, ...resources, ready, started },
     events: rule?.action === 'never-ready' && status.ready ? [UNHEALTHY] : [],
-    dueMs: Math.min(isStarting ? readyMs : Infinity, startedMs + (exit?.afterMs ?? Infinity)),
+    dueMs: Math.min(isStarting ? readyMs : Infinity, exitMs(container, exit)),
   };
 }
 

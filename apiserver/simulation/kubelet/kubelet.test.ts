@@ -178,8 +178,19 @@ void t.test('a Pod waits for what it refers to, and starts once that exists', as
   await client.patch(PODS, held, { spec: { schedulingGates: null } });
   t.ok(isPodReady(await sim.pod('held')));
   t.equal((await sim.run('foreign', { schedulerName: 'other' })).status.conditions, undefined);
-  const untagged = await sim.run('untagged', { containers: [{ ...APP, image: 'shop/app:' }] });
-  t.same(states(untagged), ['InvalidImageName']);
+  const variable = { name: 'A', valueFrom: { configMapKeyRef: { name: 'app', key: 'a' } } };
+  const binary = await sim.run('binary', { containers: [{ ...APP, env: [variable] }] });
+  t.same(states(binary), ['CreateContainerConfigError'], 'binaryData is only for files');
+
+  const statesOf = async (name: string, images: string[]) => {
+    const containers = images.map((image, index) => ({ name: `c${index}`, image }));
+    return [...new Set(states(await sim.run(name, { containers })))];
+  };
+  const digest = `@sha256:${'0'.repeat(64)}`;
+  const valid = ['a.io:5000/b__c/d--e.f:V_1', '[::1]:5000/a', 'My-Host/a', `a:1${digest}`];
+  t.same(await statesOf('valid', valid), ['Running']);
+  const invalid = ['shop/app:', 'app-:1', 'shop_/app', 'ecr..aws/app', 'App', `a${digest}0`];
+  t.same(await statesOf('invalid', invalid), ['InvalidImageName']);
   t.same(sim.warnings, []);
 });
 

@@ -108,9 +108,10 @@ class NodeLifecycle {
     const node = this.#nodes.get(name);
     if (node === undefined) {
       const { count = NODE_DEFAULTS.count } = this.#context.workloads.nodes ?? {};
-      // Any other Node is about to register, or is the user's. A Pod that never ran may be, too.
-      const wasRemoved = (nodeNumber(name) ?? 0) > count && pod.status.hostIP === nodeIp(name);
-      if (wasRemoved) await this.#remove(pod, [ORPHANED]);
+      const registersAgain = (nodeNumber(name) ?? Infinity) <= count;
+      // Only the address shows that the Node was a simulated one.
+      if (!registersAgain && pod.status.hostIP === nodeIp(name))
+        await this.#remove(pod, [ORPHANED]);
       return undefined;
     }
     return isSimulated(node) ? this.#syncOnNode(pod, node) : undefined;

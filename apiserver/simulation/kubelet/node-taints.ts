@@ -2,6 +2,7 @@
 import { conditionOf, type Node, type Pod, type Taint } from '../../controllers';
 import { parseTime } from '../../machinery/time';
 import { tolerates, UNSCHEDULABLE_TAINT } from '../scheduler';
+import { REPLICA_LIFE_MS_MIN } from './simulated-container';
 
 const UNREACHABLE = 'node.kubernetes.io/unreachable';
 const NOT_READY = 'node.kubernetes.io/not-ready';
@@ -40,10 +41,13 @@ export function evictionMs(pod: Pod, { spec: { taints = [] } }: Node): number {
   const times = taints
     .filter(({ effect }) => effect === 'NoExecute')
     .map((taint) => {
+      const addedMs = parseTime(taint.timeAdded ?? '') ?? Infinity;
+      // The successor of a Pod that came despite the taint will come too.
+      const earliestMs = arrivedMs > addedMs ? arrivedMs + REPLICA_LIFE_MS_MIN : 0;
       const toleration = pod.spec.tolerations?.find((each) => tolerates(each, taint));
-      if (toleration === undefined) return 0;
-      const sinceMs = Math.max(parseTime(taint.timeAdded ?? '') ?? Infinity, arrivedMs);
-      return sinceMs + (toleration.tolerationSeconds ?? Infinity) * 1000;
+      if (toleration === undefined) return earliestMs;
+      const toleratedMs = (toleration.tolerationSeconds ?? Infinity) * 1000;
+      return Math.max(Math.max(addedMs, arrivedMs) + toleratedMs, earliestMs);
     });
   return Math.min(...times);
 }

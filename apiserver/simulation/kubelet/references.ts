@@ -8,7 +8,7 @@ import type {
   Secret,
   Volume,
 } from '../../controllers';
-import { claimsOf } from '../scheduler';
+import { claimsOf, ownershipProblem, type ClaimUse } from '../scheduler';
 
 /** Looks up objects in the Pod's namespace. */
 export interface Referenced {
@@ -22,6 +22,8 @@ interface Need {
   readonly kind: 'Secret' | 'ConfigMap';
   readonly name: string;
   readonly keys: readonly string[];
+  /** A file can come from a ConfigMap's `binaryData`, but a variable cannot. */
+  readonly isFile?: boolean;
 }
 
 interface Source {
@@ -71,19 +73,30 @@ export function volumeProblem(pod: Pod, objects: Referenced): string | undefined
     if (problem !== undefined)
       return `MountVolume.SetUp failed for volume "${volume.name}" : ${problem}`;
   }
-  for (const { volume, name } of claimsOf(pod)) {
-    const claim = objects.PersistentVolumeClaim(name);
-    if (claim?.status.phase === 'Bound' || !volumes.some((each) => each.name === volume)) continue;
-    const cause =
-      claim === undefined
-        ? `failed to fetch PVC from API server: persistentvolumeclaims "${name}" not found`
-        : 'PVC is not bound';
+  for (const use of claimsOf(pod)) {
+    const { volume, name } = use;
+    const cause = claimProblem(pod, use, objects.PersistentVolumeClaim(name));
+    if (cause === undefined || !volumes.some((each) => each.name === volume)) continue;
     return (
       `Unable to attach or mount volumes: unmounted volumes=[${volume}], unattached volumes=[], ` +
       `failed to process volumes=[${volume}]: error processing PVC ${pod.metadata.namespace}/${name}: ${cause}`
     );
   }
   return undefined;
+}
+
+function claimProblem(
+  pod: Pod,
+  use: ClaimUse,
+  claim: PersistentVolumeClaim | undefined,
+): string | undefined {
+  if (claim === undefined) {
+    return `failed to fetch PVC from API server: persistentvolumeclaims "${use.name}" not found`;
+  }
+  return (
+    ownershipProblem(pod, use, claim) ??
+    (claim.status.phase === 'Bound' ? undefined : 'PVC is not bound')
+  );
 }
 
 function firstProblem(
@@ -94,7 +107,8 @@ function firstProblem(
   for (const need of needs) {
     const object = objects[need.kind](need.name);
     if (object === undefined) return `${need.kind.toLowerCase()} "${need.name}" not found`;
-    const data = { ...object.data, ...('binaryData' in object ? object.binaryData : {}) };
+    const binaryData = need.isFile === true && 'binaryData' in object ? object.binaryData : {};
+    const data = { ...object.data, ...binaryData };
     const key = need.keys.find((each) => !Object.hasOwn(data, each));
     if (key !== undefined) return missingKey(need, key);
   }
@@ -120,7 +134,9 @@ function volumeNeeds({ secret, configMap, projected }: Volume): readonly Need[] 
   return [
     ...needsOf(secret && { ...secret, name: secret.secretName }, configMap),
     ...(projected?.sources ?? []).flatMap((source) => needsOf(source.secret, source.configMap)),
-  ].filter(({ kind, name }) => kind !== 'ConfigMap' || name !== ROOT_CA);
+  ]
+    .filter(({ kind, name }) => kind !== 'ConfigMap' || name !== ROOT_CA)
+    .map((need) => ({ ...need, isFile: true }));
 }
 
 function needsOf(secret: Source | undefined, configMap: Source | undefined): readonly Need[] {

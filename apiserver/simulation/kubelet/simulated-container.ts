@@ -1,5 +1,11 @@
 /** One container of a Pod with its rule, and the behaviour that follows. Pure. */
-import type { Container, ContainerStateTerminated, ContainerStatus, Pod } from '../../controllers';
+import {
+  controllerOf,
+  type Container,
+  type ContainerStateTerminated,
+  type ContainerStatus,
+  type Pod,
+} from '../../controllers';
 import { parseTime } from '../../machinery/time';
 import type { PodRules, PodRuleSpec } from '../rules';
 
@@ -31,6 +37,17 @@ export interface Exit {
   readonly reason: string;
   readonly message?: string | undefined;
 }
+
+/** How a run will end, and after how long. */
+export interface PlannedExit extends Exit {
+  readonly afterMs: number;
+}
+
+/**
+ * The shortest life of a Pod that is replaced as soon as it ends. A real Pod takes time to start;
+ * without that, the controllers would never be idle.
+ */
+export const REPLICA_LIFE_MS_MIN = 1000;
 
 /** A normal exit. */
 export const COMPLETED: Exit = { exitCode: 0, reason: 'Completed' };
@@ -83,7 +100,18 @@ export function containerStatusOf({ status }: Pod, name: string): ContainerStatu
 
 /** Whether the container is meant to exit by itself, as a Job's is. */
 export function runsToCompletion(container: SimulatedContainer): boolean {
-  return container.role !== 'ephemeral' && restartPolicyOf(container) !== 'Always';
+  const { pod, role } = container;
+  // In such a Pod, a container's own policy says only what a crash leads to.
+  if (role === 'app' && pod.spec.restartPolicy === 'Always') return false;
+  return role !== 'ephemeral' && restartPolicyOf(container) !== 'Always';
+}
+
+/** Whether this exit can end a Pod that its controller replaces without a backoff. */
+export function endsReplica(container: SimulatedContainer, { exitCode }: Exit): boolean {
+  const { pod, role } = container;
+  const isReplica = pod.spec.restartPolicy === 'Always' && controllerOf(pod) !== undefined;
+  const endsPod = role === 'app' || (role === 'init' && exitCode !== 0);
+  return isReplica && endsPod && !isRestarted(container, exitCode);
 }
 
 /** Whether a rule makes the container fail, at least in its first runs. */
@@ -91,11 +119,11 @@ export function isFailing({ rule }: SimulatedContainer): boolean {
   return rule?.action === 'crash' || rule?.action === 'out-of-memory';
 }
 
-/** How a run ends and after how long; undefined if it runs until it is stopped. */
+/** How a run ends; undefined if it runs until it is stopped. */
 export function plannedExit(
   container: SimulatedContainer,
   restartCount: number,
-): (Exit & { readonly afterMs: number }) | undefined {
+): PlannedExit | undefined {
   const { rule, spec } = container;
   const isFailure = rule?.action === 'crash' || rule?.action === 'out-of-memory';
   if (isFailure && restartCount < (rule.times ?? Infinity)) {

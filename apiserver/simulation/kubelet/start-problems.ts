@@ -9,10 +9,11 @@ export interface StartProblem {
   readonly events: readonly PodEvent[];
 }
 
-const REGISTRY = /(?:[A-Za-z\d.-]+|\[[\dA-Fa-f:]+\])(?::\d+)?/.source;
-const PATH = /[a-z\d][a-z\d._-]*(?:\/[a-z\d][a-z\d._-]*)*/.source;
+const HOST_LABEL = /[A-Za-z\d]+(?:-+[A-Za-z\d]+)*/.source;
+const REGISTRY = String.raw`(?:${HOST_LABEL}(?:\.${HOST_LABEL})*|\[[\dA-Fa-f:]+\])(?::\d+)?`;
+const PATH = /[a-z\d]+(?:(?:[./]|__?|-+)[a-z\d]+)*/.source;
 const TAG = /\w[\w.-]{0,127}/.source;
-const DIGEST = /[A-Za-z][\w+.-]*:[\dA-Fa-f]{32,}/.source;
+const DIGEST = /(?:sha256:[\da-f]{64}|sha384:[\da-f]{96}|sha512:[\da-f]{128})/.source;
 /** A missing Helm value typically leaves one of the parts empty. */
 const IMAGE_REFERENCE = new RegExp(`^(?:${REGISTRY}/)?${PATH}(?::${TAG})?(?:@${DIGEST})?$`);
 

@@ -217,6 +217,21 @@ void t.test('claims', (t) => {
   t.end();
 });
 
+void t.test('a Pod stays with the Node on which its local volumes are being bound', (t) => {
+  const annotations = { 'volume.kubernetes.io/selected-node': 'b' };
+  const { place } = cluster(undefined, {
+    claim: () => ({ metadata: { name: 'data', annotations }, spec: {}, status: {} }),
+    volumes: () => [{ metadata: { name: 'disk' }, spec: {}, status: { phase: 'Available' } }],
+    storageClass: () => ({
+      provisioner: 'kubernetes.io/no-provisioner',
+      volumeBindingMode: 'WaitForFirstConsumer',
+    }),
+  });
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  t.same(place(1, { volumes }), ['b']);
+  t.end();
+});
+
 void t.test('placing a Pod does not look at the Pods before it', (t) => {
   let reads = 0;
   const labels = {

@@ -52,7 +52,7 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   ];
   const rejections = nodes.map((node) => firstRejection(filters, node));
   const fitting = nodes.filter((_, i) => rejections[i] === undefined);
-  const [best] = costsOf(pod, view).reduce(cheapest, fitting);
+  const [best] = [volumes.cost, ...costsOf(pod, view)].reduce(cheapest, fitting);
   if (best === undefined)
     return unschedulable(explain(rejections.filter((each) => each !== undefined)));
   return { kind: 'chosen', node: best.metadata.name, delayedClaims: volumes.delayed };

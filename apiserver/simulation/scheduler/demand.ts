@@ -1,6 +1,6 @@
 /** What a Pod occupies on its Node: resources, host ports and claims. Pure. */
 import { amountsOfPod } from '../../machinery/amounts';
-import type { Pod } from '../../controllers';
+import { isControlledBy, keyOf, type PersistentVolumeClaim, type Pod } from '../../controllers';
 
 /** A port on a Node. The address `0.0.0.0` stands for all. */
 export interface HostPort {
@@ -50,4 +50,14 @@ export function claimsOf({ metadata, spec }: Pod): readonly ClaimUse[] {
     const name = isEphemeral ? `${metadata.name}-${volume}` : persistentVolumeClaim?.claimName;
     return name === undefined ? [] : [{ volume, name, isEphemeral }];
   });
+}
+
+/** Set if an ephemeral volume's claim is not the Pod's own, such as that of its predecessor. */
+export function ownershipProblem(
+  pod: Pod,
+  { isEphemeral }: Pick<ClaimUse, 'isEphemeral'>,
+  claim: PersistentVolumeClaim,
+): string | undefined {
+  if (!isEphemeral || isControlledBy(claim, pod)) return undefined;
+  return `PVC ${keyOf(claim)} was not created for pod ${keyOf(pod)} (pod is not owner)`;
 }

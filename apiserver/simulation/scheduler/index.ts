@@ -1,6 +1,6 @@
 /** The simulated scheduler, and the node predicates that other controllers share. */
 export { matchesNodeAffinity, matchesNodeSelector } from './node-affinity';
 export { tolerates, untoleratedTaint } from './taints';
-export { claimsOf } from './demand';
+export { claimsOf, ownershipProblem, type ClaimUse } from './demand';
 export { UNSCHEDULABLE_TAINT } from './node-filters';
 export { schedulerController } from './scheduler';

@@ -1,8 +1,8 @@
 /** How a Pod's claims restrict its scheduling. Pure. */
 import type { Node, PersistentVolumeClaim, Pod, StorageClass } from '../../controllers';
 import { classNameOf, findVolume } from '../volume-matching';
-import { domainOf, type ClusterView, type Filter } from './cluster-view';
-import { claimsOf } from './demand';
+import { domainOf, type ClusterView, type Cost, type Filter } from './cluster-view';
+import { claimsOf, ownershipProblem } from './demand';
 import { matchesNodeSelector } from './node-affinity';
 
 /** Tells the provisioner of a `WaitForFirstConsumer` claim which Node needs the volume. */
@@ -22,6 +22,8 @@ export type VolumePlan =
   | {
       readonly kind: 'possible';
       readonly filter: Filter;
+      /** Prefers a Node that is already selected, where a volume may be half bound. */
+      readonly cost: Cost;
       /** Claims that are bound only after a Node is selected. */
       readonly delayed: readonly PersistentVolumeClaim[];
     };
@@ -44,15 +46,25 @@ export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
     }
     if (claim.metadata.deletionTimestamp !== undefined)
       return blocked(`${subject} is being deleted`);
+    const problem = ownershipProblem(pod, { isEphemeral }, claim);
+    if (problem !== undefined) return blocked(problem);
     claims.push(claim);
   }
   const delayed = claims.filter(({ status }) => status.phase !== 'Bound');
   if (delayed.some((claim) => classOf(claim, view)?.volumeBindingMode !== 'WaitForFirstConsumer')) {
     return blocked('pod has unbound immediate PersistentVolumeClaims');
   }
-  const filters = claims.map((claim) => claimFilter(claim, view));
+  const filters = [
+    ...claims.map((claim) => claimFilter(claim, view)),
+    existingVolumesFilter(
+      delayed.filter((claim) => needsExistingVolume(claim, view)),
+      view,
+    ),
+  ];
   const filter: Filter = (node) => filters.map((each) => each(node)).find(Boolean);
-  return { kind: 'possible', filter, delayed };
+  const selected = delayed.map(({ metadata }) => metadata.annotations?.[SELECTED_NODE]);
+  const cost: Cost = ({ metadata }) => (selected.includes(metadata.name) ? 0 : 1);
+  return { kind: 'possible', filter, cost, delayed };
 }
 
 function claimFilter(claim: PersistentVolumeClaim, view: ClusterView): Filter {
@@ -65,19 +77,41 @@ function claimFilter(claim: PersistentVolumeClaim, view: ClusterView): Filter {
     const required = volume.spec.nodeAffinity?.required;
     return (node) => (matchesNodeSelector(required, node) ? undefined : OTHER_NODE);
   }
+  // An earlier selection does not count: another claim may have taken that Node's last volume.
+  if (needsExistingVolume(claim, view)) return () => undefined;
   const storageClass = classOf(claim, view);
-  if (storageClass?.provisioner === 'kubernetes.io/no-provisioner') {
-    // An earlier selection does not count: another claim may have taken that Node's last volume.
-    const suitable = view.volumes().filter((volume) => findVolume(claim, [volume]) !== undefined);
-    return (node) =>
-      suitable.some(({ spec }) => matchesNodeSelector(spec.nodeAffinity?.required, node))
-        ? undefined
-        : NOT_PROVISIONABLE;
-  }
   const selected = annotations?.[SELECTED_NODE];
   return (node) => {
     const isSelectable = selected === undefined || selected === node.metadata.name;
     return isSelectable && allowsTopology(storageClass, node) ? undefined : NOT_PROVISIONABLE;
+  };
+}
+
+function needsExistingVolume(claim: PersistentVolumeClaim, view: ClusterView): boolean {
+  return classOf(claim, view)?.provisioner === 'kubernetes.io/no-provisioner';
+}
+
+/** Each claim needs a volume of its own, or the first would tie the Pod to a Node without more. */
+function existingVolumesFilter(
+  claims: readonly PersistentVolumeClaim[],
+  view: ClusterView,
+): Filter {
+  if (claims.length === 0) return () => undefined;
+  const suitable = view
+    .volumes()
+    .filter((volume) => claims.some((claim) => findVolume(claim, [volume])));
+  // Two of the Pod's volumes may name one claim.
+  const distinct = new Set(claims);
+  return (node) => {
+    let left = suitable.filter(({ spec }) =>
+      matchesNodeSelector(spec.nodeAffinity?.required, node),
+    );
+    for (const claim of distinct) {
+      const taken = findVolume(claim, left);
+      if (taken === undefined) return NOT_PROVISIONABLE;
+      left = left.filter((volume) => volume !== taken);
+    }
+    return undefined;
   };
 }
 

@@ -1,7 +1,6 @@
 /** Creates the claims of a Pod's generic ephemeral volumes. They are deleted with the Pod. */
 import {
   controllerRef,
-  isControlledBy,
   keyOf,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PODS,
@@ -14,6 +13,7 @@ import {
 import { isApiError } from '../../machinery/status';
 import type { SimulationContext } from '../context';
 import { announceOnce, warning } from '../notices';
+import { ownershipProblem } from '../scheduler';
 
 /** The `ephemeral-volume` controller. */
 export function ephemeralVolumeController(context: SimulationContext): Controller {
@@ -36,8 +36,8 @@ export function ephemeralVolumeController(context: SimulationContext): Controlle
         };
         try {
           const claim = claims.get(keyOf(draft)) ?? (await client.create(CLAIMS, draft));
-          if (isControlledBy(claim, pod)) continue;
-          await report(`PVC ${keyOf(claim)} was not created for pod ${key} (pod is not owner)`);
+          const problem = ownershipProblem(pod, { isEphemeral: true }, claim);
+          if (problem !== undefined) await report(problem);
         } catch (error) {
           if (isApiError(error))
             await report(`create PVC ${draft.metadata.name}: ${error.message}`);
