@@ -2,6 +2,7 @@
 import {
   DAEMON_SETS,
   DEPLOYMENTS,
+  PODS,
   REPLICA_SETS,
   RESOURCE_QUOTAS,
   SERVICES,
@@ -19,7 +20,7 @@ import {
 } from './invariants';
 import {
   create,
-  deletePods,
+  deleteAll,
   LABELS,
   patch,
   remove,
@@ -88,14 +89,6 @@ export function* recreatedDeployment(random: Random): Iterable<Step> {
   }
 }
 
-/** A rollout that misses its deadline, and one that waits for `minReadySeconds`. */
-export function* slowDeployment(random: Random): Iterable<Step> {
-  const spec = { replicas: 1 + random.below(3), selector: SELECTOR, progressDeadlineSeconds: 1 };
-  yield { ...create(DEPLOYMENTS, { ...spec, template: template('stuck:1') }), waitMs: 3_000 };
-  const changes = { minReadySeconds: 1, progressDeadlineSeconds: 600, template: template('app:1') };
-  yield { ...patch(DEPLOYMENTS, changes), waitMs: 3_000 };
-}
-
 /** A quota rejects some Pods, until the ReplicaSet is scaled down. */
 export function* limitedReplicaSet(random: Random): Iterable<Step> {
   const pods = 1 + random.below(3);
@@ -139,7 +132,7 @@ export function* statefulSet(random: Random): Iterable<Step> {
       partition = other(random, [0, 1, 2], partition);
       yield patch(STATEFUL_SETS, { updateStrategy: { rollingUpdate: { partition } } }, ...rolling);
     } else {
-      yield deletePods('apps.kubernetes.io/pod-index=0');
+      yield deleteAll(PODS, 'apps.kubernetes.io/pod-index=0');
     }
   }
 }
@@ -160,7 +153,7 @@ export function* daemonSet(random: Random): Iterable<Step> {
     image = other(random, IMAGES, image);
     yield patch(DAEMON_SETS, { template: template(image) }, ...limits);
   }
-  yield deletePods();
+  yield deleteAll(PODS);
   const nodeSelector = { 'topology.kubernetes.io/zone': 'zone-b' };
   yield patch(DAEMON_SETS, { template: template('app:zonal', { nodeSelector }) });
   yield patch(DAEMON_SETS, { template: template('stuck:1') });

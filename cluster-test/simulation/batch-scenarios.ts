@@ -5,16 +5,11 @@ import {
   PODS,
   REPLICA_SETS,
   type PodSpec,
-  type PodTemplateSpec,
 } from '../../apiserver/controllers';
 import type { JsonObject } from '../../apiserver/machinery/object';
 import type { Random } from '../../base/ports/random';
 import { activeAtMost } from './invariants';
-import { create, NAME, patch, remove, SELECTOR, template, type Step } from './scenario';
-
-function task(image: string): PodTemplateSpec {
-  return template(image, { restartPolicy: 'Never' });
-}
+import { create, NAME, patch, remove, SELECTOR, task, template, type Step } from './scenario';
 
 /** A Job that is resumed and completes. */
 export function* completingJob(random: Random): Iterable<Step> {

@@ -3,7 +3,7 @@
  * generated names, template hashes, the choice among equal Nodes, and the number of steps taken.
  */
 import { stringify } from 'yaml';
-import { EVENTS, type Pod, type StoredObject } from '../../apiserver/controllers';
+import { EVENTS, type Job, type Pod, type StoredObject } from '../../apiserver/controllers';
 import { textAt, valueAt } from '../../apiserver/machinery/fields';
 import { canonicalJson, isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
@@ -32,6 +32,11 @@ const RACY_REASONS = [
   'FailedToUpdateEndpoint',
   'FailedToUpdateEndpointSlices',
   'FailedToCreateEndpoint',
+  // What a container was doing when its Pod was deleted.
+  'Killing',
+  'BackOff',
+  // The real CronJob controller may miss a Job that it has deleted itself.
+  'MissingJob',
 ];
 
 const RACY_MESSAGES = [
@@ -94,6 +99,10 @@ function withoutChance(object: StoredObject): JsonObject {
     const { phase, conditions = [] } = (object as Pod).status;
     const kept = conditions.filter(({ type }) => type === 'PodScheduled' || type === 'Ready');
     return { ...object, status: { phase, conditions: kept } };
+  }
+  if (object.kind === 'Job' && valueAt(object, 'spec', 'successPolicy') !== undefined) {
+    // The real controller counts the Pods that it stops, if they end before it releases them.
+    return { ...object, status: { ...(object as Job).status, failed: undefined } };
   }
   const status = valueAt(object, 'status');
   if (!isJsonObject(status) || status['observedGeneration'] === undefined) return object;

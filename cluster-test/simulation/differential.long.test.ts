@@ -17,16 +17,12 @@ import * as apps from './apps-scenarios';
 import * as batch from './batch-scenarios';
 import { comparableState } from './comparable-state';
 import { violations } from './invariants';
+import * as long from './long-scenarios';
 import { missingRealControllers, runRealControllers } from './real-controllers';
-import { RecordedCluster } from './recorded-cluster';
+import { ObjectSet, RecordedCluster } from './recorded-cluster';
 import { POD_RULES, type Scenario, type Step } from './scenario';
 
-const { slowDeployment, ...quickApps } = apps;
-const SCENARIOS: Record<string, Scenario> = {
-  ...quickApps,
-  ...batch,
-  ...(isLongRun && { slowDeployment }),
-};
+const SCENARIOS: Record<string, Scenario> = { ...(isLongRun && long), ...apps, ...batch };
 const STEPS = isLongRun ? 10 : 3;
 const [FROM = 0, TO = isLongRun ? 6 : 1] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
@@ -34,12 +30,15 @@ const [FROM = 0, TO = isLongRun ? 6 : 1] =
 /** The real Job controller batches for a second, and creation times must differ between steps. */
 const QUIET_MS = 1_200;
 const PATIENCE_MS = 15_000;
+/** The longest timer that a step waits for is a CronJob's next minute. */
+const UNTIL_MS_MAX = 90_000;
 
 /** What neither real program does. Garbage collection and quotas are keelson's on both sides. */
 const SHARED_PARTS = ['nodes', 'kubelet', 'storage-class', 'volume-provisioner'];
 const REAL_CONTROLLERS = [
   ...['deployment', 'replicaset', 'statefulset', 'daemonset', 'job', 'ttl-after-finished'],
   ...['endpoint', 'endpointslice', 'persistentvolume-binder'],
+  ...(isLongRun ? ['cronjob', 'replicationcontroller'] : []),
 ];
 
 interface Sides {
@@ -83,6 +82,19 @@ async function difference({ ours, real }: Sides, namespace: string): Promise<str
   }
 }
 
+async function reaches(
+  side: RecordedCluster,
+  namespace: string,
+  { until }: Step,
+): Promise<boolean> {
+  const deadlineMs = performance.now() + UNTIL_MS_MAX;
+  while (until?.(new ObjectSet(side.changes(namespace))) === false) {
+    if (performance.now() > deadlineMs) return false;
+    await sleep(200);
+  }
+  return true;
+}
+
 async function runStep(sides: Sides, namespace: string, step: Step): Promise<string[]> {
   const runs = Object.entries({ ...sides }).map(([name, side]) => ({
     name,
@@ -91,7 +103,13 @@ async function runStep(sides: Sides, namespace: string, step: Step): Promise<str
   }));
   await Promise.all(runs.map(({ side }) => step.run(side.client, namespace)));
   await sleep(Math.max(step.waitMs ?? 0, QUIET_MS));
+  const missed = await Promise.all(
+    runs.map(async ({ name, side }) =>
+      (await reaches(side, namespace, step)) ? [] : [`${name} did not reach the step's end`],
+    ),
+  );
   return [
+    ...missed.flat(),
     ...(await difference(sides, namespace)),
     ...runs.flatMap(({ name, side, from }) =>
       violations(side.changes(namespace), from, step.invariants ?? []).map(

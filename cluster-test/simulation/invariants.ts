@@ -90,6 +90,25 @@ export const deletedInReverse: Invariant = () => {
   };
 };
 
+/** A Job's Pod is created this long after the last failure, or up to 5 s later under load. */
+export function retriedAfter(seconds: number): Invariant {
+  return () => (now, change) => {
+    if (!isPodCreation(change)) return false;
+    const ends = now
+      .of(PODS)
+      .filter((pod) => indexOf(pod) === indexOf(change.object))
+      .flatMap(({ status }) => status.containerStatuses?.[0]?.state?.terminated?.finishedAt ?? []);
+    if (ends.length === 0) return false;
+    const createdMs = Date.parse(change.object.metadata.creationTimestamp);
+    const waited = (createdMs - Math.max(...ends.map((end) => Date.parse(end)))) / 1000;
+    return (waited < seconds || waited > seconds + 5) && `a Pod was replaced after ${waited} s`;
+  };
+}
+
+function indexOf({ metadata }: Change['object']): string | undefined {
+  return metadata.labels?.['batch.kubernetes.io/job-completion-index'];
+}
+
 function isPodCreation({ type, object }: Change): boolean {
   return type === 'ADDED' && object.kind === 'Pod';
 }

@@ -7,6 +7,13 @@ import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
 import { ApiError } from '../../apiserver/machinery/status';
 import type { ApiAccess } from '../../testing';
 
+/** ReplicationControllers. */
+export const REPLICATION_CONTROLLERS = kinds.kindOf(
+  'v1',
+  'ReplicationController',
+  'replicationcontrollers',
+);
+
 const RECORDED: readonly kinds.Kind[] = [
   kinds.CONTROLLER_REVISIONS,
   kinds.CRON_JOBS,
@@ -20,6 +27,7 @@ const RECORDED: readonly kinds.Kind[] = [
   kinds.PERSISTENT_VOLUMES,
   kinds.PODS,
   kinds.REPLICA_SETS,
+  REPLICATION_CONTROLLERS,
   kinds.STATEFUL_SETS,
 ];
 

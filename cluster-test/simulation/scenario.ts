@@ -1,9 +1,9 @@
 /** What a scenario is, and the parts from which the generators build one. */
 import type { Client, Kind, PodSpec, PodTemplateSpec } from '../../apiserver/controllers';
-import { PODS } from '../../apiserver/controllers';
 import type { JsonObject } from '../../apiserver/machinery/object';
 import type { Random } from '../../base/ports/random';
 import type { Invariant } from './invariants';
+import type { ObjectSet } from './recorded-cluster';
 
 /** What a user does, after which both clusters settle and are compared. */
 export interface Step {
@@ -13,6 +13,8 @@ export interface Step {
   readonly invariants?: readonly Invariant[];
   /** For a step whose outcome follows a timer: how long both sides must at least be watched. */
   readonly waitMs?: number;
+  /** For a longer timer, before which both sides agree too: the state that both must reach. */
+  readonly until?: (state: ObjectSet) => boolean;
 }
 
 /** Yields the steps for one namespace. It may be endless: the test takes as many as it wants. */
@@ -25,6 +27,8 @@ export const POD_RULES = [
   { match: { image: 'task' }, action: 'succeed', ms: 30 },
   { match: { image: 'endless' }, action: 'run' },
   { match: { image: 'failing' }, action: 'crash', exitCode: 3, ms: 30 },
+  { match: { image: 'led' }, action: 'run' },
+  { match: { image: 'led', name: 'web-0-*' }, action: 'succeed', ms: 500 },
 ] as const;
 
 /** The name of each scenario's objects. */
@@ -38,6 +42,11 @@ export const SELECTOR = { matchLabels: LABELS };
 export function template(image: string, spec: Partial<PodSpec> = {}): PodTemplateSpec {
   const containers = [{ name: 'main', image, ports: [{ name: 'http', containerPort: 8080 }] }];
   return { metadata: { labels: LABELS }, spec: { containers, ...spec } };
+}
+
+/** A template for a Job. */
+export function task(image: string): PodTemplateSpec {
+  return template(image, { restartPolicy: 'Never' });
 }
 
 /** Creates an object. */
@@ -71,13 +80,13 @@ export function remove(kind: Kind, propagationPolicy: string): Step {
   };
 }
 
-/** Deletes the Pods that a label selector matches. */
-export function deletePods(labelSelector = ''): Step {
+/** Deletes the objects that a label selector matches, and then their dependents. */
+export function deleteAll(kind: Kind, labelSelector = ''): Step {
   return {
-    title: `delete Pods ${labelSelector}`,
+    title: `delete ${kind.resource} ${labelSelector}`,
     run: async (client, namespace) => {
-      for (const pod of await client.list(PODS, { namespace, labelSelector })) {
-        await client.delete(PODS, pod);
+      for (const object of await client.list(kind, { namespace, labelSelector })) {
+        await client.delete(kind, object, { propagationPolicy: 'Background' });
       }
     },
   };
