@@ -1,15 +1,38 @@
 /** The real Helm and kubectl on simulated workloads: what users do with a chart, end to end. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import type { Job } from '../../apiserver/controllers';
 import { startCluster, startKeelson } from '../../testing';
 import { findHelm, Kubectl, run } from '../process/kubectl';
+import { missingRealControllers, runRealControllers } from '../simulation/real-controllers';
 
 /** Not the Pod of `helm test`. */
 const WEB_PODS = { resource: 'pods', labelSelector: 'pod-template-hash' };
 
-for (const release of ['v27', 'v36'] as const) {
-  t.test(`the chart of \`helm create\` (${release}) installs, fails and rolls back`, async (t) => {
-    await using k = await startKeelson({ workloads: true });
+/** All that Helm 3 and 4 say about a crashing release. Neither looks at its Pods. */
+const UPGRADE_FAILURES = {
+  v27: /^Error: UPGRADE FAILED: context deadline exceeded\n$/,
+  v36:
+    'Error: UPGRADE FAILED: resource Deployment/default/web not ready. ' +
+    'status: InProgress, message: Pending termination: 1\ncontext deadline exceeded\n',
+};
+
+/** The same checks pass on the real controllers and scheduler. */
+async function start(t: Test, controllers: 'simulated' | 'real') {
+  const k = await startKeelson({ workloads: controllers === 'simulated' || ['nodes', 'kubelet'] });
+  t.teardown(() => k.stop());
+  if (controllers === 'real') runRealControllers(t, k.kubeconfigPath, ['deployment', 'replicaset']);
+  return k;
+}
+
+for (const [release, controllers] of [
+  ['v27', 'simulated'],
+  ['v36', 'simulated'],
+  ['v27', 'real'],
+  ['v36', 'real'],
+] as const) {
+  const title = `the chart of \`helm create\` installs, fails and rolls back (${release}, ${controllers})`;
+  t.test(title, { skip: controllers === 'real' && missingRealControllers() }, async (t) => {
+    const k = await start(t, controllers);
     const home = t.testdir();
     const env = { HELM_CACHE_HOME: home, HELM_CONFIG_HOME: home, HELM_DATA_HOME: home };
     const helm = (...args: string[]) =>
@@ -37,16 +60,18 @@ for (const release of ['v27', 'v36'] as const) {
     await k.pods.add({ action: 'crash', match: { image: 'nginx:v3' }, logs: 'no config' });
     t.match(await helm(...upgrade('v3'), '--timeout=3s'), {
       exitCode: 1,
-      stderr: /UPGRADE FAILED/,
+      stderr: UPGRADE_FAILURES[release],
     });
     const [, crashing = ''] =
       /^(\S+) +0\/1 +CrashLoopBackOff/m.exec(await kubectl.ok(['get', 'pods'])) ?? [];
     t.match(await kubectl.ok(['logs', crashing, '--previous']), 'no config');
-    await k.clock.advance('11m');
-    t.match(await kubectl.run(['rollout', 'status', 'deployment/web']), {
-      exitCode: 1,
-      stderr: 'exceeded its progress deadline',
-    });
+    if (controllers === 'simulated') {
+      await k.clock.advance('11m');
+      t.match(await kubectl.run(['rollout', 'status', 'deployment/web']), {
+        exitCode: 1,
+        stderr: 'exceeded its progress deadline',
+      });
+    }
 
     await succeeds('rollback', 'web', '1', '--wait');
     await k.waitFor(WEB_PODS, (pods) => pods.length === 1);

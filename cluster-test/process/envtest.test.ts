@@ -131,6 +131,26 @@ t.test('--controllers deletes namespaces; the API server exits with etcd', { ski
   t.match(server.log, 'etcd stand-in stopped');
 });
 
+t.test('--workloads runs Pods, and brings the built-in controllers', { skip }, async (t) => {
+  const { send, ...start } = await standIns(t, '--workloads', '--nodes=1');
+  await Promise.all([start.etcd(), start.apiServer()]);
+  const responds = (path: string, status: number) =>
+    waitFor(`${path} is a ${status}`, async () => {
+      if ((await send('GET', path)) !== status) throw new Error('not yet');
+    });
+  const sets = '/apis/apps/v1/namespaces/default/statefulsets';
+  const labels = { app: 'web' };
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'i' }] } };
+  const spec = { replicas: 2, selector: { matchLabels: labels }, template };
+  t.equal(await send('POST', sets, { metadata: { name: 'web' }, spec }), 201);
+  // The second Pod follows only once the first is ready.
+  await responds(`${DEFAULT}/pods/web-1`, 200);
+  t.equal(await send('GET', `${DEFAULT}/pods/web-0/log`), 200);
+  t.equal(await send('GET', '/api/v1/nodes/keelson-node-2'), 404);
+  await send('DELETE', `${sets}/web`);
+  await responds(`${DEFAULT}/pods/web-0`, 404);
+});
+
 t.test('with --persistent, data survives a restart of both on a new port', { skip }, async (t) => {
   const { send, etcdUrl, ...start } = await standIns(t, '--persistent');
   const first = await Promise.all([start.etcd(), start.apiServer()]);
