@@ -1,34 +1,11 @@
 /** PATCH and scale through `handle`, by rule. */
 import t from 'tap';
 import { CONTROLLER_NAMES } from './controllers';
+import { configMap, deployment } from './test-support/bodies';
 import { startTestApi, type TestBody } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';
-
-const configMap = (
-  name: string,
-  more: { metadata?: TestBody; data?: TestBody } = {},
-): TestBody => ({
-  kind: 'ConfigMap',
-  apiVersion: 'v1',
-  metadata: { name, ...more.metadata },
-  data: more.data ?? { a: 'b' },
-});
-
-const deployment = (name: string): TestBody => ({
-  kind: 'Deployment',
-  apiVersion: 'apps/v1',
-  metadata: { name },
-  spec: {
-    replicas: 1,
-    selector: { matchLabels: { app: name } },
-    template: {
-      metadata: { labels: { app: name } },
-      spec: { containers: [{ name: 'c', image: 'i' }] },
-    },
-  },
-});
 
 t.test('merge and JSON patches, their errors, and rejected patches (K52)', async (t) => {
   const api = await startTestApi(t);

@@ -1,20 +1,11 @@
 /** Reads through `handle`, by rule: lists, pages, tables, watches, paths. */
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
-import { startTestApi, type TestAnswer, type TestBody } from './test-support/test-api';
+import { configMap } from './test-support/bodies';
+import { startTestApi, type TestAnswer } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
-
-const configMap = (
-  name: string,
-  more: { metadata?: TestBody; data?: TestBody } = {},
-): TestBody => ({
-  kind: 'ConfigMap',
-  apiVersion: 'v1',
-  metadata: { name, ...more.metadata },
-  data: more.data ?? { a: 'b' },
-});
 
 t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K37)', async (t) => {
   const api = await startTestApi(t);

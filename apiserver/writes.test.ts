@@ -1,5 +1,6 @@
 /** Writes through `handle`, by rule: create, update, status. */
 import t from 'tap';
+import { configMap, deployment } from './test-support/bodies';
 import {
   startTestApi,
   type TestAnswer,
@@ -9,30 +10,6 @@ import {
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';
-
-const configMap = (
-  name: string,
-  more: { metadata?: TestBody; data?: TestBody } = {},
-): TestBody => ({
-  kind: 'ConfigMap',
-  apiVersion: 'v1',
-  metadata: { name, ...more.metadata },
-  data: more.data ?? { a: 'b' },
-});
-
-const deployment = (name: string): TestBody => ({
-  kind: 'Deployment',
-  apiVersion: 'apps/v1',
-  metadata: { name },
-  spec: {
-    replicas: 1,
-    selector: { matchLabels: { app: name } },
-    template: {
-      metadata: { labels: { app: name } },
-      spec: { containers: [{ name: 'c', image: 'i' }] },
-    },
-  },
-});
 
 t.test(
   "create sets server-owned fields and drops the client's values for them (K42)",

@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { get1 } from '../apiserver/test-support/tls-client';
 import { utf8 } from '../base/encoding/bytes';
 import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
@@ -41,13 +41,9 @@ function clusterOptions(t: Test): ClusterOptions {
   };
 }
 
-function readyz(url: string, dataDir: string): Promise<number | undefined> {
-  const ca = readPem(pkiPaths(dataPaths(dataDir).pki).apiAuthority.certificate);
-  return new Promise((resolve, reject) => {
-    get(`${url}/readyz`, { ca, agent: false }, (response) =>
-      resolve(response.resume().statusCode),
-    ).on('error', reject);
-  });
+async function readyz(url: string, dataDir: string): Promise<number | undefined> {
+  const authority = readPem(pkiPaths(dataPaths(dataDir).pki).apiAuthority.certificate);
+  return (await get1({ port: Number(new URL(url).port), authority }, { path: '/readyz' })).status;
 }
 
 t.test('a cluster starts after a failed start, and close leaves no process', async (t) => {

@@ -9,9 +9,13 @@ interface Timer {
 
 /** A `Clock` whose timers run synchronously inside `advance`. */
 export class ManualClock implements Clock {
-  #nowMs = 1_000;
+  #nowMs: number;
   #order = 0;
   readonly #timers = new Set<Timer>();
+
+  constructor(startMs = 1_000) {
+    this.#nowMs = startMs;
+  }
 
   monotonicMs(): number {
     return this.#nowMs;
@@ -43,10 +47,26 @@ export class ManualClock implements Clock {
     const untilMs = this.#nowMs + ms;
     for (let timer = this.#next(untilMs); timer !== undefined; timer = this.#next(untilMs)) {
       this.#timers.delete(timer);
-      this.#nowMs = timer.dueMs;
+      this.#nowMs = Math.max(this.#nowMs, timer.dueMs);
       timer.run();
     }
     this.#nowMs = untilMs;
+  }
+
+  /** Moves time without running timers, as in a process that is stalled. They run late. */
+  stall(ms: number): void {
+    this.#nowMs += ms;
+  }
+
+  /** Runs the next timer alone, after moving to its time. Returns how far that was. */
+  runNext(): number {
+    const timer = this.#next(Infinity);
+    if (timer === undefined) throw new Error('No timer is pending');
+    const ms = Math.max(0, timer.dueMs - this.#nowMs);
+    this.#timers.delete(timer);
+    this.#nowMs += ms;
+    timer.run();
+    return ms;
   }
 
   #next(untilMs: number): Timer | undefined {

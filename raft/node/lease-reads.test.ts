@@ -1,6 +1,6 @@
 /** Lease reads against the clock: a leader that is paused between request and response (R84). */
 import t from 'tap';
-import type { Cancel, Clock } from '../../base/ports/clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { CoreNetwork, marksOf, memberIds } from '../test-support';
 import { RAFT_DEFAULTS, type MemberId } from '../core';
 import { LeaseReads } from './lease-reads';
@@ -10,33 +10,16 @@ const [ONE, TWO] = memberIds(3) as [MemberId, MemberId];
 const SETTINGS = { ...RAFT_DEFAULTS, readMode: 'lease' as const };
 const ELECTION_MS = SETTINGS.electionTimeoutTicks * SETTINGS.tickMs;
 
-/** A clock that the test advances. */
-class HandClock implements Clock {
-  now = 1_000;
-
-  monotonicMs(): number {
-    return this.now;
-  }
-
-  wallMs(): number {
-    return 0;
-  }
-
-  after(): Cancel {
-    return () => undefined;
-  }
-}
-
 /** ONE leads; `pass` ticks all members on time. */
 function leading() {
   const network = new CoreNetwork({ ids: memberIds(3), settings: SETTINGS });
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const core = network.member(ONE).node;
   const reads = new LeaseReads({ core, clock, settings: SETTINGS });
   network.campaign(ONE);
   const pass = (ticks: number): void => {
     for (let tick = 0; tick < ticks; tick++) {
-      clock.now += SETTINGS.tickMs;
+      clock.stall(SETTINGS.tickMs);
       for (const member of network.members.values()) member.node.tick();
       reads.noteTicks();
       network.run();
@@ -59,7 +42,7 @@ t.test('while heartbeats are acknowledged reads need no round (R84)', (t) => {
 t.test('a leader that was paused for two election timeouts serves no lease read (R84)', (t) => {
   const { reads, core, clock } = leading();
   t.ok(reads.holds, 'before');
-  clock.now += 2 * ELECTION_MS;
+  clock.stall(2 * ELECTION_MS);
   t.ok(core.lease(), 'no tick has come yet, so the core knows nothing of it');
   const marks = marksOf(() => t.equal(reads.readIndex(), undefined));
   t.ok(marks.has('lease over by the clock alone'));
@@ -73,7 +56,7 @@ t.test('another leader wins meanwhile: the old one has no lease when it wakes (R
   const { network, reads, clock } = leading();
   network.isolate(ONE);
   for (let tick = 0; network.leaderId !== TWO && tick < 1_000; tick++) {
-    clock.now += SETTINGS.tickMs;
+    clock.stall(SETTINGS.tickMs);
     for (const [id, member] of network.members) if (id !== ONE) member.node.tick();
     if (tick === SETTINGS.electionTimeoutTicks) network.campaign(TWO);
     network.run();
@@ -98,7 +81,7 @@ t.test('waiting reads use the lease, or else start a round (R84)', async (t) => 
   });
   t.equal(await first, 1);
   t.same(pending.leaseUse, { answers: 1, holds: true }, 'whoever has an answer looks again');
-  clock.now += ELECTION_MS;
+  clock.stall(ELECTION_MS);
   t.same(pending.leaseUse, { answers: 1, holds: false });
   const second = pending.add(undefined);
   pending.ask(() => core.readIndex());

@@ -1,49 +1,19 @@
 /** A member whose event loop stalls: elapsed time counts once, and it serves no stale read. */
 import t from 'tap';
 import { RaftCluster } from '../../cluster-test/sim';
-import type { Cancel, Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { Ticker } from './ticker';
 
-/** A clock whose time and timer the test controls. */
-class HandClock implements Clock {
-  nowMs = 0;
-  #due: { readonly atMs: number; readonly run: () => void } | undefined;
-
-  /** The time left on the pending timer. */
-  get waitsMs(): number | undefined {
-    return this.#due && this.#due.atMs - this.nowMs;
-  }
-
-  monotonicMs(): number {
-    return this.nowMs;
-  }
-
-  wallMs(): number {
-    return 0;
-  }
-
-  after(ms: number, run: () => void): Cancel {
-    const due = { atMs: this.nowMs + ms, run };
-    this.#due = due;
-    return () => {
-      if (this.#due === due) this.#due = undefined;
-    };
-  }
-
-  fireAt(nowMs: number): void {
-    this.nowMs = nowMs;
-    const due = this.#due;
-    this.#due = undefined;
-    due?.run();
-  }
-}
-
 t.test('late ticks count in part, and only after pending input (R11, R92)', (t) => {
-  const clock = new HandClock();
+  const clock = new ManualClock(0);
+  const fireAt = (ms: number): void => {
+    clock.stall(ms - clock.monotonicMs());
+    clock.runNext();
+  };
   const told: string[] = [];
   const stalls: number[] = [];
-  const logger = { ...nullLogger, warn: () => stalls.push(clock.nowMs) };
+  const logger = { ...nullLogger, warn: () => stalls.push(clock.monotonicMs()) };
   const ticker = new Ticker({
     clock,
     tickMs: 10,
@@ -52,20 +22,20 @@ t.test('late ticks count in part, and only after pending input (R11, R92)', (t) 
     onTick: () => told.push('tick'),
     onMissed: (ticks) => told.push(`missed ${ticks}`),
   });
-  clock.fireAt(10);
-  clock.fireAt(20);
-  clock.fireAt(39);
+  fireAt(10);
+  fireAt(20);
+  fireAt(39);
   t.same(told.splice(0), ['tick', 'tick', 'tick'], 'a little late is in time');
-  clock.fireAt(65);
+  fireAt(65);
   t.same(told.splice(0), ['missed 2'], 'a late one says at once what is owed');
-  t.equal(clock.waitsMs, 0, 'and lets others go first');
-  clock.fireAt(66);
+  t.equal(clock.nextDueMs, 65, 'and lets others go first');
+  fireAt(66);
   t.same(told.splice(0), ['tick'], 'then it counts, once');
-  clock.fireAt(70);
+  fireAt(70);
   t.same(told.splice(0), ['tick'], 'and the next one is in time');
   t.same(stalls, []);
-  clock.fireAt(60_000);
-  clock.fireAt(60_000);
+  fireAt(60_000);
+  fireAt(60_000);
   t.same(
     told.splice(0),
     ['missed 5980', ...Array<string>(13).fill('tick')],
@@ -73,7 +43,7 @@ t.test('late ticks count in part, and only after pending input (R11, R92)', (t) 
   );
   t.equal(stalls.length, 1, 'but worth a line');
   ticker.stop();
-  t.equal(clock.waitsMs, undefined);
+  t.equal(clock.pending, 0);
   t.end();
 });
 

@@ -15,23 +15,7 @@ import {
 import type { Entry, HardState, Index } from '../core';
 import { isZero, readHeader, RECORD_TYPE, recordBytes } from './record';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';
-import type { Wal } from './wal';
-
-function contents(wal: Wal): string[] {
-  const { log } = wal;
-  const all = log.entries(log.firstIndex(), (log.lastIndex() + 1) as Index, Infinity);
-  return all.map((e) => `${e.index}/${e.term}/${Buffer.from(e.data).toString('hex')}`);
-}
-
-async function refusal(opening: Promise<Wal>): Promise<KeelsonError> {
-  try {
-    await opening;
-  } catch (error) {
-    if (error instanceof KeelsonError) return error;
-    throw error;
-  }
-  throw new Error('the log was opened');
-}
+import { contents, refusal } from './test-support';
 
 /** Sectors of the active segment that one more save changes, before and after it. */
 async function lastBatch(machine: Machine, entries: readonly Entry[], state?: HardState) {

@@ -3,7 +3,6 @@
  * after a restart, and the window in which the state has switched but the log has not.
  */
 import t from 'tap';
-import { KeelsonError } from '../../base/error';
 import {
   entry,
   hardState,
@@ -16,6 +15,7 @@ import { RECORD_TYPE } from './record';
 import { decodeSegmentHeader, scanSegment } from './segment';
 import { StableLog } from './stable-log';
 import type { Wal } from './wal';
+import { refusal } from './test-support';
 
 const OTHER = '00000000000000a2';
 
@@ -39,15 +39,6 @@ function shape(wal: Wal): string {
   for (let i = log.firstIndex() - 1; i <= log.lastIndex(); i++) terms.push(log.termAt(i as Index)!);
   const state = log.initialState().hardState;
   return `${log.firstIndex()} ${terms.join()} ${state?.term} ${state?.vote} ${state?.commitIndex}`;
-}
-
-async function refusal(opening: Promise<Wal>): Promise<KeelsonError> {
-  const error = await opening.then(
-    () => undefined,
-    (cause: unknown) => cause,
-  );
-  if (error instanceof KeelsonError) return error;
-  throw new Error(`the log was opened, or failed otherwise: ${String(error)}`);
 }
 
 /** A log of 1..8: terms 1 1 1 2 2 2 2 2. */

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
-import { KeelsonError } from '../../base/error';
 import {
   entry,
   hardState,
@@ -13,22 +12,7 @@ import {
 import type { Index } from '../core';
 import { decodeSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';
 import type { Wal } from './wal';
-
-function contents(wal: Wal): string[] {
-  const { log } = wal;
-  const all = log.entries(log.firstIndex(), (log.lastIndex() + 1) as Index, Infinity);
-  return all.map((e) => `${e.index}/${e.term}/${Buffer.from(e.data).toString('hex')}`);
-}
-
-async function refusal(opening: Promise<Wal>): Promise<KeelsonError> {
-  try {
-    await opening;
-  } catch (error) {
-    if (error instanceof KeelsonError) return error;
-    throw error;
-  }
-  throw new Error('the log was opened');
-}
+import { contents, refusal } from './test-support';
 
 t.test(
   'a reopened log has the saved entries, the same log id and the next incarnation',

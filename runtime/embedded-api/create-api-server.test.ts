@@ -1,22 +1,11 @@
 /** The main export, used as its page describes. */
-import { request } from 'node:https';
 import { KubeConfig } from '@kubernetes/client-node';
 import t from 'tap';
+import { get1, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { createApiServer, forbidden, openMemoryStore, standardPlugins } from '../api-entry';
 import type { AdmissionPlugin } from '../api-entry';
 
 const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
-
-function post(url: string, tls: object, body: object): Promise<number | undefined> {
-  return new Promise((resolve, reject) => {
-    const headers = { 'content-type': 'application/json' };
-    request(url, { method: 'POST', headers, agent: false, ...tls }, (response) => {
-      response.resume().on('end', () => resolve(response.statusCode));
-    })
-      .on('error', reject)
-      .end(JSON.stringify(body));
-  });
-}
 
 t.test('with only a store and a plugin, it serves the API under RBAC', async (t) => {
   const plugin: AdmissionPlugin = {
@@ -36,14 +25,17 @@ t.test('with only a store and a plugin, it serves the API under RBAC', async (t)
   const config = new KubeConfig();
   config.loadFromString(kubeconfig);
   const { certData = '', keyData = '' } = config.getCurrentUser()!;
-  const admin = { ca, cert: atob(certData), key: atob(keyData) };
-  const create = (tls: object, name: string, path = CONFIGMAPS) =>
-    post(url + path, tls, { metadata: { name } });
+  const admin = { pair: { certificate: atob(certData), key: atob(keyData) } };
+  const target = { port: Number(new URL(url).port), authority: ca };
+  const create = async (user: Http1Request, name: string, path = CONFIGMAPS) => {
+    const body = JSON.stringify({ metadata: { name } });
+    return (await get1(target, { ...user, method: 'POST', path, body })).status;
+  };
   t.equal(await create(admin, 'kept'), 201);
   t.equal(await create(admin, 'temp'), 403, 'the added plugin');
   t.equal(await create(admin, 'a', CONFIGMAPS.replace('default', 'none')), 404, 'a standard one');
-  t.equal(await create({ ca }, 'anonymous'), 403, 'RBAC');
-  await t.rejects(api.listen({ port: Number(new URL(url).port) }), /address already in use/);
+  t.equal(await create({}, 'anonymous'), 403, 'RBAC');
+  await t.rejects(api.listen({ port: target.port }), /address already in use/);
   await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
 });
 

@@ -8,7 +8,6 @@ import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../cluster-test/sim';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';
-import type { Leadership, Proposer } from '../../raft/service';
 import type { CommandBody } from '../command';
 import { MemoryHome, type EngineHome } from '../engine';
 import type { MemberStatus, TransferResult } from '../kv';
@@ -17,6 +16,7 @@ import { Applier } from '../replica/applier';
 import { assembleStore, type AssembledStore } from '../replica/assemble-store';
 import { encodeFencedCommand } from '../replica/proposals/fenced-command';
 import { ReplicaState, type ReplicaStateOptions } from '../replica/replica-state';
+import { ScriptedProposer } from './scripted-proposer';
 
 /** All keys. */
 export const ALL = { start: new Uint8Array(0), end: undefined };
@@ -26,43 +26,12 @@ const MEMBERS = ['0000000000000001', '0000000000000002', '0000000000000003'] as 
 /** The configuration of the three test members. */
 export const CONF = simpleConfState(MEMBERS);
 
-/** A follower's proposer. It records proposals, and ReadIndex calls wait for the test. */
-class FollowingProposer implements Proposer {
-  current: Leadership = { term: 1, isLeader: false, leaderId: MEMBERS[0] };
-  readonly proposed: Uint8Array[] = [];
-  readonly asked: ((index: number) => void)[] = [];
-  readonly #tells = new Set<(leadership: Leadership) => void>();
-
-  propose(data: Uint8Array): Promise<void> {
-    this.proposed.push(data);
-    return Promise.resolve();
-  }
-
-  readIndex(): Promise<number> {
-    return new Promise((resolve) => this.asked.push(resolve));
-  }
-
-  leadership(): Leadership {
-    return this.current;
-  }
-
-  onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
-    this.#tells.add(tell);
-    return () => this.#tells.delete(tell);
-  }
-
-  change(current: Leadership): void {
-    this.current = current;
-    for (const tell of this.#tells) tell(current);
-  }
-}
-
 /** A member as a test drives it. */
 export class SnapshotMember<Home extends EngineHome = EngineHome> {
   readonly home: Home;
   readonly state: ReplicaState;
   readonly applier: Applier;
-  readonly proposer = new FollowingProposer();
+  readonly proposer = new ScriptedProposer({ term: 1, isLeader: false, leaderId: MEMBERS[0] });
   readonly assembled: AssembledStore;
   /** Errors that would have ended the process. */
   readonly failures: unknown[];

@@ -13,20 +13,13 @@ import {
   encodeFencedProposal,
   fenceAnew,
   LinearizableRead,
-  type Leadership,
-  type Proposer,
 } from '../../../raft/service';
-import {
-  decodeCommand,
-  encodeCommand,
-  type Command,
-  type CommandBody,
-  type CommandResult,
-} from '../../command';
+import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
 import { MemoryEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { StateStore } from '../../state';
+import { ScriptedProposer } from '../../test-support/scripted-proposer';
 import { Applier } from '../applier';
 import { AutoCompactor } from '../maintenance/auto-compactor';
 import { ProposerHealth } from '../leader-health';
@@ -43,43 +36,6 @@ const PUT: CommandBody = {
   withPrevious: false,
 };
 const DONE: CommandResult = { kind: 'put', revision: 2 as Revision, previous: undefined };
-
-/** A proposer whose results the test supplies. */
-class ScriptedProposer implements Proposer {
-  current: Leadership = { term: 3, isLeader: false, leaderId: 'leader' };
-  readonly proposed: { term: number; command: Command }[] = [];
-  readonly asked: { resolve: (index: number) => void; reject: (error: unknown) => void }[] = [];
-  refusal: Error | undefined;
-  readonly #tells = new Set<(leadership: Leadership) => void>();
-
-  propose(data: Uint8Array): Promise<void> {
-    if (this.refusal !== undefined) return Promise.reject(this.refusal);
-    const { term, start } = decodeFencedProposal(data);
-    this.proposed.push({ term, command: decodeCommand(data, start) });
-    return Promise.resolve();
-  }
-
-  readIndex(signal?: AbortSignal): Promise<number> {
-    return new Promise((resolve, reject) => {
-      signal?.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
-      this.asked.push({ resolve, reject });
-    });
-  }
-
-  leadership(): Leadership {
-    return this.current;
-  }
-
-  onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
-    this.#tells.add(tell);
-    return () => this.#tells.delete(tell);
-  }
-
-  change(current: Leadership): void {
-    this.current = current;
-    for (const tell of this.#tells) tell(current);
-  }
-}
 
 function proposals(seed: string) {
   const simulator = new Simulator(seed);

@@ -175,7 +175,7 @@ t.test(
     const index = source.state.applied().index;
     const waiting = [away.store.list(ALL), away.store.count(ALL), away.store.get(utf8('a'))];
     await settle();
-    away.proposer.asked[0]?.(index);
+    away.proposer.asked[0]?.resolve(index);
     const before = away.store.list(ALL, { serializable: true });
     const meta = await source.send(away);
     const during = away.store.list(ALL, { serializable: true });
@@ -204,7 +204,7 @@ t.test('a leader that installed a snapshot before it was elected runs its leases
   away.proposer.change({ term: 1, isLeader: true, leaderId: '0000000000000002' });
   const renewing = away.store.atLeader.keepAliveLease(LEASE);
   await settle();
-  away.proposer.asked.at(-1)?.(away.state.applied().index);
+  away.proposer.asked.at(-1)?.resolve(away.state.applied().index);
   t.equal((await renewing).ttlSeconds, 10);
 });
 
