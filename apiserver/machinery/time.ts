@@ -1,14 +1,11 @@
 /**
  * Formats and parses the API's timestamps (RFC 3339 in UTC, in whole seconds or microseconds), and
- * formats durations for tables. Calendar dates are computed here because deterministic layers may
- * not use the global `Date`.
+ * formats durations for tables.
  */
 
 const dayMs = 86_400_000;
-/** Days in a 400-year era. Years start in March, so that the leap day comes last. */
+/** The calendar repeats after this many days, which are 400 years. */
 const eraDays = 146_097;
-/** Days from 0000-03-01 to 1970-01-01. */
-const epochDays = 719_468;
 
 /** `2026-01-31T12:00:00Z` of milliseconds since 1970; fractions are cut off. */
 export function formatTime(wallMs: number): string {
@@ -40,7 +37,11 @@ export function parseTimestamp(text: string): ParsedTime | undefined {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = match
     .slice(1, 7)
     .map(Number);
-  const isDate = month >= 1 && month <= 12 && day >= 1 && day <= daysInMonth(year, month);
+  // eslint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
+  const date = new Date(0);
+  // Unlike `Date.UTC`, it keeps years below 100. A day or month out of range changes the month.
+  date.setUTCFullYear(year, month - 1, day);
+  const isDate = date.getUTCMonth() === month - 1;
   if (!isDate || hour > 23 || minute > 59 || second > 59) return undefined;
   const offsetHours = Number(match[9] ?? 0);
   const offsetMinutes = Number(match[10] ?? 0);
@@ -49,7 +50,7 @@ export function parseTimestamp(text: string): ParsedTime | undefined {
   const offset = sign * (offsetHours * 60 + offsetMinutes) * 60;
   const seconds = hour * 3600 + minute * 60 + second - offset;
   const micros = Number((match[7] ?? '').slice(0, 6).padEnd(6, '0'));
-  const wholeMs = daysFromCivil(year, month, day) * dayMs + seconds * 1000;
+  const wholeMs = date.getTime() + seconds * 1000;
   return { wallMs: wholeMs + Math.floor(micros / 1000), micros };
 }
 
@@ -146,45 +147,18 @@ function twoParts(large: number, largeUnit: string, small: number, smallUnit: st
   return `${String(large)}${largeUnit}${tail}`;
 }
 
+/** Whole eras are counted apart, because a long grace period exceeds the range of `Date`. */
 function dateText(days: number): string {
-  const { year, month, day } = civilFromDays(days);
-  return `${pad(year, 4)}-${pad(month, 2)}-${pad(day, 2)}`;
+  const era = Math.floor(days / eraDays);
+  // eslint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
+  const date = new Date((days - era * eraDays) * dayMs);
+  const year = date.getUTCFullYear() + era * 400;
+  return `${pad(year, 4)}-${pad(date.getUTCMonth() + 1, 2)}-${pad(date.getUTCDate(), 2)}`;
 }
 
 function timeText(seconds: number): string {
   const parts = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60];
   return parts.map((part) => pad(part, 2)).join(':');
-}
-
-function civilFromDays(sinceEpoch: number): { year: number; month: number; day: number } {
-  const days = sinceEpoch + epochDays;
-  const era = Math.floor(days / eraDays);
-  const ofEra = days - era * eraDays;
-  const leaps = Math.floor(ofEra / 1460) - Math.floor(ofEra / 36_524) + Math.floor(ofEra / 146_096);
-  const yearOfEra = Math.floor((ofEra - leaps) / 365);
-  const ofYear =
-    ofEra - (365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100));
-  const fromMarch = Math.floor((5 * ofYear + 2) / 153);
-  const month = fromMarch < 10 ? fromMarch + 3 : fromMarch - 9;
-  return {
-    year: yearOfEra + era * 400 + (month <= 2 ? 1 : 0),
-    month,
-    day: ofYear - Math.floor((153 * fromMarch + 2) / 5) + 1,
-  };
-}
-
-function daysFromCivil(year: number, month: number, day: number): number {
-  const shifted = month <= 2 ? year - 1 : year;
-  const era = Math.floor(shifted / 400);
-  const yearOfEra = shifted - era * 400;
-  const ofYear = Math.floor((153 * (month + (month > 2 ? -3 : 9)) + 2) / 5) + day - 1;
-  const ofEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + ofYear;
-  return era * eraDays + ofEra - epochDays;
-}
-
-function daysInMonth(year: number, month: number): number {
-  if (month === 2) return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
-  return [4, 6, 9, 11].includes(month) ? 30 : 31;
 }
 
 function pad(value: number, length: number): string {

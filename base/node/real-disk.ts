@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../assert';
 import { compareBytes, utf8 } from '../encoding/bytes';
+import { syncDirectory, syncFile } from '../files/sync';
 import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { lockDirectory } from './directory-lock';
 import { DiskWorker } from './disk-worker';
@@ -17,8 +18,6 @@ import { systemCode } from './errors';
 
 const readAsync = promisify(fs.read);
 const writeAsync = promisify(fs.write);
-/** Yarn Plug'n'Play replaces `FileHandle` with a class whose `sync` throws. */
-const fsyncAsync = (fd: number): Promise<void> => promisify(fs.fsync)(fd);
 const openAsync = promisify(fs.open);
 const closeAsync = promisify(fs.close);
 const fdatasyncAsync = promisify(fs.fdatasync);
@@ -77,7 +76,7 @@ export class RealDisk implements Disk {
     const handle = await open(target + ASIDE, 'w', FILE_MODE);
     try {
       await handle.writeFile(bytes);
-      await fsyncAsync(handle.fd);
+      await syncFile(handle);
     } catch (error) {
       await rm(target + ASIDE, { force: true });
       throw error;
@@ -85,7 +84,7 @@ export class RealDisk implements Disk {
       await handle.close();
     }
     await rename(target + ASIDE, target);
-    await syncPath(dirname(target));
+    await syncDirectory(dirname(target));
   }
 
   async list(path: string): Promise<readonly string[]> {
@@ -104,7 +103,7 @@ export class RealDisk implements Disk {
     if (first === undefined) return;
     // Each new name is an entry of its parent, from the target up to the first that was missing.
     for (let at = target; ; at = dirname(at)) {
-      await syncPath(dirname(at));
+      await syncDirectory(dirname(at));
       if (at === first || at === dirname(at)) return;
     }
   }
@@ -118,7 +117,7 @@ export class RealDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await syncPath(this.#resolve(path));
+    await syncDirectory(this.#resolve(path));
   }
 
   async freeBytes(path: string): Promise<number> {
@@ -165,15 +164,6 @@ async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
     at += bytesRead;
   }
   return at < size ? bytes.subarray(0, at) : bytes;
-}
-
-async function syncPath(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await fsyncAsync(handle.fd);
-  } finally {
-    await handle.close();
-  }
 }
 
 class RealFile implements DiskFile {

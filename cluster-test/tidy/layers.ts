@@ -9,6 +9,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/http/', 2],
   ['base/arguments/', 2],
   ['base/tls/', 2],
+  ['base/files/', 2],
   ['base/', 0],
   ['raft/core/', 1],
   ['raft/test-support/', 1],
@@ -123,7 +124,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
-  [/^node:fs(\/promises)?$/, /^base\/node\/|^store\/backup\/snapshot-file\.ts$/],
+  [/^node:fs(\/promises)?$/, /^base\/(node|files)\/|^store\/backup\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
   // The WebSocket code needs the types of the HTTP server that carries its upgrades.
   [

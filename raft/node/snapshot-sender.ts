@@ -6,6 +6,7 @@
  *        -> delivered: the member's response reaches the core as a message
  *        -> failed: after a pause, core.reportSnapshot, which probes the member again (R45)
  */
+import { isAborted } from '../../base/async/is-aborted';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
@@ -119,8 +120,4 @@ export class SnapshotSender {
       snapshot.close();
     }
   }
-}
-
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }

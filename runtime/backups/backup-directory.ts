@@ -10,13 +10,10 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { syncDirectory } from '../../base/files/sync';
 import { systemCode } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
-import {
-  checkSnapshotFile,
-  openSnapshotFile,
-  syncDirectory,
-} from '../../store/backup/snapshot-file';
+import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
 import { SnapshotCheck } from '../../store/state';
 import type { SavedBackup } from './status';
 

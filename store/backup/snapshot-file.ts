@@ -15,13 +15,12 @@
  * leaves a file under the final name.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { fsync } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
+import { syncDirectory, syncFile } from '../../base/files/sync';
 import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
 import type { OnProgress } from './progress';
@@ -67,7 +66,7 @@ export async function writeSnapshotFile(
       await file.writeFile(piece);
       bytes += piece.length;
     }
-    await fsyncAsync(file.fd);
+    await syncFile(file);
     await file.close();
     await rename(partial, path);
     await syncDirectory(dirname(resolve(path)));
@@ -262,14 +261,4 @@ async function read(file: FileHandle, offset: number, length: number): Promise<U
     done += bytesRead;
   }
   return bytes.subarray(0, done);
-}
-
-/** Yarn Plug'n'Play replaces `FileHandle` with a class whose `sync` throws. */
-const fsyncAsync = promisify(fsync);
-
-/** Makes a rename in a directory durable. */
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  await fsyncAsync(directory.fd);
-  await directory.close();
 }

@@ -3,6 +3,7 @@
  * for a lister. Custom resources are not converted, so observers may rely only on their metadata.
  */
 import { childSignal } from '../../../base/async/child-signal';
+import { isAborted } from '../../../base/async/is-aborted';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
@@ -242,9 +243,4 @@ function isOlder(a: string, b: string): boolean {
 function continueOf(page: ObjectMeta): { readonly continue?: string } {
   const token = page['continue'];
   return typeof token === 'string' && token !== '' ? { continue: token } : {};
-}
-
-/** A function, so that TypeScript does not narrow a value that changes across awaits. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }

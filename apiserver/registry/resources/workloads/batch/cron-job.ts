@@ -1,4 +1,5 @@
 /** CronJobs (k8s: batch/validation, registry/batch/cronjob). */
+import { parseSchedule } from '../../../../machinery/cron-schedule';
 import { invalidField, unsupportedField } from '../../../../machinery/field-error';
 import { listAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
@@ -19,7 +20,6 @@ import {
 } from '../../validation/check';
 import { podSpecGatesAt } from '../pod/gated-fields';
 import { perOptions, podOptions } from '../pod/spec/options';
-import { scheduleProblem } from './cron-schedule';
 import { cronJobDefaults } from './defaults';
 import { jobSpec, jobWarnings } from './job-spec';
 
@@ -49,8 +49,8 @@ const timeZone = text((name) => {
 });
 
 const schedule = text((found) => {
-  const problem = scheduleProblem(found.replace(/^(CRON_)?TZ=\S* +/, ''));
-  return problem === undefined ? [] : [problem];
+  const parsed = parseSchedule(found.replace(/^(CRON_)?TZ=\S* +/, ''));
+  return typeof parsed === 'string' ? [parsed] : [];
 });
 
 const hasZoneInSchedule = (job: KubernetesObject | undefined): boolean =>
