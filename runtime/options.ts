@@ -6,6 +6,7 @@ import type {
   FEATURE_SETTINGS,
   FILE_SETTINGS,
   RETENTION_SETTINGS,
+  SERVER_SETTINGS,
   WORKLOAD_SETTINGS,
 } from './settings';
 
@@ -17,6 +18,9 @@ export interface LogOptions {
 
 /** A replica's storage quota and history retention. */
 export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
+
+/** One API server's identity, address and credentials. */
+export type ServerOptions = OptionsOf<typeof SERVER_SETTINGS>;
 
 /** Authentication and authorization settings of an API server. */
 export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS>;

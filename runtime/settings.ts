@@ -1,13 +1,16 @@
 /**
- * The options that `keelson up`, `serve` and `apiserver` or `replica` share, each declared once. An
- * entry yields the option's type, its flag, its argument for child processes and its line in
- * `/flagz`, so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
+ * The options of `keelson apiserver`, and those that `up` and `serve` pass to a replica. An entry
+ * yields the option's type, its flag, its argument for child processes and its line in `/flagz`,
+ * so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
  *
  * `also` offers it elsewhere under the same name: `kit` in `startKeelson` and `startCluster`,
  * `cluster` in `startCluster` alone, `envtest` in `keelson envtest`. `library` passes it on to the
  * option of `createApiServer`.
  */
 import type { Settings } from '../base/arguments/settings';
+
+/** The API server's port, as other local clusters have it. */
+export const DEFAULT_API_PORT = 6443;
 
 /** A replica's storage quota and history retention. */
 export const RETENTION_SETTINGS = {
@@ -173,10 +176,159 @@ export const FILE_SETTINGS = {
   },
 } as const satisfies Settings;
 
-/** All of an API server. */
+/** What every API server takes, however it is started. */
 export const API_SETTINGS = {
   ...ACCESS_SETTINGS,
   ...FEATURE_SETTINGS,
   ...WORKLOAD_SETTINGS,
   ...FILE_SETTINGS,
 };
+
+/** The files by which a client reaches an etcd over TLS. */
+export const ETCD_TLS_SETTINGS = {
+  etcdCafile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: "CA that verifies etcd's certificates (PEM)",
+  },
+  etcdCertfile: { kind: 'file', placeholder: '<file>', help: 'client certificate for etcd (PEM)' },
+  etcdKeyfile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'private key for --etcd-certfile (PEM)',
+  },
+} as const satisfies Settings;
+
+/** Where objects are stored, for `up` and `apiserver`. */
+export const STORAGE_SETTINGS = {
+  storage: {
+    kind: 'text',
+    placeholder: '<storage>',
+    help: 'storage backend: keelson replicas, or an external etcd 3.4 or newer (default: keelson)',
+    choices: ['keelson', 'etcd'],
+  },
+  etcdServers: {
+    kind: 'list',
+    placeholder: '<url,...>',
+    help: 'etcd endpoints: http://host:port or https://host:port',
+    format: 'etcdUrls',
+  },
+  ...ETCD_TLS_SETTINGS,
+} as const satisfies Settings;
+
+/** The serving certificate and the client CA. By default they come from the data directory. */
+export const TLS_SETTINGS = {
+  tlsCert: { kind: 'file', placeholder: '<file>', help: 'serving certificate (PEM)' },
+  tlsKey: { kind: 'file', placeholder: '<file>', help: 'private key for --tls-cert (PEM)' },
+  rootCaFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'CA of --tls-cert, to publish as kube-root-ca.crt (PEM)',
+  },
+  clientCa: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'CA that verifies client certificates (PEM)',
+  },
+} as const satisfies Settings;
+
+/** The issuer and keys of service account tokens. */
+export const SERVICE_ACCOUNT_SETTINGS = {
+  /** The default is that of kubeadm. */
+  serviceAccountIssuer: {
+    kind: 'text',
+    placeholder: '<url>',
+    help: 'issuer (iss claim) of service account tokens',
+    format: 'issuer',
+    default: 'https://kubernetes.default.svc.cluster.local',
+  },
+  serviceAccountSigningKeyFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'private key that signs service account tokens (PEM)',
+  },
+  serviceAccountKeyFile: {
+    kind: 'files',
+    placeholder: '<file>',
+    help: 'additional key that verifies service account tokens (PEM); repeatable',
+  },
+} as const satisfies Settings;
+
+/** One API server's identity, address and credentials, which `up` and `serve` choose for it. */
+export const SERVER_SETTINGS = {
+  name: {
+    kind: 'text',
+    placeholder: '<name>',
+    help: 'server name in logs',
+    format: 'name',
+    default: 'apiserver',
+  },
+  listen: {
+    kind: 'text',
+    placeholder: '<host:port>',
+    help: 'listen address',
+    format: 'address',
+    default: `127.0.0.1:${DEFAULT_API_PORT}`,
+  },
+  advertise: {
+    kind: 'text',
+    placeholder: '<host:port>',
+    help: 'address to publish for the kubernetes Service (default: from --listen)',
+    format: 'address',
+  },
+  ...TLS_SETTINGS,
+  ...SERVICE_ACCOUNT_SETTINGS,
+  apiserverCount: {
+    kind: 'integer',
+    placeholder: '<n>',
+    help: 'API servers that share the store; above 1, a new webhook or policy applies on all at once',
+    min: 1,
+    max: 1_000,
+    default: 1,
+  },
+  cache: { kind: 'switch', help: 'disable the watch cache', default: true },
+} as const satisfies Settings;
+
+/** How an API server identifies itself to aggregated API servers. */
+export const FRONT_PROXY_SETTINGS = {
+  proxyClientCertFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'client certificate for aggregated API servers (PEM; default: from --data-dir)',
+  },
+  proxyClientKeyFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'private key for --proxy-client-cert-file (PEM)',
+  },
+  requestheaderClientCaFile: {
+    kind: 'file',
+    placeholder: '<file>',
+    help: 'CA of --proxy-client-cert-file, published to aggregated API servers (PEM)',
+  },
+  requestheaderAllowedNames: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'tells aggregated API servers which common names to accept from that CA',
+  },
+  requestheaderUsernameHeaders: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'tells aggregated API servers where the user is (default: X-Remote-User)',
+  },
+  requestheaderUidHeaders: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'tells aggregated API servers where the UID is (default: X-Remote-Uid)',
+  },
+  requestheaderGroupHeaders: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'tells aggregated API servers where the groups are (default: X-Remote-Group)',
+  },
+  requestheaderExtraHeadersPrefix: {
+    kind: 'list',
+    placeholder: '<names>',
+    help: 'tells aggregated API servers where extra fields are (default: X-Remote-Extra-)',
+  },
+} as const satisfies Settings;

@@ -7,13 +7,15 @@ import { BOOLEAN, oneOf, STRING, STRINGS, type Rule } from './check-fields';
 
 /** What each kind of setting holds. */
 interface Values {
-  /** A flag without a value. */
+  /** A flag without a value. If it is on by default, the flag is `--no-NAME`. */
   readonly switch: boolean;
   /** A flag that takes `true` or `false`. */
   readonly boolean: boolean;
   readonly text: string;
   /** A path, which a child process gets in absolute form. `-` names a standard stream. */
   readonly file: string;
+  /** Repeated, since a path may contain a comma. */
+  readonly files: readonly string[];
   /** Comma-separated or repeated. */
   readonly list: readonly string[];
   /** A list of `*`, `name` and `-name`. True is `['*']`, and false selects nothing. */
@@ -33,6 +35,8 @@ export interface Setting {
   readonly default?: string | number | boolean;
   /** The allowed values of a text. */
   readonly choices?: readonly string[];
+  /** A syntax that the command line enforces on a text or list. */
+  readonly format?: 'address' | 'name' | 'issuer' | 'etcdUrls';
   /** The bounds of a number, inclusive. */
   readonly min?: number;
   readonly max?: number;
@@ -90,6 +94,12 @@ export function flagName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
+/** A setting's flag, without a value: `--token-file`, `--no-cache`. */
+export function flagOf(name: string, setting: Setting): string {
+  const isNegated = setting.kind === 'switch' && setting.default === true;
+  return `--${isNegated ? 'no-' : ''}${flagName(name)}`;
+}
+
 /** The default of each setting that has one. */
 export function defaultsOf<Table extends Settings>(table: Table): Defaults<Table> {
   const entries = Object.entries(table).map(([name, setting]) => [name, setting.default]);
@@ -113,11 +123,15 @@ export function argumentsOf<Table extends Settings>(
   options: NoInfer<GivenOptions<Table>>,
 ): string[] {
   const values: Readonly<Record<string, Values[keyof Values] | undefined>> = options;
-  return Object.entries(table).flatMap(([name, { kind, placeholder }]) => {
+  return Object.entries(table).flatMap(([name, setting]) => {
+    const { kind, placeholder } = setting;
     const value = values[name];
-    const isOffByDefault = kind === 'switch' || placeholder?.startsWith('[') === true;
-    if (value === undefined || (value === false && isOffByDefault)) return [];
-    return `--${flagName(name)}${kind === 'switch' ? '' : `=${textOf(kind, value)}`}`;
+    const flag = flagOf(name, setting);
+    if (value === undefined || (value === false && placeholder?.startsWith('[') === true))
+      return [];
+    if (kind === 'switch') return value === (setting.default ?? false) ? [] : flag;
+    if (kind === 'files') return [value].flat().map((file) => `${flag}=${textOf('file', file)}`);
+    return `${flag}=${textOf(kind, value)}`;
   });
 }
 
@@ -159,6 +173,7 @@ function ruleOf({ kind, choices, min = 0, max = Number.MAX_SAFE_INTEGER }: Setti
     case 'text':
     case 'file':
       return choices === undefined ? STRING : oneOf(...choices);
+    case 'files':
     case 'list':
       return STRINGS;
     case 'selection':

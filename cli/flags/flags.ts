@@ -7,8 +7,6 @@ import { flagsOf } from './setting-flags';
 
 /** Where clusters live if `--data-dir` does not say so. */
 export const DEFAULT_DATA_DIR = '.keelson';
-/** The API server's port, as other local clusters have it. */
-export const DEFAULT_API_PORT = 6443;
 
 /** What {@link RetentionOptions} are set by. */
 export function retentionOptions(): readonly Option[] {

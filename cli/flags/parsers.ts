@@ -98,6 +98,17 @@ export function addressList(text: string): readonly string[] {
   return text.split(',').map((part) => address(part.trim()));
 }
 
+/** `http://host:port,…`. */
+export function etcdUrls(text: string): readonly string[] {
+  return text.split(',').map((part) => {
+    const [, at = ''] = /^https?:\/\/(.+)$/.exec(part.trim()) ?? [];
+    if (parseAddress(at) === undefined) {
+      throw new InvalidArgumentError('Must be http://host:port or https://host:port.');
+    }
+    return part.trim();
+  });
+}
+
 /** A host name or IP address to listen on. */
 export function host(text: string): string {
   if (!/^[A-Za-z0-9.:_-]+$/.test(text)) {

@@ -2,22 +2,15 @@
 import { existsSync } from 'node:fs';
 import type { FrontProxy } from '../../apiserver/aggregation';
 import type { RequestHeaderConfig } from '../../apiserver/auth';
+import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import type { PkiPaths } from '../pki/pki';
 import { FRONT_PROXY_PROFILE } from '../pki/profiles';
 import type { CertificateLoader } from '../pki/certificate-reloader';
+import type { FRONT_PROXY_SETTINGS } from '../settings';
 
 /** Named after kube-apiserver's flags. */
-export interface FrontProxyOptions {
-  readonly proxyClientCertFile?: string;
-  readonly proxyClientKeyFile?: string;
-  readonly requestheaderClientCaFile?: string;
-  readonly requestheaderAllowedNames?: readonly string[];
-  readonly requestheaderUsernameHeaders?: readonly string[];
-  readonly requestheaderUidHeaders?: readonly string[];
-  readonly requestheaderGroupHeaders?: readonly string[];
-  readonly requestheaderExtraHeadersPrefix?: readonly string[];
-}
+export type FrontProxyOptions = OptionsOf<typeof FRONT_PROXY_SETTINGS>;
 
 /** A generated CA, and its client certificate of `FRONT_PROXY_PROFILE`. */
 export interface FrontProxyPki extends Pick<FrontProxy, 'clientCertificate'> {

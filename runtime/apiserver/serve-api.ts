@@ -37,7 +37,7 @@ import {
   type HostPort,
 } from '../../base/node';
 import type { Kv } from '../../store';
-import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, ServerOptions } from '../options';
 import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { API_SETTINGS } from '../settings';
@@ -52,13 +52,13 @@ import { workloadsHint } from './workloads-hint';
 
 /** The options of an API server that do not depend on its store. */
 export interface ServeApiOptions
-  extends AccessOptions, ApiFeatureOptions, ApiFileOptions, FrontProxyOptions {
-  readonly name: string;
-  readonly listen: string;
-  /** `host:port` for the endpoints of the `kubernetes` Service. Default: from `listen`. */
-  readonly advertise?: string;
-  readonly cache: boolean;
-  readonly apiserverCount?: number;
+  extends
+    AccessOptions,
+    ApiFeatureOptions,
+    ApiFileOptions,
+    FrontProxyOptions,
+    Pick<ServerOptions, 'name' | 'listen' | 'advertise' | 'cache'>,
+    Partial<Pick<ServerOptions, 'apiserverCount'>> {
   /** See {@link ApiServerOptions.emptyNamespaces}. */
   readonly emptyNamespaces?: boolean;
 }

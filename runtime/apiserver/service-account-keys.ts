@@ -1,18 +1,16 @@
 /** The service account keys of an API server, from flags or its data directory, kept up to date. */
 import { bearerToken, ServiceAccountTokens } from '../../apiserver/auth';
+import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { pkiPaths } from '../pki/pki';
+import type { SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import type { ServedApi } from './serve-api';
 
 /** The flags that name the files. */
-export interface ServiceAccountOptions extends StoreOptions {
-  readonly serviceAccountIssuer: string;
-  readonly serviceAccountSigningKeyFile?: string;
-  readonly serviceAccountKeyFile?: readonly string[];
-}
+export type ServiceAccountOptions = StoreOptions & OptionsOf<typeof SERVICE_ACCOUNT_SETTINGS>;
 
 /** The tokens, and a way to end a listener's requests when the key of their token is removed. */
 export interface LoadedTokens {

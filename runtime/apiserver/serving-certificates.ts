@@ -1,20 +1,18 @@
 /** The serving certificate and client CA of an API server, from flags or its data directory. */
+import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { parseAddress, type TlsIdentity } from '../../base/node';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { pkiPaths } from '../pki/pki';
-import type { ServedApi, ServingCertificates } from './serve-api';
+import type { TLS_SETTINGS } from '../settings';
+import type { ServeApiOptions, ServedApi, ServingCertificates } from './serve-api';
 
 /** The flags that name the files. */
-export interface ServingOptions extends StoreOptions {
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly clientCa?: string;
-  readonly rootCaFile?: string;
-  readonly advertise?: string;
-}
+export type ServingOptions = StoreOptions &
+  OptionsOf<typeof TLS_SETTINGS> &
+  Pick<ServeApiOptions, 'advertise'>;
 
 /** Certificates to start with, and a way to keep a listener up to date. */
 export interface LoadedServing {

@@ -1,12 +1,9 @@
 /** The settings that `/flagz` shows. They are listed by name, because other options hold keys. */
 import { flagName } from '../../base/arguments/settings';
-import { API_SETTINGS } from '../settings';
+import { API_SETTINGS, FRONT_PROXY_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS } from '../settings';
 
-const SHOWN = [
-  ...Object.keys(API_SETTINGS),
-  ...['name', 'listen', 'advertise', 'apiserverCount', 'cache', 'serviceAccountIssuer'],
-  ...['tlsCert', 'tlsKey', 'clientCa', 'rootCaFile', 'storage', 'endpoints'],
-];
+const TABLES = [API_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS, FRONT_PROXY_SETTINGS];
+const SHOWN = [...TABLES.flatMap((table) => Object.keys(table)), 'endpoints'];
 
 /** The options that are set, under the names of their flags. */
 export function shownFlags(options: object): Readonly<Record<string, string>> {

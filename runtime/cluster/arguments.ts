@@ -1,8 +1,7 @@
 /** Turns a cluster's options into command-line arguments for its child processes. */
-import { extname, resolve } from 'node:path';
+import { extname } from 'node:path';
 import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
-import type { EtcdServers } from '../etcd/servers';
 import type { RetentionOptions } from '../options';
 import { API_SETTINGS, RETENTION_SETTINGS } from '../settings';
 
@@ -23,21 +22,6 @@ export function apiArguments(
     API_SETTINGS,
     isShared ? options : { ...options, auditLogPath: withName(path, name) },
   );
-}
-
-/** Storage arguments of an API server that uses an external etcd. */
-export function etcdArguments(servers: EtcdServers): string[] {
-  return [
-    '--storage=etcd',
-    `--etcd-servers=${servers.etcdServers.join(',')}`,
-    ...fileFlag('--etcd-cafile', servers.etcdCafile),
-    ...fileFlag('--etcd-certfile', servers.etcdCertfile),
-    ...fileFlag('--etcd-keyfile', servers.etcdKeyfile),
-  ];
-}
-
-function fileFlag(name: string, file: string | undefined): string[] {
-  return file === undefined ? [] : [`${name}=${resolve(file)}`];
 }
 
 /** `logs/audit.log` as `logs/audit-apiserver-2.log`. */

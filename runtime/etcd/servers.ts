@@ -1,35 +1,27 @@
 /** Options that select an external etcd as storage, and their validation. */
 import { resolve } from 'node:path';
+import { valuesOf, type OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
+import { ETCD_TLS_SETTINGS, type STORAGE_SETTINGS } from '../settings';
 
 /** How an etcd is reached. */
-export interface EtcdServers {
+export interface EtcdServers extends OptionsOf<typeof ETCD_TLS_SETTINGS> {
   /** `http://host:port` or `https://host:port`. */
   readonly etcdServers: readonly string[];
-  readonly etcdCafile?: string;
-  readonly etcdCertfile?: string;
-  readonly etcdKeyfile?: string;
 }
 
 /** Where objects are kept; `keelson up` hands it on. */
-export interface StorageOptions extends Partial<EtcdServers> {
-  readonly storage?: 'keelson' | 'etcd';
-}
+export type StorageOptions = OptionsOf<typeof STORAGE_SETTINGS>;
 
 /** The etcd that the options name; undefined if objects are kept by replicas. */
 export function etcdServersOf(options: StorageOptions): EtcdServers | undefined {
-  const { storage, etcdServers, etcdCafile, etcdCertfile, etcdKeyfile } = options;
+  const { storage, etcdServers } = options;
   if (storage !== 'etcd') {
     if (etcdServers === undefined) return undefined;
     throw new CommandError('--etcd-servers requires --storage=etcd.');
   }
   if (etcdServers === undefined) throw new CommandError('--storage=etcd requires --etcd-servers.');
-  return checkedServers({
-    etcdServers,
-    ...(etcdCafile === undefined ? {} : { etcdCafile }),
-    ...(etcdCertfile === undefined ? {} : { etcdCertfile }),
-    ...(etcdKeyfile === undefined ? {} : { etcdKeyfile }),
-  });
+  return checkedServers({ etcdServers, ...valuesOf(ETCD_TLS_SETTINGS, options) });
 }
 
 /** Refuses certificates that would not be used as one expects. */

@@ -11,8 +11,8 @@ import {
   type MachineSettings,
 } from '../data-dir/data-directory';
 import type { NamedMember } from '../options';
+import { DEFAULT_API_PORT } from '../settings';
 
-const DEFAULT_API_PORT = 6443;
 const MEMBERS_MAX = 9;
 /** With the prefix of {@link apiServerNameOf}, a name must fit in a DNS label. */
 const NAME_LENGTH_MAX = 53;

@@ -22,7 +22,7 @@ import {
 import { installManifests } from '../manifests/install-manifests';
 import type { Manifest } from '../manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
-import { API_SETTINGS } from '../settings';
+import { API_SETTINGS, SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { loadBootstrapImage } from './bootstrap-image';
 import { ClusterClock } from './clock/cluster-clock';
 import { clockRoutes } from './clock/routes';
@@ -93,8 +93,6 @@ const DEFAULTS: ServeApiOptions = {
   cache: true,
   ...defaultsOf(API_SETTINGS),
 };
-
-const DEFAULT_ISSUER = 'https://kubernetes.default.svc.cluster.local';
 
 /** In production, each cache grows to hold 75 s of events. A fast test suite would fill that. */
 const CACHE_LIMITS = { historyEventsMax: 1_600, historyBytesMax: 16 * 1024 * 1024 };
@@ -208,7 +206,7 @@ async function credentialsOf(options: Recipe['options'], nowMs: number): Promise
 
 /** Fills in the defaults. Throws a `CommandError` for an unusable key. */
 export function serviceAccountTokens({
-  issuer = DEFAULT_ISSUER,
+  issuer = SERVICE_ACCOUNT_SETTINGS.serviceAccountIssuer.default,
   signingKey = createSigningKey(),
   acceptedKeys = [],
   ...rest

@@ -1,6 +1,7 @@
 /** `keelson migrate` on the command line. */
 import type { Command } from 'commander';
-import { etcdOptions } from '../../flags/etcd-flags';
+import { ETCD_TLS_SETTINGS } from '../../../runtime/settings';
+import { flagsOf } from '../../flags/setting-flags';
 import type { MigrateFlags } from './migrate';
 
 /** Adds the command. */
@@ -27,5 +28,5 @@ export function registerMigrate(program: Command): void {
     .action(async (flags: MigrateFlags) => {
       await (require('./migrate') as typeof import('./migrate')).runMigrate(flags);
     });
-  for (const option of etcdOptions()) command.addOption(option);
+  for (const option of flagsOf(ETCD_TLS_SETTINGS)) command.addOption(option);
 }

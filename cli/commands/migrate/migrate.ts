@@ -10,7 +10,7 @@ import { openStoreAccess } from '../../../runtime/store-access';
 import type { TxnKv } from '../../../store';
 import { migrate } from '../../../store/migrate/migration';
 import { createKvClient } from '../../../store/wire';
-import { etcdUrls } from '../../flags/etcd-flags';
+import { etcdUrls } from '../../flags/parsers';
 import { ProgressLine } from '../../output/progress-line';
 
 /** The flags of `keelson migrate`. */

@@ -1,11 +1,12 @@
 /** Flags and help of `keelson up`. */
 import { Option, type Command } from 'commander';
+import { DEFAULT_API_PORT, STORAGE_SETTINGS } from '../../../runtime/settings';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { backupOptions } from '../../flags/backup-flags';
-import { storageOptions } from '../../flags/etcd-flags';
-import { dataDirOption, DEFAULT_API_PORT, logOptions, retentionOptions } from '../../flags/flags';
+import { dataDirOption, logOptions, retentionOptions } from '../../flags/flags';
 import { port, replicaCount, wholeNumber } from '../../flags/parsers';
 import { manifestsOption, servingOptions } from '../../flags/serving-flags';
+import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 import type { UpFlags } from './up';
 
@@ -61,14 +62,14 @@ export function registerUp(program: Command): void {
     Backups: backupOptions(),
     'Quota and history': retentionOptions(),
     ...apiOptionGroups(),
-    'External etcd': storageOptions(),
+    'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: logOptions(),
   });
 }
 
 function memoryOptions(): readonly Option[] {
-  const durable = [...storageOptions(), ...retentionOptions(), ...backupOptions()].map((each) =>
-    each.attributeName(),
+  const durable = [...flagsOf(STORAGE_SETTINGS), ...retentionOptions(), ...backupOptions()].map(
+    (each) => each.attributeName(),
   );
   return [
     new Option(
