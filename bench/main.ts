@@ -1,6 +1,7 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { systemCode } from '../base/node';
 import { PROFILES } from '../runtime/replica/start-replica';
 import { API_PARTS, benchApi } from './api/api';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
@@ -168,7 +169,11 @@ function partsOf<Name extends string>(
 main().then(
   (code) => (process.exitCode = code),
   (error: unknown) => {
-    console.error(error);
-    process.exitCode = 1;
+    const isUsage = systemCode(error)?.startsWith('ERR_PARSE_ARGS_') === true;
+    // The first sentence names the flag; the rest is advice that does not apply here.
+    if (isUsage) console.error(`${(error as Error).message.split(/\.\s/)[0]}. See --help.`);
+    else console.error(error);
+    // Servers that are still running would keep this process alive.
+    process.exit(isUsage ? 2 : 1);
   },
 );

@@ -1,57 +1,78 @@
 /**
- * Three replicas on loopback as `keelson replica` runs them, plaintext like the peer, and a client
- * in this process.
+ * The three replicas of `keelson up`, but plaintext like the peer, and a client in this process.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
-import { packageRoot } from '../../base/node/package-info';
-import { Workspace, type Program } from '../../cluster-test/launch/workspace';
-import { REPLICA_ENV } from '../../runtime/cluster/processes';
+import { packageVersion } from '../../base/node/package-info';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
+import { prepareCluster } from '../../runtime/cluster/start-cluster';
+import {
+  dataPaths,
+  requireClusterFile,
+  type DataPaths,
+} from '../../runtime/data-dir/data-directory';
 import type { PROFILES } from '../../runtime/replica/start-replica';
+import { startChild } from '../../runtime/supervisor/child-process';
+import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
 import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
-import { restartAll } from '../raft/fault-cluster';
-import { freePorts, waitFor } from '../../cluster-test/harness/processes';
+import { pidsOf, restartAll } from '../raft/fault-cluster';
+import { waitFor } from '../../cluster-test/harness/processes';
 import type { Listed, Pair, StorePeer, Watches } from '../store/peer';
-
-const PROJECT = packageRoot();
-const CLUSTER_ID = '00000000000be7c4';
 
 /** Three running replicas. */
 export interface Replicas {
   readonly members: readonly {
     readonly name: string;
     readonly address: string;
-    readonly process: Program;
+    readonly process: SupervisedChild;
   }[];
   /** Kills them and removes their data. */
   readonly close: () => Promise<void>;
 }
 
-/** Starts three replicas without a supervisor, and does not wait for them. */
+/** Starts three replicas, and resolves when they listen. One that exits stays down. */
 export async function startReplicas(
   profile: keyof typeof PROFILES,
   execPath = process.execPath,
 ): Promise<Replicas> {
   const workspace = new Workspace('bench');
-  const places = (await freePorts(3)).map((port, i) => ({
-    name: `r${i + 1}`,
-    address: `127.0.0.1:${port}`,
-  }));
-  const list = places.map(({ name, address }) => `${name}=${address}`).join(',');
-  const members = places.map(({ name, address }) => {
-    const flags = [
-      [join(PROJECT, 'dist', 'bin', 'keelson.js'), 'replica', '--name', name],
-      ['--members', list, '--cluster-id', CLUSTER_ID, '--member-dir', name],
-      ['--insecure-plaintext', '--profile', profile, '--log-level', 'error'],
-    ].flat();
-    return { name, address, process: workspace.run(execPath, flags, { env: REPLICA_ENV }) };
+  const paths = dataPaths(workspace.directory);
+  const cluster = await prepareCluster(
+    { ...LOCAL_DEFAULTS, dataDir: paths.root, apiservers: 0, restart: false, logLevel: 'error' },
+    {
+      profile,
+      log: console.error,
+      start: (spec, events) => {
+        const args = (): string[] => [...spec.args(), ...plaintextFlags(paths, spec.name)];
+        return startChild({ ...spec, execPath, args }, events);
+      },
+    },
+  );
+  const close = async (): Promise<void> => {
+    cluster.kill();
+    await cluster.close();
+    await workspace.close();
+  };
+  await cluster.start();
+  const members = cluster.members.map(({ name, address }) => {
+    return { name, address, process: cluster.child(name) as SupervisedChild };
   });
-  return { members, close: () => workspace.close() };
+  return { members, close };
+}
+
+/** A replica runs without TLS only if flags, not the data directory, describe its cluster. */
+function plaintextFlags(paths: DataPaths, name: string): readonly string[] {
+  const { clusterId, members } = requireClusterFile(paths);
+  return [
+    '--insecure-plaintext',
+    `--cluster-id=${clusterId}`,
+    `--members=${members.map((member) => `${member.name}=${member.address}`).join()}`,
+    `--member-dir=${paths.member(name)}`,
+  ];
 }
 
 /** Starts three replicas to be asked over etcd's API, and waits until they answer. */
@@ -81,7 +102,7 @@ export async function startKeelson(): Promise<StorePeer> {
   return {
     name: 'keelson',
     version: packageVersion(),
-    pids: () => replicas.map(({ pid }) => pid),
+    pids: () => pidsOf(replicas),
     put: (key, value) => putAll(client, [[key, value]]),
     putAll: (pairs) => putAll(client, pairs),
     get: async (key) => {
@@ -138,10 +159,4 @@ async function watch(
   };
   await progress();
   return { progress };
-}
-
-/** The version of keelson that is measured. */
-export function packageVersion(): string {
-  const text = readFileSync(join(PROJECT, 'package.json'), 'utf8');
-  return (JSON.parse(text) as { version: string }).version;
 }

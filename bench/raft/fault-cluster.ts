@@ -1,10 +1,13 @@
 /** A cluster under measurement whose members are killed, started again and asked to hand over. */
-import type { Program } from '../../cluster-test/launch/workspace';
+import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+
+/** The process of a keelson or etcd member. */
+export type MemberProcess = Pick<SupervisedChild, 'pid' | 'kill' | 'start'>;
 
 /** One member: a process and a client that talks to it alone. */
 export interface FaultMember {
   readonly name: string;
-  readonly process: Program;
+  readonly process: MemberProcess;
   /** A put through this member, leader or not. */
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
 }
@@ -25,8 +28,13 @@ export interface FaultCluster {
   close(): Promise<void>;
 }
 
+/** The ids of the processes that are running. */
+export function pidsOf(members: readonly MemberProcess[]): readonly number[] {
+  return members.flatMap(({ pid }) => pid ?? []);
+}
+
 /** Kills all at once and starts them again. */
-export async function restartAll(members: readonly Program[]): Promise<void> {
+export async function restartAll(members: readonly MemberProcess[]): Promise<void> {
   await Promise.all(members.map((member) => member.kill()));
   for (const member of members) member.start();
 }

@@ -1,9 +1,10 @@
 /** Three replicas as `keelson replica` runs them, in one of its profiles. */
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
+import { packageVersion } from '../../base/node/package-info';
 import { createKvClient, type KvClient } from '../../store/wire';
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import type { FaultCluster, FaultMember } from './fault-cluster';
-import { packageVersion, startReplicas } from '../harness/keelson-cluster';
+import { startReplicas } from '../harness/keelson-cluster';
 import { waitFor } from '../../cluster-test/harness/processes';
 
 /** How long a client waits for one put: short, so that a lost one does not hold the load back. */

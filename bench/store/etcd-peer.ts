@@ -1,13 +1,12 @@
 /** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
-import type { Program } from '../../cluster-test/launch/workspace';
 import { EtcdClient } from '../clients/etcd-client';
-import { restartAll } from '../raft/fault-cluster';
+import { pidsOf, restartAll, type MemberProcess } from '../raft/fault-cluster';
 import { waitFor } from '../../cluster-test/harness/processes';
 import type { StorePeer } from './peer';
 
 /** Servers that were started. */
 export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
-  readonly members: readonly Program[];
+  readonly members: readonly MemberProcess[];
   readonly urls: readonly string[];
   /** Stops them and removes their data. */
   readonly close: () => Promise<unknown>;
@@ -29,7 +28,7 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
     name,
     version,
     urls,
-    pids: () => members.map(({ pid }) => pid),
+    pids: () => pidsOf(members),
     put: (key, value) => client.put(key, value),
     putAll: (pairs) => client.putAll(pairs),
     get: (key) => client.get(key),

@@ -4,9 +4,10 @@
  * it says the same whatever else is measured.
  */
 import { arch, cpus, platform } from 'node:os';
+import { packageVersion } from '../../base/node/package-info';
 import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import { startEtcd } from '../harness/etcd-cluster';
-import { packageVersion, startKeelson } from '../harness/keelson-cluster';
+import { startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';
 import { measureLargeState } from './large';
 import { measureLists } from './lists';

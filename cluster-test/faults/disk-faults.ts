@@ -24,7 +24,7 @@ async function startOrReplace(cluster: TestCluster, name: string): Promise<void>
   const victim = cluster.process(name);
   const sinceMs = performance.now();
   victim.start();
-  while (victim.state !== 'running') {
+  while (!victim.isReady) {
     const ends = cluster.ownEnds.filter((end) => end.name === name && end.atMs > sinceMs);
     if (ends.length > ENDS_ALLOWED) {
       await victim.kill();

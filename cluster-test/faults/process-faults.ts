@@ -1,5 +1,5 @@
 /** Processes that are killed, stopped, paused, or lose their supervisor. */
-import type { ClusterProcess } from '../harness/cluster-process';
+import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
 import type { Fault, Ongoing, Scene } from './fault';
 import { described, followerOf, leaderOf, majorityOf, someOf } from './victims';
 
@@ -13,7 +13,7 @@ export async function kill(scene: Scene, names: readonly string[]): Promise<Ongo
   return { what, targets: names, heal: () => startAll(victims) };
 }
 
-function startAll(victims: readonly ClusterProcess[]): void {
+function startAll(victims: readonly SupervisedChild[]): void {
   for (const victim of victims) victim.start();
 }
 
@@ -63,7 +63,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     begin: async (scene) => {
       const name = leaderOf(scene);
       const victim = scene.cluster.process(name);
-      await victim.stop('SIGTERM');
+      await victim.kill('SIGTERM');
       return { what: `${name} (leader) stopped`, targets: [name], heal: () => startAll([victim]) };
     },
   },

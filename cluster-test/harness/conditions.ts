@@ -9,8 +9,6 @@ export const CONDITIONS_VARIABLE = 'KEELSON_CONDITIONS';
 
 /** The contents of the file. */
 export interface Conditions {
-  /** The harness's proxy port for each address that this process dials. */
-  readonly ports: Readonly<Record<string, number>>;
   /** The offset of its wall clock. */
   readonly clockOffsetMs: number;
   /** How much longer each sync of the log takes. */
@@ -21,7 +19,6 @@ export interface Conditions {
 
 /** The conditions of a process without faults. */
 export const SOUND: Conditions = {
-  ports: {},
   clockOffsetMs: 0,
   syncDelayMs: 0,
   isSyncFailing: false,

@@ -15,7 +15,6 @@ import { CATALOGUE, faultsOf } from '../faults/catalogue';
 import { describePlanned, drawSchedule } from '../faults/schedule';
 import { eventually, isAlive } from '../process/process-cluster';
 import { unexplainedEnds } from '../run/own-ends';
-import { ClusterProcess } from './cluster-process';
 import { Guard } from '../../runtime/faults/guard';
 import { Links } from '../../runtime/faults/links';
 import { reset } from '../../runtime/faults/relay';
@@ -152,20 +151,16 @@ t.test('a paused process does not outlive the harness', async (t) => {
 });
 
 t.test('a process that failed to spawn is not killed, since it has no pid', async (t) => {
-  const { execPath } = process;
-  t.teardown(() => (process.execPath = execPath));
-  process.execPath = '/nowhere/node';
   const started: number[] = [];
-  const guard = { started: (pid: number) => started.push(pid), ended: () => undefined };
+  const guard = new Guard();
+  t.teardown(() => guard.release());
+  guard.started = (pid) => void started.push(pid);
   const logFile = join(temporaryDirectory(t), 'log');
   const how = await new Promise((resolve) => {
-    const spec = { name: 'a', role: 'replica', args: () => [], env: {}, logFile } as const;
-    const onOwnEnd = (end: { readonly how: string }): void => {
-      void nobody.kill();
-      resolve(end.how);
-    };
-    const nobody = new ClusterProcess({ spec, guard, onReady: () => undefined, onOwnEnd });
-    nobody.start();
+    guard.startChild(
+      { name: 'a', role: 'replica', execPath: '/nowhere/node', args: () => [], env: {}, logFile },
+      { onReady: () => undefined, onEnd: (end) => resolve(end.how) },
+    );
   });
   t.match(how, /ENOENT/);
   t.same(started, []);

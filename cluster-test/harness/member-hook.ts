@@ -1,12 +1,10 @@
 /**
- * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It routes
- * connections through the harness's links, offsets the wall clock, and delays or fails syncs of the
- * log, as the process's conditions file currently says (`conditions.ts`). It needs neither root nor
- * a compiler.
+ * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It offsets
+ * the wall clock, and delays or fails syncs of the log, as the process's conditions file currently
+ * says (`conditions.ts`). It needs neither root nor a compiler.
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
-import { redirectDials } from '../../runtime/faults/redirect-dials';
 import type { Conditions } from './conditions';
 
 /** Maximum age of the cached conditions. */
@@ -20,18 +18,13 @@ function read(): Conditions {
   return JSON.parse(fs.readFileSync(path, 'utf8')) as Conditions;
 }
 
-function conditions(freshMs = FRESH_MS): Conditions {
+function conditions(): Conditions {
   const nowMs = performance.now();
-  if (nowMs - knownSinceMs > freshMs) {
+  if (nowMs - knownSinceMs > FRESH_MS) {
     known = read();
     knownSinceMs = nowMs;
   }
   return known;
-}
-
-function linkPort(address: string): number | undefined {
-  // A member may have joined a moment ago.
-  return conditions().ports[address] ?? conditions(0).ports[address];
 }
 
 function hookClock(): void {
@@ -97,7 +90,6 @@ function hookThreads(): void {
 }
 
 if (threads.isMainThread) {
-  redirectDials(linkPort);
   hookClock();
   hookThreads();
 } else hookLog();

@@ -23,7 +23,6 @@ export interface AdminIdentity {
 export interface RunningCluster {
   /** The `--data-dir` for `keelson kv`, `status` and `member`. */
   readonly dataDir: string;
-  readonly kubeconfig: string;
   /** All API servers, including any that are currently down. */
   readonly apiServers: readonly ApiServerPlace[];
   readonly admin: AdminIdentity;

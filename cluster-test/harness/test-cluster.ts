@@ -1,28 +1,30 @@
 /**
- * A local cluster of real processes for fault injection. It has the same files, certificates and
- * members as `keelson up` creates, but each process has a preloaded hook and reaches the others
- * through the harness's proxies. All keelson commands work on its directory.
+ * The cluster of `keelson up`, prepared for the faults of the cluster test: each process has a
+ * preloaded hook, and reaches the others through the harness's links. All keelson commands work on
+ * its directory.
  */
 import { join } from 'node:path';
-import { delay } from '../../base/ports/clock';
 import { installNativeCrc32, RealClock, systemRandom } from '../../base/node';
-import type { ChildSpec } from '../../runtime/supervisor/child-process';
-import {
-  freeAddress,
-  type ClusterMember,
-  type DataPaths,
-} from '../../runtime/data-dir/data-directory';
-import { CommandError } from '../../base/failure';
 import { builtPath } from '../../base/node/package-info';
+import { delay } from '../../base/ports/clock';
+import type { Cluster } from '../../runtime/cluster/cluster';
+import { apiServerNames, apiUrl, LOCAL_DEFAULTS, LOOPBACK } from '../../runtime/cluster/options';
+import { prepareCluster } from '../../runtime/cluster/start-cluster';
+import {
+  dataPaths,
+  freeAddress,
+  makePrivateDirectory,
+} from '../../runtime/data-dir/data-directory';
+import { Guard } from '../../runtime/faults/guard';
+import { routedNodeArgs, Routes } from '../../runtime/faults/routes';
+import type { NamedMember } from '../../runtime/options';
+import { pkiPaths, readPem } from '../../runtime/pki/pki';
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import { openStoreAccess, type StoreAccess } from '../../runtime/store-access';
-import { LOOPBACK } from '../../runtime/cluster/options';
-import { UpMembers } from '../../runtime/cluster/up-members';
+import type { ChildEvents, ChildSpec, RunningChild } from '../../runtime/supervisor/child-process';
+import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
 import { createKvClient, type KvClient } from '../../store/wire';
-import { makeClusterFiles, readAdmin, writeContexts, type ClusterFiles } from './cluster-files';
-import { ClusterProcess, type OwnEnd } from './cluster-process';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
-import { Guard } from '../../runtime/faults/guard';
 import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';
 import { StateSyncs } from './state-syncs';
 import { ThreadedLinks } from './threaded-links';
@@ -41,58 +43,82 @@ export interface TestClusterOptions {
   readonly isTemporary?: boolean;
 }
 
+/** An exit that the harness did not request. It may reveal a bug. */
+export interface OwnEnd {
+  readonly name: string;
+  readonly atMs: number;
+  /** For example, `exit code 1: Cannot …`. */
+  readonly how: string;
+}
+
 const LOOK_MS = 50;
-/** Startup fails after this many exits. A single one may be only a port collision. */
-const START_ENDS_MAX = 3;
+/** A constant delay, so that a replica is back soon after its disk is repaired. */
+const BACKOFF = { firstMs: 300, maxMs: 300 };
+/** The checker must know every write to the PodDisruptionBudgets that a workload uses. */
+const CONTROLLERS = ['*', '-disruption-budgets'];
+/**
+ * No workload changes a webhook or policy. Renewing their lease would put a linearizable read
+ * before a write, and on a busy machine the two together exceed the clients' deadline.
+ */
+const NO_ADMISSION_LEASE = '--apiserver-count=1';
 
 /** A running cluster, with the controls that faults use. */
 export class TestCluster implements RunningCluster {
+  readonly dataDir: string;
   readonly links = new ThreadedLinks();
-  /** Processes that ended without being asked to. */
   readonly ownEnds: OwnEnd[] = [];
   readonly admin: AdminIdentity;
   /** Set if `hasStateSyncs` was given. */
   readonly stateSyncs: StateSyncs | undefined;
-  readonly #options: TestClusterOptions;
-  readonly #paths: DataPaths;
-  readonly #members: UpMembers;
+  readonly #cluster: Cluster;
   readonly #access: StoreAccess;
+  readonly #routes: Routes;
   readonly #guard = new Guard();
   readonly #random = systemRandom().random;
   readonly #clock = new RealClock();
-  readonly #processes = new Map<string, ClusterProcess>();
   readonly #conditions = new Map<string, Conditions>();
-  readonly #apiServers: ApiServerPlace[] = [];
+  /** By name. Port 0 would yield ports that the system may reassign while a server is down. */
+  readonly #apiAddresses = new Map<string, string>();
   #lastReplica: number;
-  #giveUpStart: (error: CommandError) => void = () => undefined;
 
-  private constructor(options: TestClusterOptions, { paths, cluster }: ClusterFiles) {
-    this.#options = options;
-    this.#paths = paths;
+  private constructor(options: TestClusterOptions, cluster: Cluster) {
+    const { root, pki } = dataPaths(options.dataDir);
+    const { apiAuthority, admin } = pkiPaths(pki);
+    this.dataDir = root;
+    this.admin = {
+      ca: readPem(apiAuthority.certificate),
+      cert: readPem(admin.certificate),
+      key: readPem(admin.key),
+    };
+    this.#cluster = cluster;
+    this.#access = openStoreAccess({ dataDir: root });
+    this.#routes = new Routes(root, this.links);
     this.#lastReplica = options.replicas;
-    this.#members = new UpMembers({
-      paths,
-      clock: this.#clock,
-      cluster,
-      start: (member) => this.#startReplica(member),
-      stop: ({ name }) => this.#removeReplica(name),
-      say: () => undefined,
-    });
-    this.#access = openStoreAccess({ dataDir: paths.root });
-    this.admin = readAdmin(paths);
-    if (options.isTemporary === true) this.#guard.temporary(paths.root);
-    if (options.hasStateSyncs === true) {
-      this.stateSyncs = new StateSyncs(join(paths.root, 'conditions'));
-    }
+    if (options.isTemporary === true) this.#guard.temporary(root);
+    makePrivateDirectory(join(root, 'conditions'));
+    if (options.hasStateSyncs === true) this.stateSyncs = new StateSyncs(join(root, 'conditions'));
   }
 
-  /** Resolves when all processes are ready; rejects if they keep exiting instead. */
+  /** Resolves when it is ready. On failure, nothing is left running. */
   static async start(options: TestClusterOptions): Promise<TestCluster> {
     installNativeCrc32();
-    const files = await makeClusterFiles(options, new RealClock(), systemRandom().random);
-    const cluster = new TestCluster(options, files);
+    const { dataDir, replicas, apiServers: apiservers, profile } = options;
+    const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
+    const hook = builtPath('cluster-test/harness/member-hook.ts');
+    const prepared = await prepareCluster(settings, {
+      profile,
+      nodeArgs: ['--enable-source-maps', '--require', hook, ...routedNodeArgs()],
+      backoff: BACKOFF,
+      start: (spec, events) => cluster.#startChild(spec, events),
+      onCrash: (name, how) => void cluster.ownEnds.push({ name, how, atMs: performance.now() }),
+    });
+    const cluster: TestCluster = new TestCluster(options, prepared);
     try {
-      await cluster.#start();
+      for (const name of apiServerNames(settings)) {
+        cluster.#apiAddresses.set(name, await cluster.#freeAddress());
+      }
+      await cluster.#routes.connect(cluster.#names, prepared.members);
+      await prepared.start();
     } catch (error) {
       await cluster.destroy();
       throw error;
@@ -100,24 +126,16 @@ export class TestCluster implements RunningCluster {
     return cluster;
   }
 
-  get dataDir(): string {
-    return this.#paths.root;
-  }
-
-  get kubeconfig(): string {
-    return this.#paths.kubeconfig;
-  }
-
   get apiServers(): readonly ApiServerPlace[] {
-    return this.#apiServers;
+    return [...this.#apiAddresses].map(([name, address]) => ({ name, url: apiUrl(address) }));
   }
 
   get replicas(): readonly string[] {
-    return this.#members.cluster.members.map(({ name }) => name);
+    return this.#cluster.members.map(({ name }) => name);
   }
 
   storeClient({ replica }: { readonly replica?: string } = {}): KvClient {
-    const { members } = this.#members.cluster;
+    const { members } = this.#cluster;
     const chosen = members.filter(({ name }) => replica === undefined || name === replica);
     return createKvClient({
       network: this.#access.network,
@@ -129,15 +147,15 @@ export class TestCluster implements RunningCluster {
   }
 
   /** The process of a replica or an API server. */
-  process(name: string): ClusterProcess {
-    const found = this.#processes.get(name);
-    if (found === undefined) throw new Error(`Cannot find ${name} in the cluster`);
-    return found;
+  process(name: string): SupervisedChild {
+    const child = this.#cluster.child(name);
+    if (child === undefined) throw new Error(`Cannot find ${name} in the cluster`);
+    return child;
   }
 
   /** Where a replica keeps its data. */
   directoryOf(replica: string): string {
-    return this.#paths.member(replica);
+    return dataPaths(this.dataDir).member(replica);
   }
 
   /** Where LevelDB keeps its files. */
@@ -152,20 +170,19 @@ export class TestCluster implements RunningCluster {
     writeConditions(this.#conditionsFile(name), conditions);
   }
 
-  /** Allocates a name and an address for a new replica, and opens the proxies to and from it. */
-  async prepareReplica(): Promise<{ readonly name: string; readonly address: string }> {
-    const { members } = this.#members.cluster;
+  /** Allocates a name and an address for a new replica, and opens the links to and from it. */
+  async prepareReplica(): Promise<NamedMember> {
     const name = `replica-${++this.#lastReplica}`;
-    const taken = new Set(members.map(({ address }) => address));
-    const replica = { name, address: await freeAddress(LOOPBACK, this.#random, taken) };
-    await this.#connect(name, members);
-    await Promise.all([...this.#processes.keys()].map((other) => this.#connect(other, [replica])));
+    const replica = { name, address: await this.#freeAddress() };
+    await this.#routes.connect([name], this.#cluster.members);
+    await this.#routes.connect(this.#names, [replica]);
     return replica;
   }
 
-  /** Resolves when the process of a removed member has exited. */
+  /** Resolves when the process of a removed member has exited, and closes its links. */
   async left(replica: string): Promise<void> {
-    while (this.#processes.has(replica)) await delay(this.#clock, LOOK_MS);
+    while (this.#cluster.child(replica) !== undefined) await delay(this.#clock, LOOK_MS);
+    this.links.closeTo(replica);
   }
 
   /** Registers a mount, to be unmounted when the cluster ends. */
@@ -175,100 +192,36 @@ export class TestCluster implements RunningCluster {
 
   /** Kills all processes, in any state. The directory stays unless it is temporary. */
   async destroy(): Promise<void> {
-    this.#members.stop();
-    await Promise.all([...this.#processes.values()].map((each) => each.kill()));
+    this.#cluster.kill();
+    await this.#cluster.close();
     this.links.close();
     await this.#guard.release();
   }
 
-  async #start(): Promise<void> {
-    const { members } = this.#members.cluster;
-    const taken = new Set(members.map(({ address }) => address));
-    for (let number = 1; number <= this.#options.apiServers; number++) {
-      const address = await freeAddress(LOOPBACK, this.#random, taken);
-      taken.add(address);
-      this.#apiServers.push({ name: `apiserver-${number}`, url: `https://${address}` });
-    }
-    writeContexts(this.#paths, this.#apiServers);
-    const hopeless = new Promise<never>((_resolve, reject) => (this.#giveUpStart = reject));
-    const names = [...this.replicas, ...this.#apiServers.map(({ name }) => name)];
-    await Promise.all(names.map((name) => this.#connect(name, members)));
-    for (const member of members) this.#startReplica(member);
-    for (const place of this.#apiServers) this.#startApiServer(place);
-    const ready = Promise.all([...this.#processes.values()].map((each) => each.ready()));
-    await Promise.race([ready, hopeless]);
-    this.#members.watch();
+  get #names(): readonly string[] {
+    return [...this.replicas, ...this.#apiAddresses.keys()];
   }
 
-  /** Opens the proxies from a process to these replicas. */
-  async #connect(
-    name: string,
-    replicas: readonly Pick<ClusterMember, 'name' | 'address'>[],
-  ): Promise<void> {
-    const others = replicas.filter((replica) => replica.name !== name);
-    const ports = await Promise.all(
-      others.map(async (other): Promise<[string, number]> => {
-        return [other.address, await this.links.open(name, other.name, other.address)];
-      }),
-    );
-    const before = this.#conditions.get(name)?.ports;
-    this.afflict(name, { ports: { ...before, ...Object.fromEntries(ports) } });
+  #freeAddress(): Promise<string> {
+    const replicas = this.#cluster.members.map(({ address }) => address);
+    const taken = new Set([...replicas, ...this.#apiAddresses.values()]);
+    return freeAddress(LOOPBACK, this.#random, taken);
   }
 
-  #startReplica({ name }: ClusterMember): void {
-    this.#run(name, 'replica', () => {
-      const existing = this.#members.hasStarted(name) ? ['--existing'] : [];
-      return ['--profile', this.#options.profile, ...existing];
-    });
-  }
-
-  #startApiServer({ name, url }: ApiServerPlace): void {
-    // The checker must know every write to the PodDisruptionBudgets that a workload uses.
-    const controllers = '--controllers=*,-disruption-budgets';
-    this.#run(name, 'apiserver', () => ['--listen', url.replace('https://', ''), controllers]);
-  }
-
-  #run(name: string, role: ChildSpec['role'], args: () => readonly string[]): void {
-    const hook = ['--require', builtPath('cluster-test/harness/member-hook.ts')];
-    const command = [builtPath('bin/keelson.ts'), role, '--data-dir', this.dataDir, '--name', name];
-    const process = new ClusterProcess({
-      spec: {
-        name,
-        role,
-        args: () => ['--enable-source-maps', ...hook, ...command, ...args()],
-        env: {
-          [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
-          UV_THREADPOOL_SIZE: '16',
-          ...(role === 'replica' &&
-            this.stateSyncs?.environment(name, this.stateDirectoryOf(name))),
-        },
-        logFile: join(this.#paths.logs, `${name}.log`),
-      },
-      guard: this.#guard,
-      onReady: () => this.#members.noteStarted((each) => this.#isReady(each)),
-      onOwnEnd: (end) => this.#endedByItself(end),
-    });
-    this.#processes.set(name, process);
-    process.start();
-  }
-
-  #endedByItself(end: OwnEnd): void {
-    this.ownEnds.push(end);
-    if (this.ownEnds.length < START_ENDS_MAX) return;
-    this.#giveUpStart(new CommandError(`Cannot start ${end.name}: ${end.how}`));
-  }
-
-  async #removeReplica(name: string): Promise<void> {
-    await this.process(name).retire();
-    this.links.closeTo(name);
-    this.#processes.delete(name);
-  }
-
-  #isReady(name: string): boolean {
-    return this.#processes.get(name)?.state === 'running';
+  #startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
+    const { name, role } = spec;
+    if (!this.#conditions.has(name)) this.afflict(name, SOUND);
+    const address = this.#apiAddresses.get(name);
+    const flags = address === undefined ? [] : [`--listen=${address}`, NO_ADMISSION_LEASE];
+    const env = {
+      ...spec.env,
+      [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
+      ...(role === 'replica' && this.stateSyncs?.environment(name, this.stateDirectoryOf(name))),
+    };
+    return this.#guard.startChild({ ...spec, env, args: () => [...spec.args(), ...flags] }, events);
   }
 
   #conditionsFile(name: string): string {
-    return join(this.#paths.root, 'conditions', `${name}.json`);
+    return join(this.dataDir, 'conditions', `${name}.json`);
   }
 }

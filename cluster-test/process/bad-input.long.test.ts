@@ -11,9 +11,9 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { request } from 'node:https';
 import { basename, join } from 'node:path';
 import t from 'tap';
+import { textOf } from '../../apiserver/test-support/tls-client';
 import { createKvClient } from '../../store/wire';
 import { systemRandom, RealClock } from '../../base/node';
 import { openStoreAccess } from '../../runtime/store-access';
@@ -31,39 +31,18 @@ interface Answer {
 }
 
 /** Sends an API request with the admin's certificate. */
-function ask(
+async function ask(
   cluster: ProcessCluster,
   path: string,
   options: { readonly method?: string; readonly type?: string; readonly body?: string } = {},
 ): Promise<Answer> {
-  const { processes } = cluster.upFile();
-  const address = processes.find(({ role }) => role === 'apiserver')?.addresses[0] ?? '';
-  const pki = (name: string): Buffer => readFileSync(join(cluster.dataDir, 'pki', name));
-  return new Promise((resolve, reject) => {
-    const sent = request(
-      `https://${address}${path}`,
-      {
-        method: options.method ?? 'GET',
-        ca: pki('api-ca.crt'),
-        cert: pki('admin.crt'),
-        key: pki('admin.key'),
-        headers: options.type === undefined ? {} : { 'content-type': options.type },
-      },
-      (response) => {
-        let text = '';
-        response.on('data', (chunk: Buffer) => (text += chunk.toString()));
-        response.on('end', () => {
-          const isJson = (response.headers['content-type'] ?? '').includes('json');
-          const status = isJson
-            ? (JSON.parse(text.split('\n')[0] ?? '{}') as Answer['status'])
-            : {};
-          resolve({ code: response.statusCode ?? 0, text, status });
-        });
-      },
-    );
-    sent.on('error', reject);
-    sent.end(options.body);
-  });
+  const { type, ...request } = options;
+  const headers = type === undefined ? {} : { 'content-type': type };
+  const response = await cluster.request({ ...request, path, headers });
+  const text = await textOf(response);
+  const isJson = (response.headers['content-type'] ?? '').includes('json');
+  const status = isJson ? (JSON.parse(text.split('\n')[0] ?? '{}') as Answer['status']) : {};
+  return { code: response.statusCode ?? 0, text, status };
 }
 
 t.test('bad requests get a Status that says what is wrong', async (t) => {

@@ -1,38 +1,20 @@
 /**
- * A cluster of real processes for tests: `keelson up` from the built package, in a temporary
- * directory, on free ports. Its processes and files are cleaned up however the test ends.
+ * Runs `keelson up` as a user does, in a temporary directory and on free ports, for tests of the
+ * commands and of other releases. Its processes and files are cleaned up however the test ends.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { open1, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { builtPath } from '../../base/node/package-info';
+import type { UpFile } from '../../runtime/cluster/up-file';
+import type { SupervisedProcess } from '../../runtime/supervisor/supervisor';
 import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl';
 
 /** The built command; tests run what users run. */
 export const KEELSON = builtPath('bin/keelson.ts');
-
-/** A process as listed in `up.json`. */
-export interface UpProcess {
-  readonly name: string;
-  readonly role: 'replica' | 'apiserver';
-  readonly pid: number;
-  readonly addresses: readonly string[];
-  readonly metrics?: string;
-}
-
-/** The content of `up.json`. */
-export interface UpFile {
-  readonly kubeconfig: string;
-  readonly processes: readonly UpProcess[];
-  readonly storage?: { readonly etcdServers: readonly string[] };
-  readonly etcd?: {
-    readonly endpoints: string;
-    readonly ca: string;
-    readonly cert: string;
-    readonly key: string;
-  };
-}
 
 /** A row of `keelson status -o json`. */
 export interface StatusRow {
@@ -150,12 +132,21 @@ export class ProcessCluster {
     return existsSync(join(this.dataDir, 'up.json'));
   }
 
-  replicas(): readonly UpProcess[] {
+  replicas(): readonly SupervisedProcess[] {
     return this.upFile().processes.filter((process) => process.role === 'replica');
   }
 
   kubectl(release?: KubectlRelease): Kubectl {
     return new Kubectl(this.upFile().kubeconfig, release);
+  }
+
+  /** Sends a request to the first API server as the administrator, and awaits the headers. */
+  async request(options: Http1Request): Promise<IncomingMessage> {
+    const server = this.upFile().processes.find(({ role }) => role === 'apiserver');
+    const port = Number(server?.addresses[0]?.split(':').at(-1));
+    const pki = (name: string): string => readFileSync(join(this.dataDir, 'pki', name), 'utf8');
+    const pair = { certificate: pki('admin.crt'), key: pki('admin.key') };
+    return (await open1({ port, authority: pki('api-ca.crt') }, { ...options, pair })).response;
   }
 
   /** `keelson status -o json` of this cluster. */
@@ -175,7 +166,7 @@ export class ProcessCluster {
   }
 
   /** The process of the current leader. */
-  async leader(): Promise<UpProcess> {
+  async leader(): Promise<SupervisedProcess> {
     return eventually('there is a leader', async () => {
       const row = (await this.status()).find((status) => status.role === 'leader');
       return this.replicas().find((replica) => replica.name === row?.name);

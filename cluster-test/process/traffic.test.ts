@@ -4,11 +4,12 @@
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { eventually, ProcessCluster, type UpProcess } from './process-cluster';
+import { textOf } from '../../apiserver/test-support/tls-client';
+import type { SupervisedProcess } from '../../runtime/supervisor/supervisor';
+import { eventually, ProcessCluster } from './process-cluster';
 
 t.setTimeout(240_000);
 
@@ -16,32 +17,15 @@ const CM = '/api/v1/namespaces/default/configmaps';
 
 /** Sends a request with the admin's certificate; resolves when the response headers arrive. */
 function open(cluster: ProcessCluster, path: string, body?: object): Promise<IncomingMessage> {
-  const pki = (name: string): Buffer => readFileSync(join(cluster.dataDir, 'pki', name));
-  const tls = { ca: pki('api-ca.crt'), cert: pki('admin.crt'), key: pki('admin.key') };
-  const method = body === undefined ? 'GET' : 'POST';
-  return new Promise((resolve, reject) => {
-    const sent = httpsRequest(
-      `https://${apiServer(cluster).addresses[0] ?? ''}${path}`,
-      { ...tls, method, agent: false },
-      resolve,
-    );
-    sent.on('error', reject);
-    sent.end(body === undefined ? undefined : JSON.stringify(body));
-  });
-}
-
-async function textOf(response: IncomingMessage): Promise<string> {
-  let text = '';
-  for await (const chunk of response) text += String(chunk);
-  return text;
+  return cluster.request({ path, ...(body && { method: 'POST', body: JSON.stringify(body) }) });
 }
 
 /** The API server's process; undefined while it is being restarted. */
-function runningApiServer(cluster: ProcessCluster): UpProcess | undefined {
+function runningApiServer(cluster: ProcessCluster): SupervisedProcess | undefined {
   return cluster.upFile().processes.find(({ role }) => role === 'apiserver');
 }
 
-function apiServer(cluster: ProcessCluster): UpProcess {
+function apiServer(cluster: ProcessCluster): SupervisedProcess {
   const found = runningApiServer(cluster);
   if (found === undefined) throw new Error('Cannot find an API server that runs');
   return found;

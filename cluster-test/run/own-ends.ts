@@ -1,6 +1,6 @@
 /** Finds process exits that no injected fault explains. */
 import type { Breach } from '../check/verdict';
-import type { OwnEnd } from '../harness/cluster-process';
+import type { OwnEnd } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
 
 /** A process may exit this long after a disk fault has ended. */

@@ -1,14 +1,11 @@
 /** Runs the `keelson` command of a chosen version. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { RealClock } from '../../base/node';
+import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
+import { replicaSpec } from '../../runtime/cluster/processes';
+import { dataPaths } from '../../runtime/data-dir/data-directory';
+import { SupervisedChild } from '../../runtime/supervisor/supervised-child';
 import { run } from '../process/kubectl';
-import { eventually } from '../process/process-cluster';
-
-/** A replica or an API server that was started without a supervisor. */
-export interface Service {
-  /** Sends SIGTERM, and resolves with the exit code. */
-  stop(): Promise<number | null>;
-}
+import { KEELSON } from '../process/process-cluster';
 
 /** Runs a command that must succeed, and returns its output. */
 export async function outputOf(command: string, ...args: readonly string[]): Promise<string> {
@@ -17,24 +14,18 @@ export async function outputOf(command: string, ...args: readonly string[]): Pro
   throw new Error(`keelson ${args.join(' ')} exited with ${exitCode}: ${stdout}${stderr}`);
 }
 
-/** Starts a service, and resolves when it logs that it is ready. */
-export async function startService(command: string, ...args: readonly string[]): Promise<Service> {
-  const child = spawn(process.execPath, [command, ...args, '--log-format=json'], {
-    // The service stops when the IPC channel closes, so it cannot outlive the test.
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+/** Starts the current version on the data of a stopped replica, beside the others' supervisor. */
+export async function startUpgraded(dataDir: string, name: string): Promise<SupervisedChild> {
+  const options = { ...LOCAL_DEFAULTS, dataDir };
+  const context = { options, paths: dataPaths(dataDir), nodeArgs: [KEELSON] };
+  const spec = replicaSpec(context, name, () => true);
+  const child = new SupervisedChild(spec, [], {
+    clock: new RealClock(),
+    restart: false,
+    say: console.error,
   });
-  const exited = once(child, 'exit');
-  let log = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (log += text));
-  await eventually(`keelson ${args.join(' ')} is ready`, () => {
-    if (child.exitCode !== null) throw new Error(`keelson ${args.join(' ')} exited: ${log}`);
-    return log.includes('"message":"ready"');
-  });
-  return {
-    async stop() {
-      child.kill('SIGTERM');
-      await exited;
-      return child.exitCode;
-    },
-  };
+  child.start();
+  const { failure } = await child.started();
+  if (failure !== undefined) throw new Error(`Cannot start ${name}: ${failure}`);
+  return child;
 }

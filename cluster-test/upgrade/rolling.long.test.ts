@@ -7,10 +7,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
+import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
-import { outputOf, startService, type Service } from './command';
+import { outputOf, startUpgraded } from './command';
 import { ALL_RELEASES, releasedCommand, whyUnavailable } from './release';
 
 // `.ci/run` names this file without `--long`, and so upgrades only the last release.
@@ -28,7 +29,7 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
   const inDataDir = `--data-dir=${dataDir}`;
   const members = cluster.replicas();
   const kubectl = cluster.kubectl();
-  const upgraded: Service[] = [];
+  const upgraded: SupervisedChild[] = [];
   const stopUpgraded = () => Promise.all(upgraded.map((member) => member.stop()));
   t.teardown(stopUpgraded);
   const load = new KvLoad({ dataDir, writers: 4, readers: 2, random: new SeededRandom('rolling') });
@@ -50,8 +51,7 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
     process.kill(pid, 'SIGTERM');
     await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
     await moreWrites();
-    const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
-    upgraded.push(await startService(KEELSON, 'replica', ...flags));
+    upgraded.push(await startUpgraded(dataDir, name));
     for (const leader of isLongRun ? members : [{ name }]) {
       await makeLeader(leader.name);
       await moreWrites();
@@ -76,7 +76,8 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
   const backup = join(t.testdir(), 'backup');
   await outputOf(old, 'snapshot', 'save', backup, inDataDir);
   await cluster.stop();
-  t.strictSame(await stopUpgraded(), [0, 0, 0]);
+  await stopUpgraded();
+  for (const { lastEnd } of upgraded) t.equal(lastEnd?.how, 'exit code 0');
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
   await t.rejects(outputOf(old, 'verify', dataDir), 'sessions are on, so the layout is new');
   const restored = `--data-dir=${join(t.testdirName, 'restored')}`;
@@ -96,8 +97,7 @@ t.test(
     const { name, pid } = cluster.replicas()[0]!;
     process.kill(pid, 'SIGTERM');
     await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
-    const flags = [`--name=${name}`, '--existing', '--profile=up', inDataDir];
-    const upgraded = await startService(KEELSON, 'replica', ...flags);
+    const upgraded = await startUpgraded(cluster.dataDir, name);
     t.teardown(() => upgraded.stop());
     const status = async () => (await cluster.status()).find((row) => row.name === name)!;
     await eventually(`${name} leads`, async () => {

@@ -1,13 +1,18 @@
 /** The interface between a supervised cluster and the program that hosts it. */
 import type { Clock } from '../../base/ports/clock';
-import type { SupervisedProcess, Supervisor } from '../supervisor/supervisor';
+import type { ClusterMember } from '../data-dir/data-directory';
+import type { PROFILES } from '../replica/start-replica';
+import type { SupervisedChild, SupervisorOptions } from '../supervisor/supervised-child';
+import type { SupervisedProcess } from '../supervisor/supervisor';
 
 /** What the hosting program provides. */
-export interface ClusterHost {
+export interface ClusterHost extends Pick<SupervisorOptions, 'start' | 'backoff' | 'onCrash'> {
   /** Receives one line per event: a process exited, a member joined. Default: discard. */
   readonly log?: (line: string) => void;
   /** Arguments that make `node` run the keelson CLI. Default: this package's entry point. */
   readonly nodeArgs?: readonly string[];
+  /** Raft's timing. Default: `up`. */
+  readonly profile?: keyof typeof PROFILES;
   /** Times restarts and certificate renewal. Default: the system's. */
   readonly clock?: Clock;
 }
@@ -23,8 +28,10 @@ export interface ClusterInfo {
 
 /** A cluster whose data directory is prepared and locked. The owner must close it. */
 export interface Cluster {
-  /** Its individual processes, for fault injection. */
-  readonly control: Pick<Supervisor, 'processes' | 'signal' | 'kill' | 'revive'>;
+  /** The replicas that belong to it now. */
+  readonly members: readonly ClusterMember[];
+  /** The process of a replica or an API server, from its first start until its removal. */
+  child(name: string): SupervisedChild | undefined;
   /** Starts the processes. Resolves when ready, or with undefined if it was closed first. */
   start(): Promise<ClusterInfo | undefined>;
   /** Stops all processes gracefully and unlocks the data directory. Idempotent. */

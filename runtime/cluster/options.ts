@@ -1,5 +1,6 @@
 /** A supervised cluster's options, and the addresses and names derived from them. */
 import { isIPv6 } from 'node:net';
+import { defaultsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import type { BackupOptions } from '../backups/options';
@@ -11,6 +12,7 @@ import type {
   LogOptions,
   RetentionOptions,
 } from '../options';
+import { API_SETTINGS } from '../settings';
 
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
 export interface ClusterOptions
@@ -34,6 +36,17 @@ export interface ClusterOptions
 
 /** Where replicas listen, and what clients on this machine dial. */
 export const LOOPBACK = '127.0.0.1';
+
+/** The options of `keelson up --port 0`, for programs that start a cluster themselves. */
+export const LOCAL_DEFAULTS = {
+  apiservers: 1,
+  port: 0,
+  bindAddress: LOOPBACK,
+  restart: true,
+  ...defaultsOf(API_SETTINGS),
+  logLevel: 'info',
+  logFormat: 'human',
+} as const satisfies Omit<ClusterOptions, 'dataDir'>;
 
 /** The etcd that objects are kept in, for which no replica runs; undefined without one. */
 export function etcdOf(options: ClusterOptions): EtcdServers | undefined {

@@ -1,10 +1,13 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
 import { join } from 'node:path';
+import { argumentsOf } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { DataPaths } from '../data-dir/data-directory';
+import { STORAGE_SETTINGS } from '../settings';
 import type { ChildSpec } from '../supervisor/child-process';
-import { apiArguments, etcdArguments, retentionArguments } from './arguments';
-import { apiServerAddress, etcdOf, type ClusterOptions } from './options';
+import { apiArguments, retentionArguments } from './arguments';
+import type { ClusterHost } from './cluster';
+import { apiServerAddress, type ClusterOptions } from './options';
 
 /** What all processes of a cluster share. */
 export interface ClusterContext {
@@ -12,6 +15,7 @@ export interface ClusterContext {
   readonly paths: DataPaths;
   /** Arguments that make `node` run the keelson CLI. */
   readonly nodeArgs: readonly string[];
+  readonly profile?: ClusterHost['profile'];
   /** API servers that share the store. Default: those on this machine. */
   readonly apiserverCount?: number;
 }
@@ -26,7 +30,7 @@ export function replicaSpec(
     const metrics = ['--metrics-listen', '127.0.0.1:0'];
     const existing = hasStarted() ? ['--existing'] : [];
     const keep = retentionArguments(context.options);
-    return ['--name', name, '--profile', 'up', ...metrics, ...existing, ...keep];
+    return ['--name', name, '--profile', context.profile ?? 'up', ...metrics, ...existing, ...keep];
   });
 }
 
@@ -41,8 +45,7 @@ export function apiServerSpec(
 ): ChildSpec {
   const { options } = context;
   const settings = apiArguments(options, name, options.apiservers === 1);
-  const etcd = etcdOf(options);
-  const storage = etcd === undefined ? [] : etcdArguments(etcd);
+  const storage = argumentsOf(STORAGE_SETTINGS, options);
   const spec = processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
     const count = `--apiserver-count=${context.apiserverCount ?? options.apiservers}`;
@@ -54,7 +57,7 @@ export function apiServerSpec(
 }
 
 /** Added to a replica's inherited environment; undefined removes a variable. */
-export const REPLICA_ENV: ChildSpec['env'] = {
+const REPLICA_ENV: ChildSpec['env'] = {
   // LevelDB's reads share libuv's pool with everything else that is asynchronous (R91).
   UV_THREADPOOL_SIZE: '16',
   // It trusts the cluster's own authority alone, and Node takes 0.1 s to read those of a system.

@@ -26,6 +26,7 @@ import { withWholePaths, type EtcdServers } from '../etcd/servers';
 import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
+import type { StartOutcome, SupervisedChild } from '../supervisor/supervised-child';
 import { Supervisor } from '../supervisor/supervisor';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitFirstStart } from './first-start';
@@ -78,7 +79,7 @@ export async function prepareCluster(
   options: ClusterOptions,
   host: ClusterHost = {},
 ): Promise<Cluster> {
-  const { nodeArgs = [builtPath('bin/keelson.ts')] } = host;
+  const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
   checkApiOptions(options);
   backupScheduleOf(options);
   const warning = auditWarning(options);
@@ -88,7 +89,7 @@ export async function prepareCluster(
   makePrivateDirectory(paths.logs);
   const lock = await takeDirectory(paths);
   try {
-    const cluster = new SupervisedCluster({ options, paths, nodeArgs }, lock, host);
+    const cluster = new SupervisedCluster({ options, paths, nodeArgs, profile }, lock, host);
     await cluster.prepare();
     return cluster;
   } catch (error) {
@@ -132,6 +133,7 @@ class SupervisedCluster implements Cluster {
       options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);
     this.#upFile = new UpFileWriter(paths.up);
     this.#supervisor = new Supervisor({
+      ...host,
       clock: this.#clock,
       restart: options.restart,
       say: this.#log,
@@ -139,8 +141,12 @@ class SupervisedCluster implements Cluster {
     });
   }
 
-  get control(): Cluster['control'] {
-    return this.#supervisor;
+  get members(): readonly ClusterMember[] {
+    return this.#cluster.members;
+  }
+
+  child(name: string): SupervisedChild | undefined {
+    return this.#supervisor.child(name);
   }
 
   async prepare(): Promise<void> {
@@ -220,7 +226,7 @@ class SupervisedCluster implements Cluster {
     return this.#members?.cluster ?? { clusterId: '', members: [] };
   }
 
-  #startReplica({ name, address }: ClusterMember): Promise<{ readonly failure?: string }> {
+  #startReplica({ name, address }: ClusterMember): Promise<StartOutcome> {
     const hasStarted = (): boolean => this.#members?.hasStarted(name) ?? false;
     return this.#supervisor.start(replicaSpec(this.#context, name, hasStarted), [address]);
   }

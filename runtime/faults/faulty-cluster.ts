@@ -4,7 +4,6 @@
  */
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
-import { builtPath } from '../../base/node/package-info';
 import { delay } from '../../base/ports/clock';
 import type { MemberStatus } from '../../store';
 import { createKvClient } from '../../store/wire';
@@ -12,9 +11,10 @@ import type { Cluster, ClusterInfo } from '../cluster/cluster';
 import { apiServerNames, type ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
 import { openStoreAccess, type StoreAccess } from '../store-access';
+import type { StartOutcome, SupervisedChild } from '../supervisor/supervised-child';
 import type { Guard } from './guard';
-import { writeLinkPorts, type LinkPorts } from './link-ports';
 import { Links } from './links';
+import { routedNodeArgs, Routes } from './routes';
 
 const LEADER_POLL_MS = 25;
 
@@ -28,22 +28,15 @@ export class FaultyCluster {
   readonly replicas: readonly string[];
   readonly apiServers: readonly string[];
   readonly #cluster: Cluster;
-  readonly #dataDir: string;
   readonly #access: StoreAccess;
-  readonly #guard: Guard;
+  readonly #routes: Routes;
   readonly #clock = new RealClock();
   readonly #links = new Links();
   readonly #partitions: Partition[] = [];
-  /** PIDs by name. A paused process cannot notice that its parent died, so the guard kills it. */
-  readonly #paused = new Map<string, number>();
-  /** The last kill and restart of each process, which overlapping calls wait for. */
-  readonly #exits = new Map<string, Promise<void>>();
-  readonly #starts = new Map<string, Promise<void>>();
 
-  private constructor(cluster: Cluster, options: ClusterOptions, guard: Guard) {
+  private constructor(cluster: Cluster, options: ClusterOptions) {
     this.#cluster = cluster;
-    this.#dataDir = options.dataDir;
-    this.#guard = guard;
+    this.#routes = new Routes(options.dataDir, this.#links);
     this.#access = openStoreAccess({ dataDir: options.dataDir });
     this.replicas = this.#access.members.map(({ name }) => name);
     this.apiServers = apiServerNames(options);
@@ -55,26 +48,23 @@ export class FaultyCluster {
     guard: Guard,
   ): Promise<FaultyCluster> {
     const options = { ...given, restart: false };
-    const hook = builtPath('runtime/faults/link-hook.ts');
-    const nodeArgs = ['--require', hook, builtPath('bin/keelson.ts')];
-    return new FaultyCluster(await prepareCluster(options, { nodeArgs }), options, guard);
+    const cluster = await prepareCluster(options, {
+      nodeArgs: routedNodeArgs(),
+      // A paused process cannot notice that its parent died.
+      start: (spec, events) => guard.startChild(spec, events),
+    });
+    return new FaultyCluster(cluster, options);
   }
 
   /** Resolves when ready, or with undefined if it was closed first. */
   async start(): Promise<ClusterInfo | undefined> {
-    const ports: Record<string, LinkPorts> = {};
-    for (const name of this.#names) ports[name] = await this.#openLinks(name);
-    writeLinkPorts(this.#dataDir, ports);
+    await this.#routes.connect(this.#names, this.#access.members);
     return this.#cluster.start();
   }
 
   /** Sends SIGKILL, and waits for the exit. */
   async kill(name: string): Promise<void> {
-    this.#checkName(name);
-    const exit = this.#cluster.control.kill(name);
-    this.#exits.set(name, exit);
-    await exit;
-    this.resume(name);
+    await this.#child(name).kill();
   }
 
   /** Kills the process if it runs, starts it again, and waits until it is ready. */
@@ -84,22 +74,13 @@ export class FaultyCluster {
   }
 
   pause(name: string): void {
-    this.#checkName(name);
-    if (this.#paused.has(name)) return;
-    const pid = this.#pidOf(name);
-    if (pid === undefined) throw new CommandError(`Cannot pause ${name}: it is not running.`);
-    this.#paused.set(name, pid);
-    this.#guard.started(pid);
-    this.#cluster.control.signal(name, 'SIGSTOP');
+    const child = this.#child(name);
+    if (child.pid === undefined) throw new CommandError(`Cannot pause ${name}: it is not running.`);
+    child.pause();
   }
 
   resume(name: string): void {
-    this.#checkName(name);
-    const pid = this.#paused.get(name);
-    if (pid === undefined) return;
-    this.#cluster.control.signal(name, 'SIGCONT');
-    this.#paused.delete(name);
-    this.#guard.ended(pid);
+    this.#child(name).resume();
   }
 
   /** Silently holds all traffic between the group and the other processes. */
@@ -121,9 +102,9 @@ export class FaultyCluster {
   /** Lifts all partitions, resumes the paused processes and restarts the dead ones. */
   async heal(timeoutMs: number): Promise<void> {
     for (const { lift } of this.#partitions.splice(0)) lift();
-    for (const name of this.#names) this.resume(name);
-    await Promise.all(this.#exits.values());
-    await Promise.all(this.#names.map((name) => this.#ensureStarted(name, timeoutMs)));
+    const names = this.#names.filter((name) => this.#cluster.child(name) !== undefined);
+    for (const name of names) this.resume(name);
+    await Promise.all(names.map((name) => this.#ensureStarted(name, timeoutMs)));
   }
 
   /** Waits for a leader that a connected quorum follows, and returns its name. */
@@ -147,7 +128,6 @@ export class FaultyCluster {
   async close(): Promise<void> {
     this.#cluster.kill();
     await this.#cluster.close();
-    for (const name of this.#names) this.resume(name);
     this.#links.close();
   }
 
@@ -160,43 +140,34 @@ export class FaultyCluster {
     throw new CommandError(`Unknown member "${name}". Members: ${this.#names.join(', ')}.`);
   }
 
-  #pidOf(name: string): number | undefined {
-    return this.#cluster.control.processes.find((each) => each.name === name && each.pid > 0)?.pid;
+  #child(name: string): SupervisedChild {
+    this.#checkName(name);
+    const child = this.#cluster.child(name);
+    if (child === undefined) throw new CommandError(`${name} was removed from the cluster.`);
+    return child;
   }
 
   /** Starts the process unless it runs. After a timeout it keeps trying to get ready. */
   async #ensureStarted(name: string, timeoutMs: number): Promise<void> {
-    if (this.#pidOf(name) === undefined) this.#starts.set(name, this.#revive(name));
-    const start = this.#starts.get(name);
-    if (start === undefined) return;
-    await new Promise((resolve, reject) => {
+    const child = this.#child(name);
+    child.start();
+    const { failure } = await new Promise<StartOutcome>((resolve, reject) => {
       const cancel = this.#clock.after(timeoutMs, () => {
         const hint = this.apiServers.includes(name) ? ': it needs a quorum of replicas' : '';
         reject(new CommandError(`${name} is not ready after ${timeoutMs} ms${hint}.`));
       });
-      start.finally(cancel).then(resolve, reject);
+      child.started().finally(cancel).then(resolve, reject);
     });
-  }
-
-  async #revive(name: string): Promise<void> {
-    const { failure } = await this.#cluster.control.revive(name);
     if (failure !== undefined) throw new CommandError(`Cannot restart ${name}: ${failure}`);
-  }
-
-  async #openLinks(from: string): Promise<LinkPorts> {
-    const ports: LinkPorts = {};
-    for (const { name, address } of this.#access.members) {
-      if (name !== from) ports[address] = await this.#links.open(from, name, address);
-    }
-    return ports;
   }
 
   /** By name, of the replicas that respond. */
   async #statuses(): Promise<ReadonlyMap<string, MemberStatus>> {
     const { network, members } = this.#access;
-    const live = members.filter(
-      ({ name }) => this.#pidOf(name) !== undefined && !this.#paused.has(name),
-    );
+    const live = members.filter(({ name }) => {
+      const child = this.#cluster.child(name);
+      return child?.pid !== undefined && !child.isPaused;
+    });
     const statuses = new Map<string, MemberStatus>();
     if (live.length === 0) return statuses;
     const endpoints = live.map(({ address }) => address);

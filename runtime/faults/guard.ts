@@ -5,6 +5,13 @@
  * supervisor, but not while they are paused.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
+import {
+  startChild,
+  type ChildEnd,
+  type ChildEvents,
+  type ChildSpec,
+  type RunningChild,
+} from '../supervisor/child-process';
 
 /** Reads `run PID`, `ended PID`, `mounted PATH` and `temporary PATH` until its input ends. */
 const SCRIPT = `
@@ -39,6 +46,18 @@ export class Guard {
     });
     this.#shell.stdin?.on('error', () => undefined);
     this.#shell.unref();
+  }
+
+  /** Starts a child of a supervisor, which is killed if it still runs when the guard cleans up. */
+  startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
+    const onEnd = (end: ChildEnd): void => {
+      this.ended(running.pid);
+      events.onEnd(end);
+    };
+    const running = startChild(spec, { ...events, onEnd });
+    // A process that failed to spawn has no pid, and `kill -1` would signal every process.
+    if (running.pid > 0) this.started(running.pid);
+    return running;
   }
 
   started(pid: number): void {

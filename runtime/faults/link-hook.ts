@@ -1,14 +1,39 @@
-/** Preloaded into each process of a `FaultyCluster`, so that it connects through the links. */
+/** Preloaded into a cluster's process, to send its TCP connections through the links. */
+import net from 'node:net';
 import { parseArgs } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
-import { readLinkPorts } from './link-ports';
-import { redirectDials } from './redirect-dials';
+import { readLinkPort } from './routes';
+
+interface Target {
+  readonly host?: string;
+  readonly port?: number | string;
+}
+
+/** Sockets get an object, or from `net.connect` a marked array that begins with one. */
+type Connect = (
+  this: unknown,
+  first: Target | [Target, ...unknown[]],
+  ...rest: unknown[]
+) => unknown;
+
+const { values } = parseArgs({
+  options: { 'data-dir': { type: 'string' }, name: { type: 'string' } },
+  strict: false,
+});
+
+/** Reads the routes at each dial, because a member may have joined a moment ago. */
+function redirected(target: Target): Target {
+  const address = `${target.host ?? ''}:${target.port ?? ''}`;
+  const port = readLinkPort(String(values['data-dir']), String(values.name), address);
+  return port === undefined ? target : { ...target, port };
+}
 
 if (isMainThread) {
-  const { values } = parseArgs({
-    options: { 'data-dir': { type: 'string' }, name: { type: 'string' } },
-    strict: false,
-  });
-  const ports = readLinkPorts(String(values['data-dir']), String(values.name));
-  redirectDials((address) => ports[address]);
+  const prototype = net.Socket.prototype as unknown as { connect: Connect };
+  const { connect } = prototype;
+  prototype.connect = function (first, ...rest) {
+    if (!Array.isArray(first)) return connect.call(this, redirected(first), ...rest);
+    first[0] = redirected(first[0]);
+    return connect.call(this, first, ...rest);
+  };
 }

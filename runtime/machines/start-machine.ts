@@ -84,7 +84,6 @@ function supervise(
     clock,
     restart: true,
     say: (line) => logger.warn(line),
-    onChange: () => undefined,
     onFinalExit: () =>
       reject(storeError('STORE_MEMBER_REMOVED', 'This machine was removed from the cluster')),
   });

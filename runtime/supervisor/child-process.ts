@@ -25,6 +25,8 @@ import {
 export interface ChildSpec {
   readonly name: string;
   readonly role: 'replica' | 'apiserver';
+  /** Default: the Node.js of this process. */
+  readonly execPath?: string;
   /** Arguments for `node`: flags, the script, its arguments; asked for at every start. */
   readonly args: () => readonly string[];
   /** Beside the supervisor's own, which it may also take away: undefined. */
@@ -59,10 +61,10 @@ export interface RunningChild {
 
 /** Told what happens to a child; `onEnd` exactly once. */
 export interface ChildEvents {
-  onReady(places: ChildPlaces): void;
-  onEnd(end: ChildEnd): void;
+  readonly onReady: (places: ChildPlaces) => void;
+  readonly onEnd: (end: ChildEnd) => void;
   /** Only for a child with a log file, where the user would not see it. */
-  onHint?(message: string): void;
+  readonly onHint?: (message: string) => void;
 }
 
 const LOG_BYTES_MAX = 8 * 1024 * 1024;
@@ -75,7 +77,7 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
   const output = log?.fd ?? 'inherit';
   let child: ChildProcess;
   try {
-    child = spawn(process.execPath, [...spec.args()], {
+    child = spawn(spec.execPath ?? process.execPath, [...spec.args()], {
       stdio: ['ignore', spec.sharesStdout === true ? 'inherit' : output, output, 'ipc'],
       env: { ...process.env, ...spec.env, [SUPERVISED_VARIABLE]: '1' },
     });

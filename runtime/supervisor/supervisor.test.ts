@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
-import type { Cancel, Clock } from '../../base/ports/clock';
+import type { Clock } from '../../base/ports/clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { REMOVED_EXIT_CODE } from './child-channel';
 import type { ChildEvents, ChildSpec, RunningChild } from './child-process';
 import { Supervisor, type SupervisedProcess } from './supervisor';
@@ -152,39 +153,6 @@ t.test('a script that does not exist is a failure like any other', async (t) => 
   t.equal(watched.lines.length, 2);
 });
 
-/** Time that moves only when told; children are objects. */
-class ManualClock implements Clock {
-  nowMs = 0;
-  readonly timers: { readonly dueMs: number; readonly run: () => void }[] = [];
-
-  monotonicMs(): number {
-    return this.nowMs;
-  }
-
-  wallMs(): number {
-    return this.nowMs;
-  }
-
-  after(ms: number, run: () => void): Cancel {
-    const timer = { dueMs: this.nowMs + ms, run };
-    this.timers.push(timer);
-    return () => {
-      const at = this.timers.indexOf(timer);
-      if (at >= 0) this.timers.splice(at, 1);
-    };
-  }
-
-  /** Jumps to the next timer; returns how far that was. */
-  next(): number {
-    const timer = this.timers.sort((a, b) => a.dueMs - b.dueMs).shift();
-    if (timer === undefined) return -1;
-    const ms = timer.dueMs - this.nowMs;
-    this.nowMs = timer.dueMs;
-    timer.run();
-    return ms;
-  }
-}
-
 const FAKE: ChildSpec = { name: 'r', role: 'replica', args: () => [], env: {}, logFile: '' };
 
 function fakeChild(pid: number): RunningChild {
@@ -211,7 +179,7 @@ t.test('back-off doubles up to its limit, and the noise halves', (t) => {
   const delays: number[] = [];
   const fail = (lastMessage: string): void => {
     events.at(-1)?.onEnd({ how: 'exit code 1', lastMessage });
-    delays.push(clock.next());
+    delays.push(clock.runNext());
   };
   for (let i = 0; i < 20; i++) fail('same');
   t.same(delays.slice(0, 6), [10, 20, 40, 80, 80, 80]);
@@ -222,7 +190,7 @@ t.test('back-off doubles up to its limit, and the noise halves', (t) => {
   // Once it ran for long enough, its next death is a first one again.
   events.at(-1)?.onReady({ addresses: [] });
   t.match(watched.lines.at(-1), /is running again/);
-  clock.nowMs += 60_000;
+  clock.advance(60_000);
   fail('same');
   t.equal(delays.at(-1), 0);
   t.match(watched.lines.at(-1), /restarting it$/);
@@ -260,6 +228,36 @@ t.test('a child that ends slowly does not take away the next one of its name', a
   t.match(supervisor.processes, [{ pid: 2 }]);
 });
 
+t.test('a killed child stays down, and a start during its exit follows that exit', async (t) => {
+  const events: ChildEvents[] = [];
+  const clock = new ManualClock();
+  const start = (_: ChildSpec, told: ChildEvents): RunningChild => fakeChild(events.push(told));
+  const { supervisor, lines } = new Watched({ restart: true, clock, start });
+  const exit = () => events.at(-1)?.onEnd({ how: 'killed by SIGKILL', lastMessage: undefined });
+  void supervisor.start(FAKE, []);
+  const child = supervisor.child('r')!;
+  child.pause();
+  const killed = child.kill();
+  exit();
+  await killed;
+  t.same([child.pid, child.isPaused, clock.pending, lines], [undefined, false, 0, []]);
+  child.start();
+  void child.kill();
+  child.start();
+  const started = child.started();
+  t.equal(child.pid, 2);
+  exit();
+  events[2]?.onReady({ addresses: [] });
+  t.same([await started, child.pid], [{}, 3]);
+  void child.kill();
+  child.start();
+  const removed = supervisor.remove('r', 10);
+  exit();
+  await Promise.all([removed, child.ready()]);
+  child.start();
+  t.equal(events.length, 3, 'a removed child is never started again');
+});
+
 t.test('--no-restart leaves the dead dead', async (t) => {
   const watched = new Watched({ restart: false });
   await watched.supervisor.start(specOf(childScript(t, READY)), []);
@@ -281,9 +279,9 @@ t.test('a stop while a child waits for its next try ends the waiting', async (t)
   const clock = new ManualClock();
   const watched = new Watched({ restart: true, clock });
   await watched.supervisor.start(specOf(childScript(t, 'process.exit(1)')), []);
-  t.equal(clock.timers.length, 1, 'a restart is scheduled');
+  t.equal(clock.pending, 1, 'a restart is scheduled');
   await watched.supervisor.stop('replica', 30_000);
-  t.equal(clock.timers.length, 0);
+  t.equal(clock.pending, 0);
   t.same(watched.supervisor.processes, []);
 });
 

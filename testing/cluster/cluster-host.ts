@@ -2,18 +2,16 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { RealClock, type CertifiedKey } from '../../base/node';
 import { delay } from '../../base/ports/clock';
-import { apiUrl, LOOPBACK } from '../../runtime/cluster/options';
+import { apiUrl, LOCAL_DEFAULTS } from '../../runtime/cluster/options';
 import { dataPaths } from '../../runtime/data-dir/data-directory';
 import { FaultyCluster } from '../../runtime/faults/faulty-cluster';
 import { Guard } from '../../runtime/faults/guard';
 import { issueUserCertificate } from '../../runtime/memory/credentials';
 import type { CertificatePaths } from '../../runtime/pki/authority';
 import { pkiPaths, readPem } from '../../runtime/pki/pki';
-import { API_SETTINGS } from '../../runtime/settings';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
 import type { UserOptions } from '../options';
@@ -33,15 +31,6 @@ export interface ClusterInfo {
 const RECOVERY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 50;
 
-const DEFAULTS = {
-  apiservers: 1,
-  port: 0,
-  bindAddress: LOOPBACK,
-  ...defaultsOf(API_SETTINGS),
-  logLevel: 'info',
-  logFormat: 'human',
-} as const;
-
 /** One cluster. `stop` must be called, also after a failed `start`. */
 export class ClusterHost {
   readonly #guard = new Guard();
@@ -53,7 +42,7 @@ export class ClusterHost {
   async start(optionsJson: string): Promise<ClusterInfo> {
     const options = JSON.parse(optionsJson) as ClusterOptions;
     const dataDir = options.dataDir ?? this.#temporaryFolder();
-    const settings = { ...DEFAULTS, ...options, dataDir };
+    const settings = { ...LOCAL_DEFAULTS, ...options, dataDir };
     this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
     const started = await this.#cluster.start();
     assert(started?.api !== undefined, 'a started cluster has an API server');
