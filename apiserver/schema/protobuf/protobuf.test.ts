@@ -1,10 +1,9 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { Root, Writer } from 'protobufjs';
 import t from 'tap';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
-import { packageRoot } from '../../../base/node/package-info';
 import { canonicalJson } from '../../machinery/json';
 import {
   apiVersionOf,
@@ -216,12 +215,8 @@ t.test("kubectl 1.36's protobuf bodies decode to the same objects as its JSON (K
 });
 
 // The folder `testdata/HEAD` of the Go module k8s.io/api: every kind, with every field set.
-const fixtures =
-  process.env['KEELSON_API_FIXTURES'] ??
-  join(packageRoot(), '../shared/cases/kubernetes-api-fixtures');
-const skip =
-  !existsSync(fixtures) &&
-  `${fixtures} is absent: set KEELSON_API_FIXTURES to k8s.io/api/testdata/HEAD`;
+const fixtures = process.env['KEELSON_API_FIXTURES'] ?? '';
+const skip = fixtures === '' && 'set KEELSON_API_FIXTURES to k8s.io/api/testdata/HEAD';
 
 t.test("Kubernetes' fixtures decode to their JSON and encode to their bytes", { skip }, (t) => {
   const names = readdirSync(fixtures).filter((name) => /\.v\d+\.\w+\.pb$/.test(name));
