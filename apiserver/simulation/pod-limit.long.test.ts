@@ -15,11 +15,9 @@ t.test('a Job and a DaemonSet stop at the limit, and go on when there is room', 
   const { client } = sim;
   const filler = (index: number) => ({ metadata: { namespace: 'kube-public', name: `p${index}` } });
   const fill = (index: number) => client.create(PODS, { ...filler(index), spec: { containers } });
-  await inParallel(
-    [...Array(SIMULATED_PODS_MAX - 2).keys()],
-    16,
-    async (index) => void (await fill(index)),
-  );
+  await inParallel([...Array(SIMULATED_PODS_MAX - 2).keys()], 16, async (index) => {
+    await fill(index);
+  });
   const count = async () => {
     await sim.idle();
     return (await client.list(PODS, { namespace })).length;

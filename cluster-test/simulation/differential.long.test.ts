@@ -22,7 +22,11 @@ import { missingRealControllers, runRealControllers } from './real-controllers';
 import { ObjectSet, RecordedCluster } from './recorded-cluster';
 import { POD_RULES, type Scenario, type Step } from './scenario';
 
-const SCENARIOS: Record<string, Scenario> = { ...(isLongRun && long), ...apps, ...batch };
+const SCENARIOS: Record<string, Scenario> = {
+  ...(isLongRun ? { ...long } : {}),
+  ...apps,
+  ...batch,
+};
 const STEPS = isLongRun ? 10 : 3;
 const [FROM = 0, TO = isLongRun ? 6 : 1] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
