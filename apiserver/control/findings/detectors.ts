@@ -91,17 +91,16 @@ export class Detectors {
     }
   }
 
-  /** Returns the function to call when the watch has ended. */
-  onWatch(context: RequestContext, timeMs: number): () => void {
-    if (isBusyByDesign(context)) return () => undefined;
+  onWatchOpened(context: RequestContext, timeMs: number): void {
+    if (isBusyByDesign(context)) return;
+    this.#relists.onWatchOpened(sightingOf(context, timeMs), context.request.query);
+  }
+
+  onWatchEnded(context: RequestContext, timeMs: number): void {
     const { record, request } = context;
-    const sighting = sightingOf(context, timeMs);
-    this.#relists.onWatchOpened(sighting, request.query);
-    return () => {
-      if (record.faults !== undefined) return;
-      const how = record.error === undefined ? 'was closed' : `failed: ${record.error.message}`;
-      this.#relists.onWatchEnded(sighting, request.query, how);
-    };
+    if (isBusyByDesign(context) || record.faults !== undefined) return;
+    const how = record.error === undefined ? 'was closed' : `failed: ${record.error.message}`;
+    this.#relists.onWatchEnded(sightingOf(context, timeMs), request.query, how);
   }
 
   #compare(

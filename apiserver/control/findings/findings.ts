@@ -33,7 +33,9 @@ export class Findings {
 
   /** `ended` aborts when the watch ends. */
   onWatch(context: RequestContext, ended: AbortSignal): void {
-    const onEnd = this.#detectors.onWatch(context, this.#clock.wallMs());
+    this.#detectors.onWatchOpened(context, this.#clock.wallMs());
+    // A watch outlives resets, and must not keep the detectors of its own time alive.
+    const onEnd = (): void => this.#detectors.onWatchEnded(context, this.#clock.wallMs());
     ended.addEventListener('abort', onEnd, { once: true });
   }
 
