@@ -159,6 +159,7 @@ t.test('an argument that would be ignored or misread is a TypeError', async (t) 
     [() => k.fetch(MAPS, { method: 'POST', json: {} } as never), /unknown option "json"/],
     [() => k.fetch(MAPS, { method: 'POST', body: Promise.resolve({}) }), /"body" must be/],
     [() => k.requests(/pods/ as never), /expected an object of fields/],
+    [() => k.findings({ acrossReset: true } as never), /unknown option "acrossReset"/],
     [() => k.minimalRoles('dev', true as never), /expected an object of fields/],
     [() => k.minimalRoles(['a', 'b'] as never), /"user" must be/],
     [() => k.faults.add({ match: /pods/ as never, action: 'error', code: 503 }), /"match" must/],

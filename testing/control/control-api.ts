@@ -11,7 +11,14 @@ import type {
 } from '../../apiserver/control';
 import type { ControlCalls, Query } from '../../runtime/control/client';
 import { fetchHistory } from '../../runtime/control/history';
-import { checkArgument, checkFields, isRecord, STRING } from '../../base/arguments/check-fields';
+import {
+  BOOLEAN,
+  checkArgument,
+  checkFields,
+  isRecord,
+  STRING,
+  type Rule,
+} from '../../base/arguments/check-fields';
 import { clockOf, type ClusterTime } from './clock';
 import { faultsOf, type Faults } from './faults';
 import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
@@ -69,6 +76,11 @@ export interface ControlApi {
   ui(): Promise<string>;
 }
 
+const WHOLE_MS: Rule = {
+  expected: 'a whole number of milliseconds',
+  accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+};
+
 /** Implements {@link ControlApi}. `checkRunning` throws if the server was stopped. */
 export function controlApi(
   client: ControlCalls,
@@ -89,7 +101,10 @@ export function controlApi(
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
-    findings: async (options) => items('findings', 'findings', queryOf('findings', options)),
+    findings: async (options = {}) => {
+      checkFields('findings', options, { acrossResets: BOOLEAN, finalizerMs: WHOLE_MS });
+      return items('findings', 'findings', { ...options });
+    },
     minimalRoles: async (user, options) => {
       checkArgument('minimalRoles', 'user', user, STRING);
       return items('minimalRoles', 'rbac', { ...queryOf('minimalRoles', options), user });

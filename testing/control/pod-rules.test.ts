@@ -46,6 +46,10 @@ void t.test('rules and failed Nodes are part of the state that reset and fork co
     /"name" must be JSON data/,
   );
   await t.rejects(k.pods.add({ action: 'explode' } as never), /unknown action "explode"/);
+  await t.rejects(k.pods.add({ action: 'crash', exitcode: 2 } as never), {
+    name: 'TypeError',
+    message: /^pods.add: .*exitcode/,
+  });
   await t.rejects(k.nodes.fail(1 as never), /a Node's name/);
   const user = await k.addUser({ name: 'alice' });
   t.equal((await user.fetch('/keelson/v1/pod-rules')).status, 403);

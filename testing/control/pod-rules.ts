@@ -1,6 +1,7 @@
 /** `k.pods` and `k.nodes`: failures of simulated Pods and Nodes, through `/keelson/v1/`. */
 import type { PodRuleSpec, PodRuleStatus } from '../../apiserver/simulation';
 import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
+import { ControlError } from '../../runtime/control/client';
 import type { ClientFor } from './wait-for';
 
 /** An installed rule. */
@@ -53,7 +54,9 @@ export function podsOf(clientFor: ClientFor): Pods {
       checkArgument('pods.add', 'spec', body, OBJECT);
       checkArgument('pods.add', 'match', body.match, MATCH);
       checkArgument('pods.add', 'match.labels', body.match?.labels, LABELS);
-      const rule = await clientFor('pods.add').call<PodRuleStatus>('POST', 'pod-rules', { body });
+      const rule = await clientFor('pods.add')
+        .call<PodRuleStatus>('POST', 'pod-rules', { body })
+        .catch(rejectSpec);
       let isRemoved = false;
       const remove = async (): Promise<void> => {
         if (!isRemoved) await clientFor('remove').call('DELETE', `pod-rules/${rule.id}`);
@@ -70,6 +73,12 @@ export function podsOf(clientFor: ClientFor): Pods {
       return (await clientFor('pods.clear').call<RuleList>('DELETE', 'pod-rules')).items;
     },
   };
+}
+
+/** Only the server knows which options each action has. */
+function rejectSpec(error: unknown): never {
+  if (!(error instanceof ControlError) || error.status !== 400) throw error;
+  throw new TypeError(`pods.add: ${error.message}`, { cause: error });
 }
 
 /** Implements {@link Nodes}. */
