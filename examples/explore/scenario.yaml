@@ -1,4 +1,5 @@
 manifests: [crd.yaml]
+retryDelay: 1s
 steps:
   - apply: site.yaml
   - patch: site/blog

@@ -8,14 +8,12 @@ import { formatJunit } from './report/junit';
 import { formatReport } from './report/text';
 import {
   CREATE,
+  env,
   PLANTED_BUGS,
   RECREATE,
   siteOperator,
   writeScenario,
 } from './test-support/scenarios';
-
-// The developer's own variables, such as NODE_EXTRA_CA_CERTS, can double the time of each start.
-const env = { PATH: process.env['PATH'] };
 
 // The runs mostly wait.
 t.jobs = 4;
@@ -43,7 +41,7 @@ t.test('the correct operator passes the same plans', async (t) => {
 });
 
 t.test('an operator that does not start ends in a message', async (t) => {
-  const scenario = writeScenario(t, CREATE, 'timeout: 1s');
+  const scenario = writeScenario(t, CREATE, { timeout: '1s' });
   const run = (script: string) => explore({ scenario, command: ['sh', '-c', script], env });
   await t.rejects(explore({ scenario, command: ['keelson-absent'], env }), /command not found/);
   await t.rejects(run('echo no config >&2; exit 3'), /code 3 during the start\n +\| no config/);

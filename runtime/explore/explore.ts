@@ -38,6 +38,7 @@ export interface ExploreOptions {
 /** What an exploration tells as it goes. */
 export type Progress =
   | { readonly kind: 'recording'; readonly total: number }
+  | { readonly kind: 'replaying'; readonly id: string; readonly patienceMs: number }
   | {
       readonly kind: 'tried';
       readonly done: number;
@@ -50,12 +51,15 @@ export interface ExploreHooks {
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
   readonly onOutput?: ((text: string) => void) | undefined;
-  /** Runs the one selected plan without replays. Its last state stays until this resolves. */
+  /** Runs the one selected plan once, as a replay. Its last state stays until this resolves. */
   readonly hold?: ((report: ExploreReport, kubeconfig: string) => Promise<void>) | undefined;
 }
 
 /** With two, a value that is random among few would too often look constant. */
 const CLEAN_RUNS = 3;
+
+/** However patient the scenario is, Ctrl-C must not take longer. */
+const STOP_GRACE_MS_MAX = 5000;
 
 /** Rejects with a `CommandError` if it cannot run. It leaves no process, port or file. */
 export async function explore(
@@ -100,30 +104,33 @@ class Exploration {
     const { scenario, options, hooks, context } = this.#parts;
     const startMs = context.clock.monotonicMs();
     const elapsedMs = (): number => Math.round(context.clock.monotonicMs() - startMs);
-    const baseline = await this.#record();
-    const plans = selectPlans(makePlans(baseline), options.plans ?? []);
+    const trials = new Trials(await this.#record(), {
+      scenario,
+      clock: context.clock,
+      onReplay: ({ id }, patienceMs) => hooks.onProgress?.({ kind: 'replaying', id, patienceMs }),
+    });
+    const plans = selectPlans(makePlans(trials.baseline), options.plans ?? []);
     if (hooks.hold !== undefined && plans.length !== 1) {
       throw new CommandError(`Only one plan can be held, but ${plans.length} are selected.`);
     }
-    const trials = new Trials(scenario, baseline, context.clock);
     const total = plans.length;
     let done = 0;
     await this.#inParallel(plans, async (each, run) => {
       if (elapsedMs() >= (options.budgetMs ?? Infinity)) return;
-      const plan = await trials.try(each, run, { confirm: hooks.hold === undefined });
+      const plan = await (hooks.hold ? trials.replay(each, run) : trials.try(each, run));
       done += 1;
       hooks.onProgress?.({ kind: 'tried', done, total, plan });
     }).catch((error: unknown) => {
       // After an interrupt, the plans so far are still worth a report.
       if (!hooks.signal.aborted) throw error;
     });
-    const { runs, varying, unstable } = baseline;
+    const { runs, varying, unstable } = trials.baseline;
     return {
       scenario: scenario.file,
       findings: trials.findings(plans, (plan) => replayCommand(options, plan)),
       plans: plans.map((plan) => trials.resultOf(plan)),
       baseline: { runs: runs.length, varying, unstable: [...unstable.values()] },
-      warnings: this.#warnings(total - done),
+      warnings: this.#warnings(plans, total - done),
       durationMs: elapsedMs(),
     };
   }
@@ -134,14 +141,15 @@ class Exploration {
     hooks.onProgress?.({ kind: 'recording', total: CLEAN_RUNS });
     await this.#inParallel(Array.from({ length: CLEAN_RUNS }), async (_, run) => {
       const recording = await run(scenario);
-      if (recording.symptoms.length > 0) throw cleanRunError(scenario, recording, runs.length);
+      if (recording.symptoms.length > 0) throw cleanRunError(this.#parts, recording, runs.length);
       runs.push(recording);
     });
     if (runs.every(({ operatorWrites }) => operatorWrites.size === 0)) {
-      throw new CommandError(
+      const problem =
         'The operator changed no object in the clean runs, so there is nothing to compare. If it ' +
-          'acts only after a delay, add a "wait" step or raise "quiet" in the scenario.',
-      );
+        'acts only after a delay, add a "wait" step or raise "quiet" in the scenario.';
+      const findings = runs[0]?.findings.map(({ message }) => message) ?? [];
+      throw new CommandError([problem, ...findings].join('\n  '));
     }
     return learnBaseline(scenario, runs);
   }
@@ -181,14 +189,22 @@ class Exploration {
 
   async #stop(process: Process): Promise<void> {
     if (this.#ignoresSigterm) return process.kill();
-    const { wasKilled } = await process.stop(this.#parts.scenario.timing.patienceMs);
+    const { wasKilled } = await process.stop(this.#stopGraceMs());
     this.#ignoresSigterm ||= wasKilled;
   }
 
-  #warnings(skipped: number): readonly string[] {
-    const seconds = this.#parts.scenario.timing.patienceMs / 1000;
+  #stopGraceMs(): number {
+    return Math.min(this.#parts.scenario.timing.patienceMs, STOP_GRACE_MS_MAX);
+  }
+
+  #warnings(plans: readonly Plan[], skipped: number): readonly string[] {
+    const seconds = this.#stopGraceMs() / 1000;
+    const unused = (this.#parts.options.plans ?? []).filter(
+      (term) => !plans.some(({ id }) => id.startsWith(term)),
+    );
     const end = this.#parts.hooks.signal.aborted ? 'interrupted' : 'the time budget ran out';
     return [
+      ...unused.map((term) => `the scenario has no write or step for a ${term} plan.`),
       ...(this.#ignoresSigterm
         ? [`the operator did not exit within ${seconds} s of SIGTERM, so it was killed.`]
         : []),
@@ -202,7 +218,11 @@ function withoutClusterAccess(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...env, KUBERNETES_SERVICE_HOST: undefined, KUBERNETES_SERVICE_PORT: undefined };
 }
 
-function cleanRunError(scenario: Scenario, run: Recording, passedRuns: number): CommandError {
+function cleanRunError(
+  { scenario, testbeds }: ExplorationParts,
+  run: Recording,
+  passedRuns: number,
+): CommandError {
   const location = scenario.steps[run.lastStep - 1]?.location ?? scenario.file;
   const heading =
     passedRuns === 0
@@ -212,6 +232,9 @@ function cleanRunError(scenario: Scenario, run: Recording, passedRuns: number): 
     ...run.symptoms.flatMap(symptomLines),
     ...run.findings.map((each) => each.message),
   ];
+  if (testbeds.length > 1 && run.symptoms[0]?.type === 'exit') {
+    lines.push('Several operators ran at once. If they need ports, derive those from KEELSON_JOB.');
+  }
   return new CommandError([`${heading}, at ${location}.`, ...lines].join('\n  '));
 }
 

@@ -2,12 +2,16 @@
 import { join } from 'node:path';
 import t from 'tap';
 import type { KubernetesObject } from '../../apiserver/machinery/object';
+import { RealClock } from '../../base/node';
 import { learnBaseline } from './model/baseline';
 import { IdleTimer } from './model/idle-timer';
-import { judgeState } from './model/judge';
+import { isIgnoredFinding, judgeState } from './model/judge';
+import type { Plan } from './model/plans';
 import type { ObjectChange, Recording } from './model/recording';
 import type { Scenario } from './model/scenario';
+import { whyUnmet } from './model/waits';
 import { readScenario } from './read-scenario';
+import { Trials } from './trials';
 
 t.test('a broken scenario names file and line', (t) => {
   const cases = {
@@ -21,6 +25,9 @@ t.test('a broken scenario names file and line', (t) => {
     'steps:\n  - delete: a': ':2: steps[0].delete: expected RESOURCE/NAME',
     'steps: [{ run: a }]\r\nquiet: 5': ':2: quiet: expected at least 50ms',
     'steps: [{ run: a }]\nworkload: true': ':2: unknown field "workload"',
+    'steps: [{ run: a }]\nworkloads:\n  - job\n  - jb': ':4: workloads[1]: Workloads have no part',
+    'steps: [{ run: a }]\ncontrollers: [gc]': ':2: controllers[0]: ',
+    [`steps: []\n---${'\n'.repeat(60)}`]: ':1: steps: at least one step',
     'steps: [{ run: a }]\n---\nsteps: []': ':2: a scenario is a single YAML document',
   };
   const folder = t.testdir(Object.fromEntries(Object.keys(cases).entries()));
@@ -131,5 +138,61 @@ t.test('idle time excludes a busy operator and a late observer', (t) => {
     [0, 30, 30, 30],
   );
   t.same([idleAfter(5000, 1), idleAfter(5030, 2)], [75, 0]);
+  t.end();
+});
+
+t.test('a replay that waits for late retries decides the status', async (t) => {
+  const timing = { quietMs: 1, patienceMs: 5000, retryDelayMs: 60_000, timeoutMs: 1 };
+  const scenario = { ...SCENARIO, timing };
+  const disturbance = { kind: 'down', firstStep: 1, lastStep: 1 } as const;
+  const plan: Plan = { id: 'down-0', disturbance, step: 1, isRare: false, unseenSteps: [] };
+  /** Each word is a run: a symptom, or for one without, its longest pause. */
+  const outcomeOf = async (runs: string) => {
+    const words = runs.split(' ');
+    const waits: number[] = [];
+    const options = { scenario, clock: new RealClock(), onReplay: () => undefined };
+    const trials = new Trials(learnBaseline(scenario, [{ ...run(), findings: [] }]), options);
+    const { status, symptoms, pauseMs } = await trials.try(plan, ({ timing: { patienceMs } }) => {
+      waits.push(patienceMs);
+      const word = words[waits.length - 1]!;
+      const symptoms = /\d/.test(word) ? [] : [{ type: 'objects', message: word, signature: word }];
+      const rest = { findings: [], timeline: [], wasDisturbed: true, longestIdleMs: Number(word) };
+      return Promise.resolve({ ...run(), ...rest, symptoms } as Recording);
+    });
+    t.same(waits, [5000, 65_000, 65_000].slice(0, words.length), runs);
+    return [status, pauseMs ?? symptoms[0]?.message];
+  };
+  t.same(await outcomeOf('0'), ['passed', undefined]);
+  t.same(await outcomeOf('missing missing'), ['failed', 'missing']);
+  t.same(await outcomeOf('missing 60000'), ['slow', 60_000]);
+  t.same(await outcomeOf('missing 500 500'), ['unconfirmed', 'missing']);
+  t.same(await outcomeOf('missing extra extra'), ['failed', 'extra']);
+  t.same(await outcomeOf('missing extra 500'), ['unconfirmed', 'missing']);
+});
+
+t.test('a wait takes a condition as kubectl does, and says what is lacking', (t) => {
+  const status = { observedGeneration: 1, conditions: [{ type: 'Ready', status: 'True' }] };
+  const site = { metadata: { generation: 1, finalizers: ['a.io/b'] }, status };
+  const ready = { kind: 'condition', type: 'ready', status: 'true' } as const;
+  t.equal(whyUnmet(site, ready), undefined);
+  t.equal(whyUnmet(site, { ...ready, status: 'False' }), 'has ready=True');
+  t.match(whyUnmet({ status, metadata: { generation: 2 } }, ready), 'from generation 1');
+  t.match(whyUnmet(site, { kind: 'deleted' }), 'finalizers a.io/b');
+  const withType = (type: string) =>
+    whyUnmet(site, { kind: 'fields', fields: { status: { conditions: [{ type }] } } });
+  t.equal(withType('Ready'), undefined);
+  t.equal(withType('Done'), 'does not have the wanted status.conditions');
+  t.end();
+});
+
+t.test('ignore names the field of a finding as the report does, and by kind', (t) => {
+  const isIgnored = (field: string, ignored: string, kind = 'hot-loop') =>
+    isIgnoredFinding({ kind, field } as never, 'Site', new Set([ignored]));
+  t.ok(isIgnored('status.conditions[type=Ready].at', 'Site.status.conditions[Ready].at'));
+  t.ok(isIgnored('status.conditions[type=Ready].at', 'Site.status.conditions'));
+  t.ok(isIgnored('metadata.annotations["a.io/at"]', 'Site.metadata.annotations.a.io/at'));
+  t.notOk(isIgnored('status.at', 'Pod.status'));
+  t.notOk(isIgnored('status.attempts', 'Site.status.at'));
+  t.notOk(isIgnored('', 'Site', 'rbac-denied'));
   t.end();
 });

@@ -8,6 +8,7 @@ import { parseYaml } from '../../apiserver/machinery/yaml';
 import { utf8 } from '../../base/encoding/bytes';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
+import { checkApiFeatures } from '../apiserver/check-options';
 import { lineOfField } from '../manifests/documents';
 import type { Locate, Manifest } from '../manifests/manifest';
 import { readManifests } from '../manifests/read-manifests';
@@ -21,6 +22,7 @@ const FIELDS = [
   'ignore',
   'quiet',
   'patience',
+  'retryDelay',
   'timeout',
   'steps',
 ] as const;
@@ -43,7 +45,7 @@ export function readScenario(file: string): Scenario {
     const [prefix = '', line = '1'] = /^yaml: line (\d+): /.exec(parsed.message) ?? [];
     throw invalid(`${file}:${line}`, parsed.message.slice(prefix.length));
   }
-  const second = /^[^\s#%-].*\n(?:.*\n)*?(?=---.*\n(?:\s*(?:#.*)?\n)*\s*[^\s#])/m.exec(text);
+  const second = /^[^\s#%-].*\n(?:.*\n)*?(?=---.*\n(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\s#])/m.exec(text);
   if (second !== null) {
     const line = text.slice(0, second.index + second[0].length).split('\n').length;
     throw invalid(`${file}:${line}`, 'a scenario is a single YAML document');
@@ -82,13 +84,14 @@ function scenarioOf(root: ConfigField, source: Source): Scenario {
   return {
     file: source.file,
     manifests: manifestsOf(manifests, source),
-    workloads: isJsonArray(workloads.value) ? workloads.texts() : (workloads.flag() ?? false),
-    controllers: controllersOf(controllers),
+    workloads: selectionOf('workloads', workloads) ?? false,
+    controllers: selectionOf('controllers', controllers) ?? true,
     serviceAccount: serviceAccountOf(rest.serviceAccount),
     ignore: new Set(oneOrMore(rest.ignore).map(ignoredOf)),
     timing: {
       quietMs: durationMs(rest.quiet) ?? 500,
       patienceMs: durationMs(rest.patience) ?? 5000,
+      retryDelayMs: durationMs(rest.retryDelay) ?? 60_000,
       timeoutMs: durationMs(rest.timeout) ?? 60_000,
     },
     steps: steps.items().map((step, index) => stepOf(step, index + 1, source)),
@@ -99,9 +102,20 @@ function oneOrMore(field: ConfigField): readonly ConfigField[] {
   return field.value === undefined || isJsonArray(field.value) ? field.items() : [field];
 }
 
-function controllersOf(field: ConfigField): readonly string[] {
-  if (isJsonArray(field.value)) return field.texts();
-  return field.flag() === false ? [] : ['*'];
+function selectionOf(
+  option: 'workloads' | 'controllers',
+  field: ConfigField,
+): boolean | readonly string[] | undefined {
+  if (!isJsonArray(field.value)) return field.flag();
+  for (const item of field.items()) {
+    try {
+      checkApiFeatures({ [option]: [item.text()] });
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      reject(item, error.message);
+    }
+  }
+  return field.texts();
 }
 
 function serviceAccountOf(field: ConfigField): Scenario['serviceAccount'] {
@@ -217,11 +231,10 @@ function targetOf(field: ConfigField, namespace: ConfigField): StepTarget {
 /** Accepts the forms of `kubectl wait --for`, except JSONPath, which a map replaces. */
 function conditionOf(field: ConfigField): WaitCondition {
   const { value = {} } = field;
-  if (isJsonObject(value)) return value;
-  if (value === 'delete') return 'deleted';
-  if (value === 'create') return {};
+  if (isJsonObject(value)) return { kind: 'fields', fields: value };
+  if (value === 'delete') return { kind: 'deleted' };
+  if (value === 'create') return { kind: 'fields', fields: {} };
   const [, type, status = 'True'] = /^condition=([^=\s]+)(?:=(\w+))?$/.exec(field.text()) ?? [];
   if (type === undefined) reject(field, 'expected condition=TYPE, delete, or a map of fields');
-  const spelled = status.charAt(0).toUpperCase() + status.slice(1).toLowerCase();
-  return { status: { conditions: [{ type, status: spelled }] } };
+  return { kind: 'condition', type, status };
 }

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { outputOption } from '../../flags/flags';
 import { commaList, intervalMs, wholeNumber } from '../../flags/parsers';
+import { requireOptionsFirst } from '../run/options-first';
 import type { ExploreFlags } from './explore';
 
 const DETAILS = `
@@ -47,7 +48,12 @@ export function registerExplore(program: Command): void {
     .addHelpText('after', DETAILS)
     // Exit code 1 means findings.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
-    .action(async (scenario: string, command: string[], flags: ExploreFlags) =>
-      (require('./explore') as typeof import('./explore')).runExplore(scenario, command, flags),
-    );
+    .action(async (scenario: string, command: string[], flags: ExploreFlags, own: Command) => {
+      requireOptionsFirst(own, command);
+      await (require('./explore') as typeof import('./explore')).runExplore(
+        scenario,
+        command,
+        flags,
+      );
+    });
 }

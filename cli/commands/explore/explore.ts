@@ -68,9 +68,16 @@ function showProgress(progress: Progress): void {
     );
     return;
   }
+  if (progress.kind === 'replaying') {
+    const limit = `${progress.patienceMs / 1000} s`;
+    show(
+      `Replaying ${progress.id}. A wrong state gets ${limit} (patience + retryDelay) to recover.`,
+    );
+    return;
+  }
   const { done, total, plan } = progress;
   const count = `${String(done).padStart(String(total).length)}/${total}`;
-  show(`${count} ${plan.status.padEnd(9)} ${plan.id.padEnd(15)} ${plan.trigger}`);
+  show(`${count} ${plan.status.padEnd(11)} ${plan.id.padEnd(15)} ${plan.trigger}`);
   if (done === total) show('');
 }
 

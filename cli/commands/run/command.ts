@@ -6,6 +6,7 @@ import { logOptions } from '../../flags/flags';
 import { port } from '../../flags/parsers';
 import { manifestsOption, servingOptions } from '../../flags/serving-flags';
 import { addOptionGroups } from '../../output/help';
+import { requireOptionsFirst } from './options-first';
 import type { RunFlags } from './run';
 
 const USAGE = '[options] -- COMMAND [ARGUMENT...]';
@@ -27,10 +28,7 @@ export function registerRun(program: Command): void {
     .option('--port <port>', 'port of the API server; 0 picks a free one', port, 0)
     .showHelpAfterError(`(usage: keelson run ${USAGE})`)
     .action(async (words: string[], flags: RunFlags) => {
-      // Without the separator, a flag that both programs have would silently go to keelson.
-      if (process.argv.slice(-words.length).some((word, i) => word !== words[i])) {
-        command.error('error: put the options first, then --, then the command');
-      }
+      requireOptionsFirst(command, words);
       await (require('./run') as typeof import('./run')).runRun(words, flags);
     });
   for (const option of servingOptions()) command.addOption(option);

@@ -17,10 +17,16 @@ export interface Sample {
 /** The idle time since the last activity. */
 export class IdleTimer {
   #idleMs = 0;
+  #longestIdleMs = 0;
   #last: Sample | undefined;
 
   get idleMs(): number {
     return this.#idleMs;
+  }
+
+  /** The highest {@link idleMs} so far. */
+  get longestIdleMs(): number {
+    return this.#longestIdleMs;
   }
 
   add(sample: Sample): void {
@@ -29,6 +35,7 @@ export class IdleTimer {
     if (sample.activityCount !== last?.activityCount) this.#idleMs = 0;
     else if (!sample.isBusy && !last.isBusy) {
       this.#idleMs += Math.min(sample.timeMs - last.timeMs, 1.5 * SAMPLE_INTERVAL_MS);
+      this.#longestIdleMs = Math.max(this.#longestIdleMs, this.#idleMs);
     }
   }
 }

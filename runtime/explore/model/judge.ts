@@ -126,18 +126,16 @@ function showValue([kind, field]: readonly string[], value: Json | undefined): s
   return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}...` : text;
 }
 
-/** The server's findings as symptoms, without the ignored ones and those of the `known` runs. */
+/** The server's findings as symptoms, without those of the `known` runs. */
 export function judgeFindings(
   findings: readonly Finding[],
   known: readonly Pick<Recording, 'findings'>[],
-  ignore: IgnoredFields,
 ): readonly Symptom[] {
   const signatureOf = ({ kind, resource, field }: Finding): string =>
     `${kind} ${resource} ${field}`;
   const seen = new Set(known.flatMap((run) => run.findings.map(signatureOf)));
   return findings
     .filter((finding) => !seen.has(signatureOf(finding)))
-    .filter(({ field }) => ![...ignore].some((each) => `${field}.`.startsWith(fieldPrefix(each))))
     .map((finding) => ({
       type: 'finding',
       message: finding.message,
@@ -146,9 +144,13 @@ export function judgeFindings(
     }));
 }
 
-/** `status.lastSync.` for `Site.status.lastSync`. A whole kind matches no field. */
-function fieldPrefix(ignored: string): string {
-  return `${ignored.replace(/^\w+\./, '')}.`;
+/** Whether a finding about an object of `kind` is ignored. A missing permission never is. */
+export function isIgnoredFinding(finding: Finding, kind: string, ignore: IgnoredFields): boolean {
+  if (finding.kind === 'rbac-denied') return false;
+  // Findings write `[type=Ready]` and `["a.io/b"]` for `[Ready]` and `.a.io/b`.
+  const field = finding.field.replace(/\[(?:name|type)=/g, '[').replace(/\["(.*?)"\]/g, '.$1');
+  const path = `${kind}.${field}.`;
+  return [...ignore].some((each) => path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
 }
 
 /** Runs with the same result are taken to have the same cause. */

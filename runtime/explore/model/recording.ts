@@ -46,7 +46,10 @@ export interface Recording {
   /** How long each step's action took. */
   readonly durationsMs: ReadonlyMap<number, number>;
   readonly timeline: readonly TimelineEntry[];
+  /** Those about the operator that the scenario does not ignore. */
   readonly findings: readonly Finding[];
+  /** The longest time in which nothing happened. */
+  readonly longestIdleMs: number;
   readonly wasDisturbed: boolean;
   /** The step in which the run ended. */
   readonly lastStep: number;

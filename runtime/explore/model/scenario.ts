@@ -9,8 +9,11 @@ export interface StepTarget {
   readonly name: string;
 }
 
-/** What a `wait` step waits for: a deletion, or an object that has these fields. */
-export type WaitCondition = 'deleted' | JsonObject;
+/** What a `wait` step waits for. */
+export type WaitCondition =
+  | { readonly kind: 'deleted' }
+  | { readonly kind: 'fields'; readonly fields: JsonObject }
+  | { readonly kind: 'condition'; readonly type: string; readonly status: string };
 
 /** What a step does. */
 export type StepAction =
@@ -30,13 +33,15 @@ export type Step = StepAction & {
   readonly location: string;
 };
 
-/** The first two count idle time only, so they hold on a loaded machine. */
+/** All but the timeout count idle time only, so they hold on a loaded machine. */
 export interface Timing {
   /** After this long without activity, the operator is quiet. */
   readonly quietMs: number;
   /** How long a quiet operator is given to correct a wrong state. */
   readonly patienceMs: number;
-  /** The limit on one step, in real time. */
+  /** Added to the patience in the replay that confirms a failure. */
+  readonly retryDelayMs: number;
+  /** The limit on one step, in real time. The waits above do not use it up. */
   readonly timeoutMs: number;
 }
 
@@ -45,7 +50,7 @@ export interface Scenario {
   readonly file: string;
   readonly manifests: readonly Manifest[];
   readonly workloads: boolean | readonly string[];
-  readonly controllers: readonly string[];
+  readonly controllers: boolean | readonly string[];
   /** The operator's identity. Without one, it has all permissions. */
   readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
   /** Kinds and fields, such as `Pod` and `Site.status.lastSync`. */

@@ -43,7 +43,7 @@ function caseOf(plan: PlanResult, findings: readonly ExploreFinding[]): TestCase
     name: `${id}: ${trigger}`,
     durationMs,
     findings: findings.filter(({ plans }) => plans.includes(id)),
-    ...(status !== 'passed' && status !== 'failed' && { skipped: status }),
+    ...(!['passed', 'slow', 'failed'].includes(status) && { skipped: status }),
   };
 }
 

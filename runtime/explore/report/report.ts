@@ -1,4 +1,4 @@
-/** The result of an exploration. `keelson explore --json` prints it as it is. */
+/** The result of an exploration. `keelson explore --output json` prints it as it is. */
 import type { Plan } from '../model/plans';
 import type { Symptom, TimelineEntry } from '../model/recording';
 
@@ -6,9 +6,11 @@ import type { Symptom, TimelineEntry } from '../model/recording';
 export type PlanStatus =
   /** The operator recovered. */
   | 'passed'
+  /** It did, but only after a pause longer than the patience. */
+  | 'slow'
   /** It did not. The plan belongs to a finding. */
   | 'failed'
-  /** It did not, but recovered in the replays. */
+  /** It did not, but no replay confirmed that. */
   | 'unconfirmed'
   /** The write to disturb did not occur in this run. */
   | 'unreached'
@@ -26,6 +28,8 @@ export interface PlanResult {
   readonly status: PlanStatus;
   /** Without replays. */
   readonly durationMs: number;
+  /** Set if it is `slow`: how long the operator was idle before it recovered. */
+  readonly pauseMs?: number;
   readonly symptoms: readonly Symptom[];
 }
 

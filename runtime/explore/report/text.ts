@@ -8,7 +8,8 @@ const LISTED_MAX = 5;
 
 /** The statuses that need the reader's attention, although they are no findings. */
 const DOUBTS: readonly (readonly [PlanStatus, heading: string])[] = [
-  ['unconfirmed', 'Failed once, but not when replayed:'],
+  ['slow', 'Recovered, but only after a pause:'],
+  ['unconfirmed', 'Failed once, but no replay confirmed it:'],
   ['unstable', 'Differed from the clean runs before any disturbance:'],
   ['unreached', 'Unreached, because the write did not occur in that run:'],
 ];
@@ -59,12 +60,14 @@ export function symptomLines({ message, details = [] }: Symptom): readonly strin
   return [message, ...details.map((line) => `  | ${line}`)];
 }
 
-function describeDoubt({ id, trigger, symptoms: [first] }: PlanResult): string {
+function describeDoubt({ id, trigger, pauseMs, symptoms: [first] }: PlanResult): string {
+  if (pauseMs !== undefined)
+    return `${id}  ${trigger} It paused for ${Math.round(pauseMs / 1000)} s.`;
   return `${id}  ${trigger}${first === undefined ? '' : ` ${first.message}.`}`;
 }
 
 function summaryOf({ findings, plans, durationMs }: ExploreReport): string {
-  const statuses = ['passed', 'failed', 'unconfirmed', 'unreached', 'unstable', 'skipped'];
+  const statuses = ['passed', 'slow', 'failed', 'unconfirmed', 'unreached', 'unstable', 'skipped'];
   const counts = statuses.flatMap((status) => {
     const { length } = plans.filter((plan) => plan.status === status);
     return length === 0 ? [] : [`${length} ${status}`];

@@ -22,7 +22,7 @@ const POINT_ACTIONS = {
 } as const satisfies Record<PointDisturbance['kind'], FaultSpec>;
 
 /** An operator that loops while it cannot see its own writes would never go quiet. */
-const HIDDEN_REQUESTS_MAX = 30;
+const HIDDEN_REPEATS_MAX = 15;
 
 /** What a disturber acts on. */
 export interface DisturberParts {
@@ -38,7 +38,6 @@ export class Disturber {
   readonly #parts: DisturberParts;
   #pointFault: string | undefined;
   #silenceFault: string | undefined;
-  #requestsBeforeHiding = 0;
 
   constructor(disturbance: Disturbance, parts: DisturberParts) {
     this.#disturbance = disturbance;
@@ -85,8 +84,7 @@ export class Disturber {
     const { testbed, recorder } = this.#parts;
     const disturbance = this.#disturbance;
     if (this.phase === 'hiding' && this.#silenceFault !== undefined) {
-      const isLooping = recorder.requestCount - this.#requestsBeforeHiding > HIDDEN_REQUESTS_MAX;
-      if (isLooping) await this.reveal();
+      if (recorder.repeatCount > HIDDEN_REPEATS_MAX) await this.reveal();
     }
     if (this.phase !== 'waiting' || !('point' in disturbance)) return;
     if (this.#pointFault === undefined) return this.arm();
@@ -137,7 +135,6 @@ export class Disturber {
     const { recorder } = this.#parts;
     this.#silenceFault = await this.#addFault({ action: 'watch-silence', match: { resource } });
     await recorder.note('keelson', `withholds the events of ${resource}`);
-    this.#requestsBeforeHiding = recorder.requestCount;
     this.phase = 'hiding';
   }
 

@@ -1,11 +1,17 @@
 /** Follows the store and the request log during one run. */
-import type { LoggedRequest, RequestPage, WatchStatus } from '../../../apiserver/control';
+import type {
+  FindingPage,
+  LoggedRequest,
+  RequestPage,
+  WatchStatus,
+} from '../../../apiserver/control';
 import { parseJson } from '../../../apiserver/machinery/json';
 import { groupResourceName, type KubernetesObject } from '../../../apiserver/machinery/object';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, Revision, WatchEvent } from '../../../store';
 import { changesOnly, type IgnoredFields } from '../model/fields';
-import type { ObjectChange, TimelineEntry } from '../model/recording';
+import { isIgnoredFinding } from '../model/judge';
+import type { ObjectChange, Recording, TimelineEntry } from '../model/recording';
 import type { Testbed } from './testbed';
 
 const LEASES = 'leases.coordination.k8s.io';
@@ -25,6 +31,8 @@ export class Recorder {
   readonly leases = new Set<string>();
   /** Counts the operator's requests. */
   requestCount = 0;
+  /** How often it has made its most frequent request since the last note. */
+  repeatCount = 0;
   /** Counts changes, and requests that are not a repetition. It stops when all is quiet. */
   activityCount = 0;
   /** The last revision seen, noise included. */
@@ -34,6 +42,7 @@ export class Recorder {
   readonly #closed = new AbortController();
   /** Since the last change. A poll or a retry that repeats one of these is no activity. */
   readonly #seenRequests = new Set<string>();
+  readonly #repeats = new Map<string, number>();
   #cursor = 0;
   #failure: Error | undefined;
 
@@ -68,15 +77,32 @@ export class Recorder {
     return new Set(items.map(groupResourceName).filter((resource) => !NOISE.has(resource)));
   }
 
+  /** Call it when the operator is quiet: a finalizer that is still there is taken to stay. */
+  async findings(): Promise<Recording['findings']> {
+    const query = { finalizerMs: '0' };
+    const { items } = await this.#testbed.control<FindingPage>('GET', 'findings', { query });
+    return items
+      .filter(({ clients }) => clients.some(({ user }) => user === this.#testbed.operatorUser))
+      .filter((each) => !isIgnoredFinding(each, this.#kindOf(each.resource), this.#ignore));
+  }
+
   /** Adds to the timeline, after the requests so far. It counts as activity. */
   async note(actor: TimelineEntry['actor'], text: string): Promise<void> {
     await this.poll();
     this.timeline.push({ actor, text });
+    this.#repeats.clear();
+    this.repeatCount = 0;
     this.#noteProgress();
   }
 
   close(): void {
     this.#closed.abort();
+  }
+
+  /** Empty if the resource is not served. */
+  #kindOf(resource: string): string {
+    const served = this.#testbed.parts.resources.served();
+    return served.find((each) => groupResourceName(each) === resource)?.kind ?? '';
   }
 
   #noteProgress(): void {
@@ -91,8 +117,11 @@ export class Recorder {
     if (resource === LEASES && revision !== undefined) {
       this.leases.add(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`);
     }
-    if (NOISE.has(resource)) return;
+    if (NOISE.has(resource) || this.#ignore.has(this.#kindOf(resource))) return;
     const key = `${verb} ${path} ${status}`;
+    const repeats = (this.#repeats.get(key) ?? 0) + 1;
+    this.#repeats.set(key, repeats);
+    this.repeatCount = Math.max(this.repeatCount, repeats);
     if (!this.#seenRequests.has(key)) this.activityCount += 1;
     this.#seenRequests.add(key);
     if (revision !== undefined) this.operatorWrites.set(revision, request);

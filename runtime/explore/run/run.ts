@@ -6,7 +6,6 @@
  * the expected one too, and gives up only after the much longer `patienceMs`. A short wait can
  * thus never cause a finding.
  */
-import type { Finding } from '../../../apiserver/control';
 import { CommandError } from '../../../base/failure';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Baseline } from '../model/baseline';
@@ -141,7 +140,9 @@ class Run {
         else if (idleMs >= stalledMs) throw await this.#stepFailure('never completes');
       }
     } catch (error) {
-      if (!(error instanceof CommandError) || this.#options.signal.aborted) throw error;
+      // The client throws a TypeError for a target that cannot exist.
+      const isOfStep = error instanceof CommandError || error instanceof TypeError;
+      if (!isOfStep || this.#options.signal.aborted) throw error;
       throw await this.#stepFailure(`fails: ${error.message}`);
     }
     await this.#running.process?.kill();
@@ -215,7 +216,7 @@ class Run {
 
   /** Waits one interval, and returns the idle time. Throws if the run cannot go on. */
   async #sample(): Promise<number> {
-    const { clock, signal, scenario } = this.#options;
+    const { clock, signal } = this.#options;
     await delay(clock, SAMPLE_INTERVAL_MS, signal);
     signal.throwIfAborted();
     await this.#recorder.poll();
@@ -230,11 +231,22 @@ class Run {
     const timeMs = clock.monotonicMs();
     const isBusy = operator?.isBusy === true || this.#running?.process?.isBusy === true;
     this.#timer.add({ timeMs, activityCount, isBusy });
-    const isOverdue = timeMs - this.#stepStart.timeMs > scenario.timing.timeoutMs;
+    const isOverdue = timeMs - this.#stepStart.timeMs > this.#limitMs();
     if (isOverdue || changes.length - this.#stepStart.changes > STEP_CHANGES_MAX) {
       throw await this.#overdue(isBusy);
     }
     return this.#timer.idleMs;
+  }
+
+  /**
+   * A wait that the patience bounds must not end in a timeout instead. It counts twice, because
+   * the operator may use up most of one before it acts and another begins.
+   */
+  #limitMs(): number {
+    const { scenario, trial } = this.#options;
+    const isBounded = trial !== undefined || this.#running === undefined;
+    const waitedMs = isBounded && this.#operator.hasConnected ? this.#timer.longestIdleMs : 0;
+    return scenario.timing.timeoutMs + 2 * waitedMs;
   }
 
   async #overdue(isBusy: boolean): Promise<RunFailure> {
@@ -254,10 +266,9 @@ class Run {
   }
 
   async #stepFailure(what: string): Promise<RunFailure> {
-    const process = this.#running?.process;
-    await process?.kill();
+    await this.#running?.process?.kill();
     const name = this.#stepName();
-    const { symptoms } = failure('step', `S${name.slice(1)} ${what}`, process?.lastLines);
+    const { symptoms } = failure('step', `S${name.slice(1)} ${what}`, this.#running?.details());
     // The state usually shows why.
     return new RunFailure([...symptoms, ...this.#judge()]);
   }
@@ -268,10 +279,6 @@ class Run {
 
   async #recording(symptoms: readonly Symptom[]): Promise<Recording> {
     const { changes, operatorWrites, stepWrites, timeline, step } = this.#recorder;
-    // The operator is quiet, so a finalizer that is still there will stay.
-    const query = { finalizerMs: '0' };
-    const { testbed } = this.#options;
-    const { items } = await testbed.control<{ items: Finding[] }>('GET', 'findings', { query });
     return {
       changes,
       operatorWrites,
@@ -279,7 +286,8 @@ class Run {
       timeline,
       watched: this.#watched,
       durationsMs: this.#durationsMs,
-      findings: items,
+      findings: await this.#recorder.findings(),
+      longestIdleMs: this.#timer.longestIdleMs,
       wasDisturbed: this.#disturber !== undefined && this.#disturber.phase !== 'waiting',
       lastStep: step,
       symptoms,

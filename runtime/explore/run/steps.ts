@@ -1,11 +1,11 @@
 /** Performs the steps of a scenario, as the administrator. */
 import { dirname } from 'node:path';
-import { isJsonArray, isJsonObject, sameJson } from '../../../apiserver/machinery/json';
-import type { Json } from '../../../apiserver/machinery/object';
 import { CommandError } from '../../../base/failure';
+import type { Manifest } from '../../manifests/manifest';
 import { ApiStatusError } from '../../objects/object-client';
 import { targetOf, type AnyObject, type ObjectTarget } from '../../objects/object-target';
 import type { Step, StepTarget } from '../model/scenario';
+import { whyUnmet } from '../model/waits';
 import { describeExit, Process } from './process';
 import type { Recorder } from './recorder';
 import type { Testbed } from './testbed';
@@ -14,8 +14,10 @@ import type { Testbed } from './testbed';
 export interface RunningStep {
   /** Set for a shell command. */
   readonly process?: Process;
-  /** Rejects with a `CommandError` if the step has failed. */
+  /** Rejects if the step has failed. */
   isDone(): Promise<boolean>;
+  /** The command's last output, or what the step is still waiting for. */
+  details(): readonly string[];
 }
 
 /** What steps need. */
@@ -26,9 +28,16 @@ export interface StepContext {
   readonly env: NodeJS.ProcessEnv;
 }
 
-const DONE: RunningStep = { isDone: () => Promise.resolve(true) };
+interface Wait {
+  readonly targets: readonly ObjectTarget[];
+  readonly wasServed: boolean;
+  /** Why the wait for one target goes on; undefined if it is over. */
+  readonly why: (object: AnyObject | undefined, index: number) => string | undefined;
+}
 
-/** Makes the step's writes, or starts its command. Rejects with a `CommandError`. */
+const DONE: RunningStep = { isDone: () => Promise.resolve(true), details: () => [] };
+
+/** Makes the step's writes, or starts its command. */
 export async function beginStep(step: Step, context: StepContext): Promise<RunningStep> {
   const { objects } = context.testbed;
   switch (step.kind) {
@@ -38,25 +47,42 @@ export async function beginStep(step: Step, context: StepContext): Promise<Runni
     case 'patch':
       await objects.mergePatch(objectTarget(step.target), step.patch);
       return DONE;
-    case 'delete': {
-      const targets = step.targets.map((each) =>
-        'object' in each ? targetOf('delete', each.object) : objectTarget(each),
-      );
-      const uids: unknown[] = [];
-      for (const target of targets) {
-        uids.push(uidOf(await objects.get(target)));
-        await objects.delete(target, { propagationPolicy: 'Background' });
-      }
-      // A controller may create another object with the same name at once.
-      return waitUntil(context, targets, (object, index) => uidOf(object) !== uids[index]);
-    }
+    case 'delete':
+      return beginDelete(step.targets, context);
     case 'wait':
-      return waitUntil(context, [objectTarget(step.target)], (object) =>
-        step.until === 'deleted' ? object === undefined : hasFields(object, step.until),
-      );
+      return waitUntil(context, {
+        targets: [objectTarget(step.target)],
+        wasServed: false,
+        why: (object) => whyUnmet(object, step.until),
+      });
     case 'run':
       return runShell(step.script, context);
   }
+}
+
+async function beginDelete(
+  items: readonly (StepTarget | Manifest)[],
+  context: StepContext,
+): Promise<RunningStep> {
+  const { objects, parts } = context.testbed;
+  const targets = items.map((item) => {
+    if (!('object' in item)) return objectTarget(item);
+    const { namespace, ...target } = targetOf('delete', item.object);
+    // An apply, like kubectl, ignores the namespace in the manifest of a cluster-scoped object.
+    const definition = parts.resources.ofKind(target.apiVersion, item.object.kind ?? '');
+    return definition?.isNamespaced === true && namespace ? { ...target, namespace } : target;
+  });
+  const uids = (await Promise.all(targets.map((target) => objects.get(target)))).map(uidOf);
+  // The deletion of one may take the next with it.
+  for (const target of targets) {
+    await orMissing(objects.delete(target, { propagationPolicy: 'Background' }), {
+      wasServed: true,
+    });
+  }
+  // A controller may create another object with the same name at once.
+  const why: Wait['why'] = (object, index) =>
+    uidOf(object) === uids[index] ? whyUnmet(object, { kind: 'deleted' }) : undefined;
+  return waitUntil(context, { targets, wasServed: true, why });
 }
 
 function objectTarget({ namespace, ...rest }: StepTarget): ObjectTarget {
@@ -67,37 +93,39 @@ function uidOf(object: AnyObject | undefined): unknown {
   return (object?.['metadata'] as AnyObject | undefined)?.['uid'];
 }
 
-/** Each wanted item of a list must match some item, in any position. */
-function hasFields(actual: Json | undefined, wanted: Json | undefined): boolean {
-  if (isJsonArray(wanted)) {
-    return (
-      isJsonArray(actual) && wanted.every((item) => actual.some((each) => hasFields(each, item)))
-    );
-  }
-  if (!isJsonObject(wanted)) return sameJson(actual ?? null, wanted);
-  return (
-    isJsonObject(actual) &&
-    Object.entries(wanted).every(([name, value]) => hasFields(actual[name], value))
-  );
+/** A resource that was served may have gone with its CRD. An unknown one is otherwise misspelt. */
+function orMissing<Result>(
+  request: Promise<Result>,
+  { wasServed }: { readonly wasServed: boolean },
+): Promise<Result | undefined> {
+  return request.catch((error: unknown) => {
+    if (!(error instanceof ApiStatusError)) throw error;
+    const isUnknown = error.message.includes('unknown resource');
+    if (error.status === 404 || (wasServed && isUnknown)) return undefined;
+    throw error;
+  });
 }
 
 function waitUntil(
   { testbed, recorder }: StepContext,
-  targets: readonly ObjectTarget[],
-  isMet: (object: AnyObject | undefined, index: number) => boolean,
+  { targets, wasServed, why }: Wait,
 ): RunningStep {
-  let checkedRevision: number | undefined;
   const read = (target: ObjectTarget): Promise<AnyObject | undefined> =>
-    testbed.objects.get(target).catch((error: unknown) => {
-      if (error instanceof ApiStatusError && error.status === 404) return undefined;
-      throw error;
-    });
+    orMissing(testbed.objects.get(target), { wasServed });
+  let checkedRevision: number | undefined;
+  let unmet: readonly string[] = [];
   return {
     isDone: async () => {
       if (checkedRevision === recorder.revision) return false;
       checkedRevision = recorder.revision;
-      return (await Promise.all(targets.map(read))).every(isMet);
+      const objects = await Promise.all(targets.map(read));
+      unmet = targets.flatMap(({ resource, name }, index) => {
+        const reason = why(objects[index], index);
+        return reason === undefined ? [] : [`${resource}/${name} ${reason}`];
+      });
+      return unmet.length === 0;
     },
+    details: () => unmet,
   };
 }
 
@@ -114,5 +142,5 @@ async function runShell(script: string, context: StepContext): Promise<RunningSt
     if (exit === undefined || exit.code === 0) return Promise.resolve(exit !== undefined);
     return Promise.reject(new CommandError(`the command ${describeExit(exit)}`));
   };
-  return { process, isDone };
+  return { process, isDone, details: () => process.lastLines };
 }

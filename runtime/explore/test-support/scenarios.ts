@@ -53,9 +53,21 @@ export const LIFE_CYCLE = `${CREATE}
   - delete: site.json
   - apply: site.json`;
 
+/** The developer's own variables, such as NODE_EXTRA_CA_CERTS, can double the time of each start. */
+export const env = { PATH: process.env['PATH'] };
+
 /** Writes a scenario with short waits into the test's folder, and returns its path. */
-export function writeScenario(t: Test, steps: string, fields = ''): string {
-  const scenario = `manifests: [crd.json]\nquiet: 150ms\npatience: 600ms\n${fields}\nsteps:${steps}\n`;
+export function writeScenario(t: Test, steps: string, fields: object = {}): string {
+  const defaults = {
+    manifests: ['crd.json'],
+    quiet: '150ms',
+    patience: '600ms',
+    retryDelay: '600ms',
+  };
+  const lines = Object.entries({ ...defaults, ...fields }).map(
+    ([name, value]) => `${name}: ${JSON.stringify(value)}\n`,
+  );
+  const scenario = `${lines.join('')}steps:${steps}\n`;
   const folder = t.testdir({
     'crd.json': JSON.stringify(CRD),
     'site.json': JSON.stringify(SITE),

@@ -1,10 +1,13 @@
 /**
  * An operator with one planted bug for each disturbance, which its argument selects. Without an
- * argument it is correct. `loop` never goes quiet, and `deaf` ignores SIGTERM.
- * For each Site it keeps:
+ * argument it is correct. For each Site it keeps:
  *
  * - a ConfigMap with the content, which has no owner and which it deletes itself
  * - one Secret with a generated name, which the Site owns
+ *
+ * Other arguments select a habit. `loop` never goes quiet, and `deaf` ignores SIGTERM. `heartbeat`
+ * keeps a counter in a ConfigMap. After a 500, `slow` waits seconds and `noisy` writes in vain.
+ * `dated` copies the variable `DAY` to the ConfigMap.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +18,7 @@ const MAPS = '/api/v1/namespaces/default/configmaps';
 const SECRETS = '/api/v1/namespaces/default/secrets';
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/default/leases/sites';
 const RETRY_MS = 20;
+const SLOW_RETRY_MS = 4000;
 
 const bug = process.argv[2];
 const queue = new Set<string>();
@@ -50,7 +54,11 @@ async function reconcile(name: string): Promise<void> {
 
 async function ensureMap({ metadata, spec }: Item, map: Item | undefined): Promise<void> {
   const { name, uid = '' } = metadata;
-  const data = { content: spec?.['content'] ?? '', site: uid };
+  const data = {
+    content: spec?.['content'] ?? '',
+    site: uid,
+    ...(bug === 'dated' && { day: process.env['DAY'] }),
+  };
   if (map === undefined) {
     newSites.add(name);
     await call('POST', MAPS, { metadata: { name, labels: { site: name } }, data });
@@ -83,7 +91,7 @@ function onSite(before: Item | undefined, after: Item | undefined, isRelist: boo
 
 function onChild(before: Item | undefined, after: Item | undefined): void {
   // With `down` it never looks for ConfigMaps whose Site is gone. The others would heal by chance.
-  if (['down', 'relist', 'error', 'conflict'].includes(bug ?? '')) return;
+  if (['down', 'relist', 'error', 'conflict', 'slow'].includes(bug ?? '')) return;
   enqueue((after ?? before)?.metadata.labels?.['site']);
 }
 
@@ -98,9 +106,24 @@ async function lead(): Promise<void> {
   await call('PUT', LEASE, { metadata: { name: 'sites' }, ...lease, spec });
 }
 
+async function beat(): Promise<never> {
+  const metadata = { name: 'heartbeat' };
+  await call('POST', MAPS, { metadata }).catch(() => undefined);
+  for (let count = 0; ; count++) {
+    await call('PUT', `${MAPS}/heartbeat`, { metadata, data: { count: String(count) } });
+    await sleep(2 * RETRY_MS);
+  }
+}
+
+async function rewrite(name: string): Promise<void> {
+  const site = await call('GET', `${SITES}/${name}`);
+  for (let count = 0; count < 60; count++) await call('PUT', `${SITES}/${name}`, site);
+}
+
 async function main(): Promise<never> {
   if (bug === 'deaf') process.on('SIGTERM', () => undefined);
   await lead();
+  if (bug === 'heartbeat') void beat();
   [secrets] = await Promise.all([
     inform(SECRETS, onChild),
     inform(MAPS, onChild),
@@ -109,11 +132,12 @@ async function main(): Promise<never> {
   for (;;) {
     for (const name of queue) {
       queue.delete(name);
-      await reconcile(name).catch((error: unknown) => {
+      await reconcile(name).catch(async (error: unknown) => {
         const code = error instanceof StatusError ? error.code : 0;
         // It drops a server error, or expects a conflict to be followed by another reconcile.
         if ((bug === 'error' && code === 500) || (bug === 'conflict' && code === 409)) return;
-        setTimeout(enqueue, RETRY_MS, name);
+        if (bug === 'noisy' && code === 500) await rewrite(name);
+        setTimeout(enqueue, bug === 'slow' ? SLOW_RETRY_MS : RETRY_MS, name);
       });
     }
     await new Promise<void>((resolve) => (wake = resolve));
