@@ -38,6 +38,16 @@ t.test('a patience above the timeout still finds a bug', async (t) => {
   t.match(findings, [{ symptoms: [{ message: /Secret .* is missing/ }] }]);
 });
 
+t.test('a watch stays silent through many requests that are no loop', async (t) => {
+  const { findings } = await explore({
+    scenario: writeScenario(t, CREATE),
+    command: siteOperator('stale'),
+    env: { ...env, LOOKUPS: '100' },
+    plans: [planOf('stale')],
+  });
+  t.match(findings, [{ symptoms: [{ message: /a-token-\* .* instead of once/ }] }]);
+});
+
 t.test('a value that changes only after the first clean runs is no finding', async (t) => {
   const scenario = writeScenario(t, '\n  - apply: site.json');
   const script = 'echo >> starts; DAY=$(($(wc -l < starts) > 3)) exec "$@"';
@@ -207,8 +217,8 @@ t.test('Ctrl-C reports the plans so far, and leaves no process or file', async (
     if (progress.includes(`Replaying ${planOf('kill')}`) && progress.includes(' passed ')) break;
   }
   search.kill('SIGINT');
-  const [stdout, [code]] = await ended;
-  t.equal(code, 130);
+  const [stdout, exit] = await ended;
+  t.same(exit, [130, null]);
   const { plans, warnings } = JSON.parse(stdout) as ExploreReport;
   t.same(new Set(plans.map(({ status }) => status)), new Set(['unconfirmed', 'passed', 'skipped']));
   t.match(warnings, [/^interrupted with \d+ of the plans left/]);

@@ -53,7 +53,7 @@ export const LIFE_CYCLE = `${CREATE}
   - delete: site.json
   - apply: site.json`;
 
-/** The developer's own variables, such as NODE_EXTRA_CA_CERTS, can double the time of each start. */
+/** The developer's own variables, such as NODE_EXTRA_CA_CERTS, can double the time of a start. */
 export const env = { PATH: process.env['PATH'] };
 
 /** Writes a scenario with short waits into the test's folder, and returns its path. */

@@ -7,7 +7,7 @@
  *
  * Other arguments select a habit. `loop` never goes quiet, and `deaf` ignores SIGTERM. `heartbeat`
  * keeps a counter in a ConfigMap. After a 500, `slow` waits seconds and `noisy` writes in vain.
- * `dated` copies the variable `DAY` to the ConfigMap.
+ * `dated` copies the variable `DAY` to the ConfigMap. `LOOKUPS` adds as many reads to a reconcile.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -42,6 +42,7 @@ async function reconcile(name: string): Promise<void> {
   await ensureMap(site, map);
   // It takes the ConfigMap as proof that the Secret exists too.
   if (bug !== 'kill' || newSites.has(name)) await ensureSecret(site);
+  for (let i = 0; i < Number(process.env['LOOKUPS'] ?? 0); i++) await get(`${MAPS}/other-${i}`);
   const { generation } = site.metadata;
   if (site.status?.['observedGeneration'] === generation && bug !== 'loop') return;
   const status = {
