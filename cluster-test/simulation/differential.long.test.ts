@@ -17,13 +17,13 @@ import * as apps from './apps-scenarios';
 import * as batch from './batch-scenarios';
 import { comparableState } from './comparable-state';
 import { violations } from './invariants';
-import * as long from './long-scenarios';
+import { LONG_SCENARIOS } from './long-scenarios';
 import { missingRealControllers, runRealControllers } from './real-controllers';
 import { ObjectSet, RecordedCluster } from './recorded-cluster';
 import { POD_RULES, type Scenario, type Step } from './scenario';
 
 const SCENARIOS: Record<string, Scenario> = {
-  ...(isLongRun ? { ...long } : {}),
+  ...(isLongRun && LONG_SCENARIOS),
   ...apps,
   ...batch,
 };

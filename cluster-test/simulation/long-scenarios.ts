@@ -23,8 +23,20 @@ import {
   task,
   template,
   together,
+  type Scenario,
   type Step,
 } from './scenario';
+
+/** By name. */
+export const LONG_SCENARIOS: Record<string, Scenario> = {
+  slowDeployment,
+  partitionedStatefulSet,
+  replicationController,
+  retriedJob,
+  interruptedJob,
+  punctualCronJob,
+  lateCronJob,
+};
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
@@ -35,7 +47,7 @@ function hasEndedJob(state: ObjectSet): boolean {
 }
 
 /** A rollout that misses its deadline, and one that waits for `minReadySeconds`. */
-export function* slowDeployment(random: Random): Iterable<Step> {
+function* slowDeployment(random: Random): Iterable<Step> {
   const spec = { replicas: 1 + random.below(3), selector: SELECTOR, progressDeadlineSeconds: 1 };
   yield { ...create(DEPLOYMENTS, { ...spec, template: template('stuck:1') }), waitMs: 3_000 };
   const changes = { minReadySeconds: 1, progressDeadlineSeconds: 600, template: template('app:1') };
@@ -43,7 +55,7 @@ export function* slowDeployment(random: Random): Iterable<Step> {
 }
 
 /** A partitioned update, and a scale-down that removes updated Pods. */
-export function* partitionedStatefulSet(random: Random): Iterable<Step> {
+function* partitionedStatefulSet(random: Random): Iterable<Step> {
   yield create(STATEFUL_SETS, { replicas: 5, selector: SELECTOR, template: template('app:1') });
   const updateStrategy = { rollingUpdate: { partition: 1 + random.below(2) } };
   yield patch(STATEFUL_SETS, { updateStrategy, template: template('app:2') }, deletedInReverse);
@@ -52,7 +64,7 @@ export function* partitionedStatefulSet(random: Random): Iterable<Step> {
 }
 
 /** Scaling into a quota and back, replacement, and adoption. */
-export function* replicationController(random: Random): Iterable<Step> {
+function* replicationController(random: Random): Iterable<Step> {
   const replicas = 2 + random.below(3);
   const spec = {
     replicas,
@@ -71,7 +83,7 @@ export function* replicationController(random: Random): Iterable<Step> {
 }
 
 /** Each way in which a Job retries a failed Pod, up to the end of the first retry. */
-export function* retriedJob(): Iterable<Step> {
+function* retriedJob(): Iterable<Step> {
   const policy = (action: string, values: readonly number[]): JsonObject => ({
     podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values } }] },
   });
@@ -93,7 +105,7 @@ export function* retriedJob(): Iterable<Step> {
 }
 
 /** A Job that loses its Pod twice, and one that a success policy ends. */
-export function* interruptedJob(random: Random): Iterable<Step> {
+function* interruptedJob(random: Random): Iterable<Step> {
   const podReplacementPolicy = random.pick(['Failed', 'TerminatingOrFailed']);
   yield create(JOBS, { backoffLimit: 1, podReplacementPolicy, template: task('endless:1') });
   const isReplaced = (state: ObjectSet): boolean =>
@@ -112,7 +124,7 @@ export function* interruptedJob(random: Random): Iterable<Step> {
 }
 
 /** A CronJob whose time comes. */
-export function* punctualCronJob(): Iterable<Step> {
+function* punctualCronJob(): Iterable<Step> {
   const minute = new Date(Date.now() + MINUTE_MS + 5_000).getUTCMinutes();
   const jobTemplate = { metadata: { labels: LABELS }, spec: { template: task('task:1') } };
   const spec = { schedule: `${minute} * * * *`, timeZone: 'Etc/UTC', jobTemplate };
@@ -124,7 +136,7 @@ export function* punctualCronJob(): Iterable<Step> {
  * Concurrency policies, history limits and the starting deadline, without a wait. The CronJob runs
  * daily, half a day from now, and each resumption moves that a minute on: one more run was missed.
  */
-export function* lateCronJob(random: Random): Iterable<Step> {
+function* lateCronJob(random: Random): Iterable<Step> {
   const [timeZone, offsetHours] = random.pick([
     ['Etc/UTC', 0],
     ['Asia/Tokyo', 9],
