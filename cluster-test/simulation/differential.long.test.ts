@@ -48,6 +48,8 @@ const REAL_CONTROLLERS = [
 interface Sides {
   readonly ours: RecordedCluster;
   readonly real: RecordedCluster;
+  /** Resolves when the simulated controllers are idle. */
+  readonly idle: () => Promise<unknown>;
 }
 
 async function startSide(t: Test, workloads: true | string[]): Promise<[RecordedCluster, Keelson]> {
@@ -68,11 +70,11 @@ async function startSide(t: Test, workloads: true | string[]): Promise<[Recorded
 async function startSides(t: Test): Promise<Sides> {
   const [real, { kubeconfigPath }] = await startSide(t, SHARED_PARTS);
   runRealControllers(t, kubeconfigPath, REAL_CONTROLLERS);
-  const [ours] = await startSide(t, true);
-  return { ours, real };
+  const [ours, { clock }] = await startSide(t, true);
+  return { ours, real, idle: () => clock.advance(0) };
 }
 
-/** Neither side tells when it has settled, so this waits until both are quiet and agree. */
+/** The real side does not tell when it has settled, so both must be quiet and agree. */
 async function difference({ ours, real }: Sides, namespace: string): Promise<string[]> {
   const quietMs = (): number => Math.min(ours.quietMs(namespace), real.quietMs(namespace));
   const deadlineMs = performance.now() + 4 * PATIENCE_MS;
@@ -100,13 +102,14 @@ async function reaches(
 }
 
 async function runStep(sides: Sides, namespace: string, step: Step): Promise<string[]> {
-  const runs = Object.entries({ ...sides }).map(([name, side]) => ({
+  const runs = Object.entries({ ours: sides.ours, real: sides.real }).map(([name, side]) => ({
     name,
     side,
     from: side.changes(namespace).length,
   }));
   await Promise.all(runs.map(({ side }) => step.run(side.client, namespace)));
-  await sleep(Math.max(step.waitMs ?? 0, QUIET_MS));
+  // On a busy machine, two sides that have not begun would be quiet and agree too.
+  await Promise.all([sides.idle(), sleep(Math.max(step.waitMs ?? 0, QUIET_MS))]);
   const missed = await Promise.all(
     runs.map(async ({ name, side }) =>
       (await reaches(side, namespace, step)) ? [] : [`${name} did not reach the step's end`],
