@@ -16,7 +16,7 @@ export function etcdVersion(command: string): string | undefined {
 /** Why an etcd binary cannot serve as the reference; undefined if it can. */
 export function whyUnusable(command: string): string | undefined {
   const version = etcdVersion(command);
-  if (version === undefined) return `there is no etcd: received ${command}`;
+  if (version === undefined) return `cannot run the program "${command}"`;
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const isOld = major < 3 || (major === 3 && minor < 4);
   return isOld ? `etcd is older than 3.4: received version ${version}` : undefined;
