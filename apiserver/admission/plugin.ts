@@ -59,6 +59,8 @@ export interface AdmissionAttributes {
   /** Aborts when the client disconnects or the request times out. */
   readonly signal?: AbortSignal;
   readonly versions?: AdmissionVersions;
+  /** A key for what plugins remember during one request: the same object in all its steps. */
+  readonly request?: object;
   /** Adds a `Warning` header to the response. */
   warn(text: string): void;
   /** Adds an annotation to the audit event. */

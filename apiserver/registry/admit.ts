@@ -134,6 +134,7 @@ function attributesOf(
     options: operationOptions(operation, context),
     signal: context.signal,
     versions: admissionVersions(parts, context),
+    request: context,
     warn: context.warn,
     annotate: context.annotate,
   };

@@ -59,12 +59,25 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
 
 /** Undefined if the plugin has nothing to do. */
 async function configurationsFor(
-  { configurations, storageOf, isEssential }: AdmissionParts,
+  parts: AdmissionParts,
   name: Name,
   attributes: AdmissionAttributes,
 ): Promise<Configurations | undefined> {
   const [resource, isExempt] = PLUGINS[name];
-  if (isExempt(attributes) || isEssential?.(attributes) === true) return undefined;
-  const current = await (configurations?.current() ?? readConfigurations(storageOf));
+  if (isExempt(attributes) || parts.isEssential?.(attributes) === true) return undefined;
+  const current = await configurationsOf(parts, attributes.request ?? attributes);
   return current[resource].length === 0 ? undefined : current;
+}
+
+const byRequest = new WeakMap<object, Promise<Configurations>>();
+
+/** A request asks once. On a slow store, a lease would expire between any two of its plugins. */
+function configurationsOf(
+  { configurations, storageOf }: AdmissionParts,
+  request: object,
+): Promise<Configurations> {
+  const current =
+    byRequest.get(request) ?? configurations?.current() ?? readConfigurations(storageOf);
+  byRequest.set(request, current);
+  return current;
 }

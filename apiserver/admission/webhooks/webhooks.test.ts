@@ -151,6 +151,20 @@ t.test('an API server with webhooks', async (t) => {
     t.ok(api.clock.monotonicMs() - startMs >= 200);
   });
 
+  await t.test('each write asks for the configurations once, for all four plugins', async (t) => {
+    await api.delete(MUTATING);
+    const { prototype } = ConfigurationCache;
+    const asked = t.capture(prototype, 'current', Reflect.get(prototype, 'current'));
+    const path = `${CONFIG_MAPS}/once`;
+    const body = { metadata: { name: 'once' } };
+    const statuses = [
+      (await api.post(CONFIG_MAPS, body)).status,
+      (await api.call('PUT', path, { body: { ...body, data: { a: 'b' } } })).status,
+      (await api.delete(path)).status,
+    ];
+    t.same([statuses, asked().length], [[201, 200, 200], 3]);
+  });
+
   await t.test('a webhook for everything blocks neither bootstrap nor the election', async (t) => {
     const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
     const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';
