@@ -26,7 +26,7 @@ import {
   type PodStatus,
   type Requeue,
 } from '../../controllers';
-import { formatTime } from '../../machinery/time';
+import { formatTime, parseTime } from '../../machinery/time';
 import type { SimulationContext } from '../context';
 import { withConditions } from '../pod-conditions';
 import { hasFailed, isSimulated, nodeNumber } from '../simulated-node';
@@ -36,6 +36,9 @@ import { NODE_DEFAULTS } from '../node-options';
 import { currentTaints, evictionMs } from './node-taints';
 
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
+
+/** Lets a deletion in progress finish. Its timestamp is cut to whole seconds. */
+const REMOVAL_PATIENCE_MS = 2_000;
 
 const UNKNOWN_CONDITIONS = HEALTHY_CONDITIONS.map(({ type }) => ({
   type,
@@ -65,11 +68,21 @@ export function nodeLifecycleController(context: SimulationContext): Controller 
   return {
     for: NODES,
     watches: [
-      watch(PODS, (pod) => (pod.spec.nodeName === undefined ? [] : [keyOf(pod)])),
+      watch(PODS, (pod) =>
+        pod.spec.nodeName !== undefined || awaitsRemoval(pod) ? [keyOf(pod)] : [],
+      ),
       watch(NODES, ({ metadata }) => pods.onNode(metadata.name).map(keyOf)),
     ],
     reconcile: (key) => (key.includes('/') ? lifecycle.syncPod(key) : lifecycle.syncNode(key)),
   };
+}
+
+/**
+ * The API server marks a Pod with a grace period of 0 and then removes it, in two writes. If it
+ * fails between them, the Pod's owner takes the deletion as done and waits for it.
+ */
+function awaitsRemoval({ metadata }: Pod): boolean {
+  return metadata.deletionGracePeriodSeconds === 0 && (metadata.finalizers ?? []).length === 0;
 }
 
 class NodeLifecycle {
@@ -103,6 +116,7 @@ class NodeLifecycle {
 
   async syncPod(key: string): Promise<Requeue | undefined> {
     const pod = this.#pods.get(key);
+    if (pod !== undefined && awaitsRemoval(pod)) return this.#finishRemoval(pod);
     const name = pod?.spec.nodeName;
     if (pod === undefined || name === undefined) return undefined;
     const node = this.#nodes.get(name);
@@ -137,6 +151,15 @@ class NodeLifecycle {
       'TaintManagerEviction',
       `Marking for deletion Pod ${keyOf(pod)}`,
     );
+    return undefined;
+  }
+
+  async #finishRemoval(pod: Pod): Promise<Requeue | undefined> {
+    const { client, clock } = this.#context;
+    const markedMs = parseTime(pod.metadata.deletionTimestamp ?? '') ?? 0;
+    const leftMs = markedMs + REMOVAL_PATIENCE_MS - clock.wallMs();
+    if (leftMs > 0) return { requeueAfterMs: leftMs };
+    await client.delete(PODS, pod, { gracePeriodSeconds: 0 });
     return undefined;
   }
 

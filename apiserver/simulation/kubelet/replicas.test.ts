@@ -136,3 +136,19 @@ t.test("the Pods of a user's simulated Node go with it", async (t) => {
   t.notOk(await sim.exists('guest'));
   t.same(sim.warnings, [], 'no write of any test was rejected');
 });
+
+t.test('a Pod that was marked but not removed by a failed deletion goes later', async (t) => {
+  const sim = await startPodSimulation(t);
+  await sim.run('running');
+  await sim.run('pending', { nodeSelector: { no: 'match' } });
+  const left = async () => [await sim.exists('running'), await sim.exists('pending')];
+  const removals = t.capture(sim.api.kv, 'optimisticDelete', () =>
+    Promise.reject(new Error('The API server was killed')),
+  );
+  for (const name of ['running', 'pending'])
+    await sim.api.delete(`/api/v1/namespaces/default/pods/${name}`);
+  t.same(await left(), [true, true]);
+  removals.restore();
+  await sim.advance(2_000);
+  t.same(await left(), [false, false]);
+});
