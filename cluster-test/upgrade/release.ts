@@ -31,7 +31,7 @@ export function releaseFolder(release: Release): string {
     if (release === '0.1.0') {
       npm(folder, 'ci');
     } else {
-      npm(folder, 'ci', '--ignore-scripts');
+      npm(folder, 'ci', '--ignore-scripts', '--prefer-offline');
       execFileSync('npm', ['run', 'build', '--', '--no-declarations'], { cwd: folder });
     }
   });
