@@ -1,10 +1,12 @@
 /** The kubelet with controllers that replace its Pods, and with volumes. */
 import t, { type Test } from 'tap';
 import {
+  Client,
   isPodReady,
   NODES,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PERSISTENT_VOLUMES as VOLUMES,
+  PODS,
   STATEFUL_SETS,
   STORAGE_CLASSES,
   conditionOf,
@@ -151,4 +153,14 @@ t.test('a Pod that was marked but not removed by a failed deletion goes later', 
   removals.restore();
   await sim.advance(2_000);
   t.same(await left(), [false, false]);
+});
+
+t.test('a Pod that waits for a finalizer is not deleted again', async (t) => {
+  const sim = await startPodSimulation(t);
+  const pod = await sim.run('held', {}, { finalizers: ['example.com/hold'] });
+  await sim.client.delete(PODS, pod);
+  t.equal((await sim.pod('held')).metadata.deletionGracePeriodSeconds, 0);
+  const deletions = t.capture(Client.prototype, 'delete', () => Promise.resolve(true));
+  await sim.advance(10_000);
+  t.equal(deletions().length, 0);
 });
