@@ -1,8 +1,10 @@
 /** Mirrors the sources into `dist/`: TypeScript is transpiled, and other files are copied. */
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import * as ts from 'typescript';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { hashFiles, readStamp, writeStamp } from './steps';
+import { runTsc, TSC_MANIFEST } from './tsc';
+
+const TRANSPILE_CONFIG = 'dist/tsconfig.transpile.json';
 
 /** Compiles the sources that have changed, and removes the output of deleted ones. */
 export function compileSources(sources: readonly string[]): void {
@@ -10,7 +12,7 @@ export function compileSources(sources: readonly string[]): void {
   // Without a record of what is in there, stale files could end up in the package.
   if (stamp === undefined) rmSync('dist', { recursive: true, force: true });
   const before = new Map(JSON.parse(stamp ?? '[]') as [path: string, hash: string][]);
-  const shared = ts.version + hashFiles(['tsconfig.json', __filename]);
+  const shared = hashFiles(['tsconfig.json', TSC_MANIFEST, __filename]);
   const after = new Map(sources.map((path) => [path, shared + hashFiles([path])]));
 
   // Outdated files are marked first, in case this build is interrupted.
@@ -20,11 +22,10 @@ export function compileSources(sources: readonly string[]): void {
   writeStamp('compile', JSON.stringify([...before]));
 
   for (const output of deleted.flatMap(outputsOf)) rmSync(output, { force: true });
-  const options = compilerOptions();
-  for (const path of outdated) {
+  transpile(outdated.filter(isTypeScript));
+  for (const path of outdated.filter((each) => !isTypeScript(each))) {
     mkdirSync(dirname(join('dist', path)), { recursive: true });
-    if (isTypeScript(path)) transpile(path, options);
-    else copyFileSync(path, join('dist', path));
+    copyFileSync(path, join('dist', path));
   }
   writeStamp('compile', JSON.stringify([...after]));
 }
@@ -44,22 +45,16 @@ function outputsOf(source: string): readonly string[] {
   return [code, `${code}.map`, code.replace(/\.js$/, '.d.ts')];
 }
 
-function compilerOptions(): ts.CompilerOptions {
-  const config = JSON.parse(readFileSync('tsconfig.json', 'utf8')) as { compilerOptions: object };
-  return ts.convertCompilerOptionsFromJson(config.compilerOptions, '.').options;
-}
-
-function transpile(source: string, options: ts.CompilerOptions): void {
-  const result = ts.transpileModule(readFileSync(source, 'utf8'), {
-    compilerOptions: options,
-    fileName: source,
-    reportDiagnostics: true,
-  });
-  const syntaxErrors = ts.formatDiagnostics(result.diagnostics ?? [], ts.createCompilerHost({}));
-  if (syntaxErrors !== '') throw new Error(syntaxErrors);
-  const output = compiledPath(source);
-  const map = JSON.parse(result.sourceMapText ?? '{}') as object;
-  const sources = [relative(dirname(output), source)];
-  writeFileSync(output, result.outputText);
-  writeFileSync(`${output}.map`, JSON.stringify({ ...map, sources }));
+/** Each file is transpiled on its own: its imports are not read, and types are not checked. */
+function transpile(sources: readonly string[]): void {
+  if (sources.length === 0) return;
+  const config = {
+    extends: '../tsconfig.json',
+    compilerOptions: { rootDir: '..', outDir: '.', noCheck: true, noResolve: true, types: [] },
+    include: [],
+    files: sources.map((path) => `../${path}`),
+  };
+  writeFileSync(TRANSPILE_CONFIG, JSON.stringify(config));
+  runTsc(TRANSPILE_CONFIG);
+  rmSync(TRANSPILE_CONFIG);
 }

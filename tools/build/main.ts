@@ -14,6 +14,7 @@ import { bundlePageIfChanged } from './page';
 import { generateProtobufIfChanged } from './protobuf';
 import { listSources } from './sources';
 import { importedFiles, runIfChanged } from './steps';
+import { runTsc } from './tsc';
 
 const { declarations } = new Command('npm run build --')
   .description('Rebuild what has changed into dist/.')
@@ -45,6 +46,6 @@ runIfChanged('bundle', productSources, bundleCommand);
 bundlePageIfChanged();
 if (declarations) {
   runIfChanged('declarations', [...productSources, 'tsconfig.build.json'], () =>
-    runNode(require.resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json'),
+    runTsc('tsconfig.build.json'),
   );
 }

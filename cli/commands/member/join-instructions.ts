@@ -28,10 +28,8 @@ export function* joinInstructions(
   if (flags.insecurePlaintext === true || flags.ca === undefined) {
     args.push('--insecure-plaintext');
   } else {
-    yield (
-      `On ${host} it needs ${flags.ca}, and from that CA ${name}.crt and ${name}.key, for ` +
-      `server and client use with the DNS names ${name} and ${peerNameOf(clusterId)}.`
-    );
+    yield `On ${host} it needs ${flags.ca}, and from that CA ${name}.crt and ${name}.key, for ` +
+      `server and client use with the DNS names ${name} and ${peerNameOf(clusterId)}.`;
     args.push('--ca', flags.ca, '--cert', `${name}.crt`, '--key', `${name}.key`);
   }
   yield `Start it with: keelson replica ${args.map(quoteForShell).join(' ')}`;
