@@ -1,5 +1,6 @@
 /** What a test run prints. */
 import type { FileResult } from './run-file';
+import { toSourcePositions } from './source-positions';
 
 const SLOWEST_FILES = 10;
 const FAILURES_SHOWN_PER_FILE = 10;
@@ -13,7 +14,8 @@ export function formatFile(result: FileResult): string {
   const failures = result.failures
     .slice(0, FAILURES_SHOWN_PER_FILE)
     .map(({ name, details }) => `${name}\n${indent(details)}`);
-  return `FAILED ${heading}\n${indent([...failures, result.stderr].join('\n'))}`;
+  const output = toSourcePositions([...failures, result.stderr].join('\n'));
+  return `FAILED ${heading}\n${indent(output)}`;
 }
 
 /** The slowest files, what was skipped and what failed. The last line has the totals. */

@@ -72,6 +72,12 @@ function observe(parser: Parser, names: readonly string[], counts: TestCounts): 
 function detailsOf(result: Result): string {
   const diagnostics = result.diag as Record<string, unknown> | null;
   if (diagnostics === null) return '';
-  const at = diagnostics['stack'] === undefined ? diagnostics['at'] : undefined;
+  const at = diagnostics['stack'] === undefined ? formatLocation(diagnostics['at']) : undefined;
   return stringify({ ...diagnostics, at, source: undefined }, { lineWidth: 0 });
+}
+
+function formatLocation(at: unknown): string | undefined {
+  if (typeof at !== 'object' || at === null) return undefined;
+  const { fileName, lineNumber, columnNumber } = at as Record<string, unknown>;
+  return [fileName, lineNumber, columnNumber].map(String).join(':');
 }

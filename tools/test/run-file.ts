@@ -29,7 +29,7 @@ export async function runFile(file: string, options: RunOptions): Promise<FileRe
   const outputs = [`${log}.tap`, `${log}.stderr`].map((path) => openSync(path, 'w'));
   const startMs = performance.now();
   const script = join('dist', file.replace(/\.ts$/, '.js'));
-  const child = spawn(process.execPath, ['--enable-source-maps', script], {
+  const child = spawn(process.execPath, [script], {
     env: { ...options.env, TAP: '1', TAP_TIMEOUT: String(options.timeoutSeconds) },
     stdio: ['ignore', ...outputs],
     timeout: (options.timeoutSeconds + KILL_DELAY_SECONDS) * 1000,

@@ -1,7 +1,8 @@
 /** The test runner selects the right files, counts tests, and never takes a failure for a pass. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { formatSummary } from './report';
+import { formatFile, formatSummary } from './report';
 import { countTests } from './results';
 import { selectTests } from './select';
 
@@ -36,6 +37,16 @@ t.test('a file that does not finish properly fails', (t) => {
   t.equal(countTests(`${passing}1..1\n`, 'killed').failed, 1, 'with a bad exit');
   t.equal(countTests('').failed, 1, 'without tests');
   t.equal(count(`t.test('hangs', () => new Promise(() => {}))`).failed, 1, 'unfinished');
+  t.end();
+});
+
+t.test('a failure is reported at its line in the TypeScript source', (t) => {
+  const stderr = String(new Error('thrown here').stack);
+  const counts = count(`t.test('a', (t) => t.rejects(Promise.resolve()))`);
+  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, stderr });
+  const [, source = '', line] = /\((\S+runner\.test\.ts):(\d+):\d+\)/.exec(report) ?? [];
+  t.match(readFileSync(source, 'utf8').split('\n')[Number(line) - 1], "Error('thrown here')");
+  t.match(report, /^ +at: "?\[eval\]:1:\d+"?$/m, 'a position without a source map stays');
   t.end();
 });
 
