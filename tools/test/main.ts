@@ -5,8 +5,9 @@ import { Command } from 'commander';
 import { inParallel } from '../../base/async/in-parallel';
 import { wholeNumber } from '../../cli/flags/parsers';
 import { listSources } from '../build/sources';
+import { toBatches } from './batches';
 import { formatFile, formatSummary } from './report';
-import { runFile, type FileResult } from './run-file';
+import { runBatch, type FileResult } from './run-batch';
 import { NoTestsError, selectTests } from './select';
 
 interface Flags {
@@ -28,12 +29,16 @@ async function runTests(given: readonly string[], flags: Flags): Promise<void> {
   if (flags.grep !== undefined) env['TAP_GREP'] = `/${flags.grep}/`;
 
   const results: FileResult[] = [];
-  await inParallel(files, flags.jobs, async (file) => {
-    const isSlow = isLong || file.endsWith('.long.test.ts');
-    const timeoutSeconds = isSlow ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
-    const result = await runFile(file, { env, timeoutSeconds });
+  const onResult = (result: FileResult): void => {
     results.push(result);
     console.log(formatFile(result));
+  };
+  // A long run also shows that no file depends on an earlier one.
+  const batches = isLong ? files.map((file) => [file]) : toBatches(files);
+  await inParallel(batches, flags.jobs, (batch) => {
+    const isSlow = isLong || batch.some((file) => file.endsWith('.long.test.ts'));
+    const timeoutSeconds = isSlow ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
+    return runBatch(batch, { env, timeoutSeconds, onResult });
   });
   console.log(formatSummary(results));
   process.exitCode = results.some(({ failed }) => failed > 0) ? 1 : 0;
@@ -43,7 +48,7 @@ new Command('npm test --')
   .argument('[path...]', 'test files or folders (default: all)')
   .option('--long', 'run at full size, and include *.long.test.ts')
   .option('--grep <pattern>', 'run only the top-level tests whose name matches')
-  .option('--jobs <n>', 'files to run at a time', wholeNumber(1, 256), availableParallelism())
+  .option('--jobs <n>', 'processes to run at a time', wholeNumber(1, 256), availableParallelism())
   .action(runTests)
   .parseAsync()
   .catch((error: unknown) => {

@@ -41,9 +41,9 @@ t.test('a file that does not finish properly fails', (t) => {
 });
 
 t.test('a failure is reported at its line in the TypeScript source', (t) => {
-  const stderr = String(new Error('thrown here').stack);
+  const printed = String(new Error('thrown here').stack);
   const counts = count(`t.test('a', (t) => t.rejects(Promise.resolve()))`);
-  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, stderr });
+  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, printed });
   const [, source = '', line] = /\((\S+runner\.test\.ts):(\d+):\d+\)/.exec(report) ?? [];
   t.match(readFileSync(source, 'utf8').split('\n')[Number(line) - 1], "Error('thrown here')");
   t.match(report, /^ +at: "?\[eval\]:1:\d+"?$/m, 'a position without a source map stays');
@@ -51,7 +51,7 @@ t.test('a failure is reported at its line in the TypeScript source', (t) => {
 });
 
 t.test('the summary names the slowest file first, and ends with the totals', (t) => {
-  const result = { passed: 2, failed: 0, skipped: [], failures: [], stderr: '' };
+  const result = { passed: 2, failed: 0, skipped: [], failures: [], printed: '' };
   const summary = formatSummary([
     { ...result, file: 'quick.test.ts', seconds: 1, skipped: ['a'] },
     { ...result, file: 'slow.test.ts', seconds: 9, failed: 3 },

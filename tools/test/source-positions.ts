@@ -11,8 +11,8 @@ const POSITION = /(?<![^\s(])([^\s(]+\.js):(\d+):(\d+)/g;
 /** Rewrites each `file.js:line:column` in `text` whose file has a source map beside it. */
 export function toSourcePositions(text: string): string {
   return text.replace(POSITION, (position, path: string, line: string, column: string) => {
-    const origin = readSourceMap(`${path}.map`)?.findOrigin(Number(line), Number(column)) ?? {};
-    if (!('fileName' in origin)) return position;
+    const origin = readSourceMap(`${path}.map`)?.findOrigin(Number(line), Number(column));
+    if (origin === undefined || !('fileName' in origin)) return position;
     return `${join(dirname(path), origin.fileName)}:${origin.lineNumber}:${origin.columnNumber}`;
   });
 }
