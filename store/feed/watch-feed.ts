@@ -187,7 +187,10 @@ export class WatchFeed implements WatchSource {
         this.#isReading = false;
         this.#readLater();
       },
-      (error: unknown) => this.#options.fail(error),
+      (error: unknown) => {
+        // A read that is in flight at a stop fails when the engine closes.
+        if (!this.#isStopped) this.#options.fail(error);
+      },
     );
   }
 

@@ -41,7 +41,9 @@ export class CountKeeper {
           this.#isReading = false;
           this.wake();
         },
-        (error: unknown) => this.#options.fail(error),
+        (error: unknown) => {
+          if (!this.#isStopped) this.#options.fail(error);
+        },
       );
     });
   }
