@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../base/node/package-info';
-import { readSources } from './tidy/source-tree';
+import { isTestPath, sourcePaths } from './tidy/source-tree';
 
 interface Series {
   readonly letter: string;
@@ -30,7 +30,7 @@ const SERIES: readonly Series[] = [
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
 
-const sourceFiles = readSources(packageRoot());
+const sourceFiles = sourcePaths(packageRoot()).map((path) => ({ path, text: read(path) }));
 const otherFiles = ['docs', 'raft', 'store']
   .flatMap((folder) =>
     readdirSync(join(packageRoot(), folder), { recursive: true, encoding: 'utf8' }).map(
@@ -43,14 +43,14 @@ const files = [...sourceFiles, ...otherFiles];
 
 /** The string literals of each test file: its titles, including those that come from tables. */
 const testStrings = sourceFiles
-  .filter(({ isTest }) => isTest)
-  .map(({ path, ast }) => {
+  .filter(({ path }) => isTestPath(path))
+  .map(({ path, text }) => {
     const strings: string[] = [];
     const visit = (node: ts.Node): void => {
       if (ts.isStringLiteralLike(node) || ts.isTemplateLiteralToken(node)) strings.push(node.text);
       ts.forEachChild(node, visit);
     };
-    visit(ast);
+    visit(ts.createSourceFile(path, text, ts.ScriptTarget.ES2022));
     return { path, text: strings.join('\n') };
   });
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
+import { isLongRun } from '../../base/test-support/run-size';
 import { judge } from '../check/judge';
 import { HistoryWriter, readHistory } from '../history/history-file';
 import type { HistoryRecord, WriteRecord } from '../history/record';
@@ -45,7 +46,7 @@ t.test('of two requests for the same change, the one that started in time is its
 });
 
 t.test('the planted breaches are detected in other histories too', (t) => {
-  for (const seed of ['short', 'another']) {
+  for (const seed of isLongRun ? ['short', 'another'] : ['short']) {
     const other = soundHistory(8_000, new SeededRandom(seed));
     for (const { name, rule, plant } of PLANTED) {
       const isSeen = judge(plant(other)).breaches.some((breach) => breach.rule === rule);

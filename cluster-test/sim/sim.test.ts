@@ -26,9 +26,10 @@ async function sim(...flags: readonly string[]): Promise<{ code: number | null; 
 t.setTimeout(300_000);
 
 t.test('fixed seeds violate no invariant and are deterministic', async (t) => {
-  const { code, text } = await sim('--seed=fixed.', '--seeds=8', '--jobs=1');
+  const seeds = isLongRun ? 16 : 4;
+  const { code, text } = await sim('--seed=fixed.', `--seeds=${seeds}`, '--jobs=1');
   t.equal(code, 0, text);
-  t.match(text, /^8 seeds, 0 failed/m);
+  t.match(text, new RegExp(`^${seeds} seeds, 0 failed`, 'm'));
   t.comment(text);
 });
 

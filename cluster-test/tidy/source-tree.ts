@@ -38,10 +38,16 @@ export const CODE_FOLDERS = [
   'tools',
 ] as const;
 
-/** Reads and parses every TypeScript file of the project. */
-export function readSources(root: string): readonly SourceFile[] {
+/** The path of every TypeScript file of the project. */
+export function sourcePaths(root: string): readonly string[] {
   const paths: string[] = [];
   for (const folder of CODE_FOLDERS) collect(root, folder, paths);
+  return paths;
+}
+
+/** Reads and parses every TypeScript file of the project. */
+export function readSources(root: string): readonly SourceFile[] {
+  const paths = sourcePaths(root);
   const known = new Set(paths);
   return paths.map((path) => parseSource(path, readFileSync(join(root, path), 'utf8'), known));
 }
@@ -53,7 +59,7 @@ export function parseSource(path: string, text: string, known: Set<string>): Sou
 }
 
 /** Tests, and what exists for tests only: exported suites, fixtures, in-memory doubles. */
-function isTestPath(path: string): boolean {
+export function isTestPath(path: string): boolean {
   return (
     path.endsWith('.test.ts') ||
     /\/test-support(\/|\.ts$)/.test(path) ||

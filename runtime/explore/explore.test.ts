@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
+import { isLongRun } from '../../base/test-support/run-size';
 import { findProcess } from '../command/process-table';
 import { explore } from './explore';
 import { formatJunit } from './report/junit';
@@ -18,7 +19,10 @@ import {
 // The runs mostly wait.
 t.jobs = 4;
 
-for (const { bug, plan, steps, result } of PLANTED_BUGS) {
+const QUICK_BUGS = ['kill', 'stale', 'relist'];
+const bugs = PLANTED_BUGS.filter(({ bug }) => isLongRun || QUICK_BUGS.includes(bug));
+
+for (const { bug, plan, steps, result } of bugs) {
   t.test(`${bug} finds its planted bug`, async (t) => {
     const scenario = writeScenario(t, steps);
     const report = await explore({ scenario, command: siteOperator(bug), env, plans: [plan] });
