@@ -296,7 +296,7 @@ export async function startTestApi(
   await kv.commit(defaults);
   const api = new TestApi(options, clock, kv);
   await api.server.start(options.address);
-  await keepDefaults(api.kv);
+  if (options.kv === undefined) await keepDefaults(kv);
   t.teardown(async () => {
     await api.close();
     if ('close' in kv) (kv as EtcdTestKv).close();

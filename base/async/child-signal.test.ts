@@ -19,7 +19,9 @@ t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
 
 t.test('many children and many listeners cause no leak warning', async (t) => {
   const warnings: Error[] = [];
-  process.on('warning', (warning) => warnings.push(warning));
+  const onWarning = (warning: Error) => warnings.push(warning);
+  process.on('warning', onWarning);
+  t.teardown(() => process.off('warning', onWarning));
   const parent = new AbortController();
   const { signal } = childSignal(parent.signal);
   for (let i = 0; i < 100; i++) {

@@ -4,6 +4,7 @@ import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
+import { pureCrc32, useNativeCrc32 } from '../../base/encoding/crc32';
 import { installNativeCrc32 } from '../../base/node';
 import { isLongRun } from '../../base/test-support/run-size';
 import type { Revision } from '../kv';
@@ -16,6 +17,7 @@ type WatchResponse = Of<typeof Watch.watch.response>;
 type WatchCall = ClientDuplexStream<object, WatchResponse>;
 
 installNativeCrc32();
+t.teardown(() => useNativeCrc32(pureCrc32));
 
 const NO_WATCH = 'ffffffffffffffff';
 

@@ -41,6 +41,9 @@ t.test('a failure counts for its own file, and the next gets a new process', asy
     exits: test('t.pass(); process.exit(0)'),
     rejects: test(`t.pass(); setTimeout(() => Promise.reject(new Error('late')), 20)`),
     assertsLate: test('t.pass(); setTimeout(() => t.fail(), 20)'),
+    setsCode: test('t.pass(); process.exitCode = 3'),
+    leaves: test('t.pass(); globalThis.leftOver = () => t.fail()'),
+    meets: test('t.pass(); globalThis.leftOver()'),
     last: test('t.pass()'),
   });
   t.strictSame(results, [
@@ -51,6 +54,9 @@ t.test('a failure counts for its own file, and the next gets a new process', asy
     'exits.ts: 0 passed, 1 failed',
     'rejects.ts: 1 passed, 1 failed',
     'assertsLate.ts: 1 passed, 1 failed',
+    'setsCode.ts: 1 passed, 1 failed',
+    'leaves.ts: 1 passed, 0 failed',
+    'meets.ts: 1 passed, 1 failed',
     'last.ts: 1 passed, 0 failed',
   ]);
 });

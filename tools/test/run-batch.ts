@@ -1,7 +1,7 @@
 /** Runs a batch of compiled test files in a worker process, and reads their results. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
@@ -32,6 +32,7 @@ export async function runBatch(files: readonly string[], options: RunOptions): P
   for (const file of files) {
     mkdirSync(dirname(logPath(file, 'tap')), { recursive: true });
     writeFileSync(logPath(file, 'tap'), '');
+    rmSync(logPath(file, 'out'), { force: true });
   }
   const waiting = [...files];
   while (waiting.length > 0) await runWorker(waiting, options);

@@ -16,8 +16,8 @@ const load = createRequire(__filename);
 const tapModule = load.cache[load.resolve('tap')] as NodeJS.Module;
 const { timeout = 0 } = tap.options;
 
-/** Resolves with whether the file has passed. */
-async function runFile(file: string): Promise<boolean> {
+/** Resolves with the file's root test when nothing of it is left to run. */
+async function runFile(file: string): Promise<Pick<Test, 'results'>> {
   const root = new Test({
     name: file,
     timeout,
@@ -43,7 +43,7 @@ async function runFile(file: string): Promise<boolean> {
   await new Promise(setImmediate);
   clearTimeout(leakTimer);
   closeSync(log);
-  return root.results?.ok === true;
+  return root;
 }
 
 function failOnLeak(): void {
@@ -53,12 +53,13 @@ function failOnLeak(): void {
 }
 
 async function runFiles(files: readonly string[]): Promise<void> {
-  for (const [index, file] of files.entries()) {
-    if (index > 0) writeSync(PROGRESS_DESCRIPTOR, '\n');
-    if (await runFile(file)) continue;
-    // An assertion that is made after its file's last test has ended is not in the TAP stream.
-    process.exitCode = 1;
-    return;
+  const roots: Pick<Test, 'results'>[] = [];
+  for (const file of files) {
+    if (roots.length > 0) writeSync(PROGRESS_DESCRIPTOR, '\n');
+    roots.push(await runFile(file));
+    // An assertion after a file's last test is in no TAP stream, and may come during a later file.
+    if (roots.some(({ results }) => results?.ok !== true)) process.exitCode = 1;
+    if (Number(process.exitCode ?? 0) !== 0) return;
   }
 }
 
