@@ -52,6 +52,16 @@ t.test('a leader that was paused for two election timeouts serves no lease read 
   t.end();
 });
 
+t.test('a wall clock that is set back during a pause does not extend the lease (R84)', (t) => {
+  const { reads, clock } = leading();
+  const wallMs = clock.wallMs();
+  t.ok(reads.holds, 'before');
+  clock.stall(2 * ELECTION_MS);
+  clock.wallMs = () => wallMs;
+  t.equal(reads.readIndex(), undefined);
+  t.end();
+});
+
 t.test('another leader wins meanwhile: the old one has no lease when it wakes (R84)', (t) => {
   const { network, reads, clock } = leading();
   network.isolate(ONE);

@@ -7,6 +7,8 @@ import { Ticker } from './ticker';
 
 t.test('late ticks count in part, and only after pending input (R11, R92)', (t) => {
   const clock = new ManualClock(0);
+  // Ticks must not depend on the wall clock.
+  clock.wallMs = () => 0;
   const fireAt = (ms: number): void => {
     clock.stall(ms - clock.monotonicMs());
     clock.runNext();
