@@ -44,6 +44,9 @@ t.test('a failure counts for its own file, and the next gets a new process', asy
     setsCode: test('t.pass(); process.exitCode = 3'),
     leaves: test('t.pass(); globalThis.leftOver = () => t.fail()'),
     meets: test('t.pass(); globalThis.leftOver()'),
+    // Its shorter timers spare this test the worker's wait of a minute.
+    leaks: test(`t.pass(); setInterval(() => {}, 1000);
+      const real = setTimeout; globalThis.setTimeout = (run) => real(run, 10)`),
     last: test('t.pass()'),
   });
   t.strictSame(results, [
@@ -57,6 +60,7 @@ t.test('a failure counts for its own file, and the next gets a new process', asy
     'setsCode.ts: 1 passed, 1 failed',
     'leaves.ts: 1 passed, 0 failed',
     'meets.ts: 1 passed, 1 failed',
+    'leaks.ts: 1 passed, 1 failed',
     'last.ts: 1 passed, 0 failed',
   ]);
 });
