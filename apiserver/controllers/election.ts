@@ -12,7 +12,8 @@
  *
  * A late or failed renewal does not end the leadership: restarting the controllers relists
  * everything, which an overloaded machine can least afford. So two may lead until the slow one
- * reaches the store again. That does no harm, because every controller write has a precondition.
+ * reaches the store again. Their updates have preconditions, so one of them gets a conflict. A
+ * create with `generateName` has none: both may create a Pod, and the surplus one is deleted again.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
