@@ -1,6 +1,7 @@
 // Lint rules: strict types everywhere, clock and chance only where they are made (see
 // docs/ARCHITECTURE.md). What lint cannot see is in cluster-test/tidy.test.ts.
 const tseslint = require('typescript-eslint');
+const noEmptyPattern = require('./tools/lint/no-empty-pattern');
 
 const restrictedGlobals = [
   'Date',
@@ -23,6 +24,7 @@ module.exports = tseslint.config(
         tsconfigRootDir: __dirname,
       },
     },
+    plugins: { keelson: { rules: { 'no-empty-pattern': noEmptyPattern } } },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
     rules: {
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -47,6 +49,7 @@ module.exports = tseslint.config(
         'error',
         { allowConstantLoopConditions: true },
       ],
+      'keelson/no-empty-pattern': 'error',
       'max-lines': ['error', { max: 400, skipBlankLines: false, skipComments: false }],
       'max-lines-per-function': ['error', { max: 70 }],
       'no-restricted-globals': ['error', ...restrictedGlobals],

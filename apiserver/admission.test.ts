@@ -149,7 +149,7 @@ t.test('K74: a RuntimeClass sets the overhead and scheduling of its pods', async
   t.match(json.spec, {
     overhead: { memory: '100Mi' },
     nodeSelector: { vm: 'yes' },
-    tolerations: [{}, {}, { key: 'vm' }],
+    tolerations: [Object, Object, { key: 'vm' }],
   });
   const tolerations = [{ operator: 'Exists' }];
   const broad = await make(api, PODS, pod('broad', {}, { runtimeClassName: 'vm', tolerations }));

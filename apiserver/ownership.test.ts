@@ -40,14 +40,20 @@ t.test(
     t.match(entry, { fieldsType: 'FieldsV1', time: /Z$/ });
     t.match(entry['fieldsV1'], {
       'f:spec': {
-        'f:replicas': {},
-        'f:strategy': { 'f:rollingUpdate': { '.': {}, 'f:maxSurge': {} }, 'f:type': {} },
+        'f:replicas': Object,
+        'f:strategy': {
+          'f:rollingUpdate': { '.': Object, 'f:maxSurge': Object },
+          'f:type': Object,
+        },
         'f:template': {
           'f:spec': {
             'f:containers': {
               'k:{"name":"c"}': {
-                '.': {},
-                'f:ports': { '.': {}, 'k:{"containerPort":80,"protocol":"TCP"}': { '.': {} } },
+                '.': Object,
+                'f:ports': {
+                  '.': Object,
+                  'k:{"containerPort":80,"protocol":"TCP"}': { '.': Object },
+                },
               },
             },
           },
@@ -62,13 +68,15 @@ t.test(
     });
     const { json } = await api.get(`${DEPLOYMENTS}/d`);
     t.match(json.metadata.managedFields, [
-      { manager: 'hpa', subresource: 'scale', fieldsV1: { 'f:spec': { 'f:replicas': {} } } },
-      { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': {} } } },
+      { manager: 'hpa', subresource: 'scale', fieldsV1: { 'f:spec': { 'f:replicas': Object } } },
+      { manager: 'ctl', subresource: 'status', fieldsV1: { 'f:status': { 'f:replicas': Object } } },
       { manager: 'kubectl' },
     ]);
     t.equal(json.metadata.managedFields?.[0]?.['time'], undefined);
-    t.notMatch(json.metadata.managedFields?.[1]?.['fieldsV1'], { 'f:spec': {} });
-    t.notMatch(json.metadata.managedFields?.[2], { fieldsV1: { 'f:spec': { 'f:replicas': {} } } });
+    t.notMatch(json.metadata.managedFields?.[1]?.['fieldsV1'], { 'f:spec': Object });
+    t.notMatch(json.metadata.managedFields?.[2], {
+      fieldsV1: { 'f:spec': { 'f:replicas': Object } },
+    });
   },
 );
 
@@ -97,7 +105,7 @@ t.test(
             message: 'conflict with "one"',
             field: '.spec.replicas',
           },
-          {},
+          Object,
         ],
       },
     });

@@ -18,15 +18,13 @@ t.test('merge and JSON patches, their errors, and rejected patches (K52)', async
   t.notOk('a' in merged.json.data);
   const added = await api.patch(`${CM}/a`, 'json', [{ op: 'add', path: '/data/z', value: '2' }]);
   t.match(added.json.data, { n: '1', z: '2' });
-  t.match(
-    (await api.patch(`${CM}/a`, 'json', [{ op: 'test', path: '/data/z', value: '3' }])).json,
-    {
-      code: 422,
-      reason: 'Invalid',
-      message: 'the server rejected our request due to an error in our request',
-      details: {},
-    },
-  );
+  const failed = await api.patch(`${CM}/a`, 'json', [{ op: 'test', path: '/data/z', value: '3' }]);
+  t.match(failed.json, {
+    code: 422,
+    reason: 'Invalid',
+    message: 'the server rejected our request due to an error in our request',
+  });
+  t.strictSame((failed.json as { details?: object }).details, {});
   const many = Array.from({ length: 10_001 }, () => ({ op: 'remove', path: '/x' }));
   t.match((await api.patch(`${CM}/a`, 'json', many)).json, { code: 413 });
   t.match((await api.patch(`${CM}/zz`, 'merge', {})).json, { code: 404 });

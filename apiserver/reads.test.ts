@@ -43,7 +43,7 @@ t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K3
   t.match(table.json, {
     kind: 'Table',
     apiVersion: 'meta.k8s.io/v1',
-    rows: [{ object: { kind: 'PartialObjectMetadata', metadata: { name: 'a' } } }, {}, {}],
+    rows: [{ object: { kind: 'PartialObjectMetadata', metadata: { name: 'a' } } }, Object, Object],
   });
   t.equal(table.json.columnDefinitions[0]?.name, 'Name');
   const bare = await api.get(`${CM}?includeObject=None`, { accept: TABLE });
@@ -53,7 +53,7 @@ t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K3
   });
   t.match(partial.json, {
     kind: 'PartialObjectMetadataList',
-    items: [{ kind: 'PartialObjectMetadata' }, {}, {}],
+    items: [{ kind: 'PartialObjectMetadata' }, Object, Object],
   });
   t.notOk('data' in (partial.json.items[0] ?? {}));
   t.match((await api.get(CM, { accept: 'text/html' })).json, {
@@ -262,12 +262,13 @@ t.test('unknown paths and wrong methods (K28)', async (t) => {
     t.equal(text, '404 page not found\n');
     t.match(headers['content-type'], 'text/plain');
   }
-  t.match((await api.get('/api/v1/things')).json, {
+  const unknown = await api.get('/api/v1/things');
+  t.match(unknown.json, {
     code: 404,
     reason: 'NotFound',
     message: 'the server could not find the requested resource',
-    details: {},
   });
+  t.strictSame((unknown.json as { details?: object }).details, {});
   t.match((await api.post('/api/v1/configmaps', configMap('a'))).json, {
     code: 405,
     reason: 'MethodNotAllowed',

@@ -236,6 +236,7 @@ rules:
   const headers = { 'audit-id': 'id-1', 'user-agent': 'test/1' };
   const body = '{\n "metadata": {"name": "a", "managedFields": [{}]},\n "data": {"n": "1"}}';
   await api.call('POST', `${CM}?fieldManager=x`, { body, headers });
+  t.strictSame(lines[0]?.['responseStatus'], { metadata: {}, code: 201 });
   t.match(lines.splice(0), [
     {
       kind: 'Event',
@@ -249,7 +250,6 @@ rules:
       sourceIPs: ['127.0.0.1'],
       userAgent: 'test/1',
       objectRef: { resource: 'configmaps', namespace: 'default', name: 'a', apiVersion: 'v1' },
-      responseStatus: { metadata: {}, code: 201 },
       requestObject: { metadata: { name: 'a', managedFields: undefined }, data: { n: '1' } },
       responseObject: { kind: 'ConfigMap', metadata: { uid: /./ } },
       requestReceivedTimestamp: /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/,

@@ -118,7 +118,8 @@ t.test('create rejects with the messages of Kubernetes (K39, K42)', async (t) =>
   for (const [name, url, body, expected] of cases) {
     const { status, json } = await api.post(url, body);
     t.equal(status, expected['code'], name);
-    t.match(json, { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure' });
+    t.match(json, { kind: 'Status', apiVersion: 'v1', status: 'Failure' });
+    t.strictSame(json.metadata, {});
     t.match(json, expected);
   }
   const withVersion = await api.post(CM, configMap('b', { metadata: { resourceVersion: '1' } }));

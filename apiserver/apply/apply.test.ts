@@ -257,7 +257,7 @@ t.test('entries: subresources, before-first-apply, and merging of the oldest (K5
     await story.update(`w${String(i)}`, { labels });
   }
   t.equal(story.entries.filter(({ operation }) => operation === 'Update').length, 10);
-  t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': {}, 'f:n1': {} } }]);
+  t.match(story.owned('ancient-changes'), [{ 'f:labels': { 'f:n0': Object, 'f:n1': Object } }]);
 });
 
 t.test('a client may rewrite managedFields, and invalid entries are ignored (K54)', async (t) => {

@@ -6,6 +6,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
 import { storeError, type Revision } from '../../store/index';
+import { isApiError } from '../machinery/status';
 import {
   at,
   CONSISTENT,
@@ -98,12 +99,12 @@ t.test('K14: a watch from before the ring is 410, also if the store has it', asy
   t.match(error, {
     status: {
       kind: 'Status',
-      metadata: {},
       message: 'too old resource version: 1 (3)',
       reason: 'Expired',
       code: 410,
     },
   });
+  t.strictSame(isApiError(error) && error.status.metadata, {});
   t.equal(await early.next(), undefined, 'K10: then a clean end');
   const watch = await WatchReader.from(storage, '3');
   t.same(await watch.texts(2), ['added ns/c 4', 'added ns/d 5'], 'the oldest deliverable N');

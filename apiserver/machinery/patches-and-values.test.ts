@@ -361,7 +361,7 @@ t.test(
       ],
     });
     const later = tableOf({ ...request, includeObject: 'Object', includeColumns: false });
-    t.match(later, { columnDefinitions: [], rows: [{ object: { spec: { big: true } } }] });
+    t.match(later, { columnDefinitions: { length: 0 }, rows: [{ object }] });
     const bare = tableOf({ ...request, includeObject: 'None', includeColumns: false });
     t.match(bare, { rows: [{ object: null }] });
     t.end();

@@ -201,13 +201,9 @@ t.test("a custom resource is admitted in the request's version", async (t) => {
   await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', crd);
   const url = '/apis/example.com/v2/namespaces/default/widgets';
   await api.until(async () => (await api.get(url)).status === 200);
-  const widget = {
-    apiVersion: 'example.com/v2',
-    kind: 'Widget',
-    metadata: { name: 'w' },
-    spec: {},
-  };
-  const { object, versions } = (await admitted(() => api.post(url, widget))).calls[1]!;
+  const widget = { apiVersion: 'example.com/v2', kind: 'Widget', metadata: { name: 'w' } };
+  const body = { ...widget, spec: {} };
+  const { object, versions } = (await admitted(() => api.post(url, body))).calls[1]!;
   t.has(object, { ...widget, spec: { b: 1 } });
   const v1 = versions!.decode(object!, versions!.equivalents[0]!.kind);
   t.same([v1.apiVersion, v1['spec']], ['example.com/v1', { a: 1 }]);

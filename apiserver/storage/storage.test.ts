@@ -87,7 +87,7 @@ t.test('identical managed fields are stored once (K54)', (t) => {
   const { encoded } = decodeStored('ns/one', one, revision);
   const { encoded: kept, parsed } = decodeStored('ns/one', one, revision, { shared: parts });
   t.equal(fromUtf8(kept.json), fromUtf8(encoded.json));
-  t.match(parsed, { metadata: { name: 'one', managedFields: [{}, { fieldsV1: {} }] } });
+  t.match(parsed, { metadata: { name: 'one', managedFields: [Object, { fieldsV1: Object }] } });
   t.same([kept.isStoredAs(one), kept.isStoredAs(two)], [true, false]);
   t.equal(kept.jsonLength, kept.json.length);
   t.end();

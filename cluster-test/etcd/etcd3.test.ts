@@ -124,6 +124,6 @@ t.test('etcd3 with a user and a password', { skip: whyUnusable('etcd') ?? false 
     await etcd.close();
   });
   const ours = await useUsers(keelson.address);
-  t.match(ours, [[{ header: {} }], [{ 'own/a': '1' }], /permission denied/]);
+  t.match(ours, [[{ header: Object }], [{ 'own/a': '1' }], /permission denied/]);
   t.same(ours, await useUsers(etcd.address));
 });

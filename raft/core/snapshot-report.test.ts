@@ -199,7 +199,7 @@ function expectOnlyEmptyAppends(t: Test, network: CoreNetwork): void {
   network.tickAll(2 * TIMING.heartbeatTicks);
   const later = network.sent.slice(before);
   for (const message of later.filter(ofKind('appendEntries', { to: THREE }))) {
-    t.match(message, { entries: [], prevIndex: 5 });
+    t.match(message, { entries: { length: 0 }, prevIndex: 5 });
   }
   t.ok(later.some(ofKind('heartbeat', { to: THREE })));
 }

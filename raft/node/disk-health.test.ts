@@ -313,7 +313,7 @@ t.test('without space votes go ahead of all else, with the newest hard state (R1
   // A repeated vote request: the vote is queued behind entries, and not yet on disk.
   pipeline.push(ready(undefined, ['requestVoteResponse', 'appendEntriesResponse']));
   t.equal(saves.length, 3);
-  t.match(saves[1], { mayOvertake: true, mustSync: true, entries: [] });
+  t.match(saves[1], { mayOvertake: true, mustSync: true, entries: { length: 0 } });
   t.same(saves[1]?.hardState, { ...hardState, commitIndex: 5 }, 'what waits is not committed here');
   saves[1]?.onDurable();
   t.same(released, ['requestVoteResponse'], 'what speaks of entries does not go along');

@@ -120,7 +120,7 @@ t.test('with a serviceAccount, the operator has only its permissions', async (t)
   });
   const message = /serviceaccount:team:sites permission to update the status of sites/;
   t.match((await run(['configmaps', 'secrets'])).findings, [
-    { plans: [], symptoms: [{ message }] },
+    { plans: { length: 0 }, symptoms: [{ message }] },
   ]);
   await t.rejects(run([]), /changed no object.*\n.*permission to create configmaps/);
 });

@@ -123,7 +123,7 @@ t.test('a watch ends when its permission is revoked, and others continue (S51)',
   await caller.ask(Auth.userRevokeRole, { name: 'eve', role: 'own' }, root);
   await caller.ask(KV.put, { key, value: utf8('2') }, root);
   const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
-  t.match((await ours.next()).value, { canceled: true, events: [], cancelReason });
+  t.match((await ours.next()).value, { canceled: true, events: { length: 0 }, cancelReason });
   for (const value of ['1', '2']) {
     t.match((await theirs.next()).value, { events: [{ kv: { value: utf8(value) } }] });
   }
@@ -164,7 +164,7 @@ t.test('lease and maintenance calls are authorized', async (t) => {
   t.same({ code, details }, denied);
   await t.rejects(caller.ask(Maintenance.hashKv, {}, eve), denied);
   await t.rejects(caller.ask(KV.compact, { revision: 2 as never }, eve), denied);
-  t.match(await caller.ask(Maintenance.status, {}, eve), { errors: [] });
+  t.match(await caller.ask(Maintenance.status, {}, eve), { errors: { length: 0 } });
   await caller.ask(Lease.revoke, { leaseId }, root);
 });
 

@@ -71,7 +71,7 @@ t.test('reads and writes return etcd’s responses', async (t) => {
     ],
   });
   const deleted = await caller.ask(KV.deleteRange, ALL_KEYS);
-  t.match(deleted, { deleted: 1, prevKvs: [], header: { revision: 6 } });
+  t.match(deleted, { deleted: 1, prevKvs: { length: 0 }, header: { revision: 6 } });
 });
 
 t.test(
@@ -368,7 +368,7 @@ t.test('a member reports its status, hashes and snapshot', async (t) => {
     version: '3.6.0',
     leader: SERVED.memberId,
     raftTerm: 1,
-    errors: [],
+    errors: { length: 0 },
     isLearner: false,
   });
   const latest = await caller.ask(Maintenance.hashKv, {});
@@ -377,8 +377,8 @@ t.test('a member reports its status, hashes and snapshot', async (t) => {
   await caller.ask(KV.put, { key: utf8('a') });
   const again = await caller.ask(Maintenance.hashKv, { revision: 2 as Revision });
   t.equal(again.hash, latest.hash, 'of the past');
-  t.match(await caller.ask(Cluster.memberList, { linearizable: true }), { members: [{}] });
-  t.match(await caller.ask(Maintenance.alarm, {}), { alarms: [] });
+  t.match(await caller.ask(Cluster.memberList, { linearizable: true }), { members: { length: 1 } });
+  t.match(await caller.ask(Maintenance.alarm, {}), { alarms: { length: 0 } });
   t.match(await caller.ask(Auth.authStatus, {}), { enabled: false });
   t.match(await caller.ask(Health.check, {}), { status: 1 });
   const call = caller.open(Maintenance.snapshot);

@@ -46,7 +46,7 @@ t.test('watches: IDs, filters, previous values, stream progress and cancellation
     events: [{ type: 0, kv: { key }, prevKv: undefined }],
   });
   call.write({ progressRequest: {} });
-  t.match(await next(), { watchId: NO_WATCH, header: { revision: 2 }, events: [] });
+  t.match(await next(), { watchId: NO_WATCH, header: { revision: 2 }, events: { length: 0 } });
   await caller.ask(KV.deleteRange, { key });
   const both = [await next(), await next()].sort((a, b) => (a.watchId < b.watchId ? -1 : 1));
   t.match(both, [

@@ -338,7 +338,7 @@ t.test('S40, S45 leases at apply', async (t) => {
   await bench.apply(put('m', '2', other), put('a', '2'), put('n', '1', LEASE), remove('n'));
   const expire = { kind: 'leaseExpire', leaseIds: [other, LEASE], term: 1 } as const;
   bench.term = 2;
-  t.match(await bench.one(expire), { expired: [] }, 'S40 of an older term');
+  t.match(await bench.one(expire), { expired: { length: 0 } }, 'S40 of an older term');
   const revoked = await bench.apply(put('b', '1', LEASE), {
     kind: 'leaseRevoke',
     leaseId: LEASE,

@@ -220,7 +220,6 @@ t.test('defaults that controllers rely on (K88)', (t) => {
         dnsPolicy: 'ClusterFirst',
         terminationGracePeriodSeconds: 30,
         schedulerName: 'default-scheduler',
-        securityContext: {},
         containers: [
           {
             imagePullPolicy: 'Always',
@@ -232,6 +231,8 @@ t.test('defaults that controllers rely on (K88)', (t) => {
       },
     },
   });
+  const { template: defaulted } = spec('deployments') as { template: { spec: JsonObject } };
+  t.strictSame(defaulted.spec['securityContext'], {});
   t.match(spec('replicasets'), { replicas: 1 });
   t.match(spec('statefulsets'), {
     replicas: 1,

@@ -159,7 +159,11 @@ t.test(
       const again = parsed(encodeProtobuf(types, object));
       t.equal(canonicalJson(again), canonicalJson(object), `${kind} survives a round trip`);
       const decoded = decodeTyped(types, each, object);
-      t.match(decoded, { kind: 'decoded', unknownFields: [] }, `${kind} is as its schema says`);
+      t.match(
+        decoded,
+        { kind: 'decoded', unknownFields: { length: 0 } },
+        `${kind} is as its schema says`,
+      );
     }
     t.end();
   },

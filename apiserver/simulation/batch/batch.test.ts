@@ -86,7 +86,8 @@ t.test('a Job runs its completions within its parallelism, and expires', async (
     'SuccessCriteriaMet CompletionsReached',
     'Complete CompletionsReached',
   ]);
-  t.match(await j.status(), { succeeded: 3, completionTime: String, uncountedTerminatedPods: {} });
+  t.match(await j.status(), { succeeded: 3, completionTime: String });
+  t.strictSame((await j.status())?.uncountedTerminatedPods, {});
   t.same(
     (await j.pods()).map(({ metadata }) => metadata.finalizers),
     [undefined, undefined, undefined],

@@ -341,9 +341,9 @@ function conformPages(t: Test, make: SubjectFactory): void {
         code: 410,
         reason: 'Expired',
         message: 'The resourceVersion for the provided list is too old.',
-        metadata: {},
       },
     });
+    t.strictSame(isApiError(error) && error.status.metadata, {});
     await close();
   });
 }
