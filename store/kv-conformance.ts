@@ -14,6 +14,7 @@ import { STORE_LIMITS } from './limits';
 import { readWatch as reader } from './test-support/watch-reader';
 import type { Ability, WithKv } from './test-support/with-kv';
 import { watchFilterConformance } from './watch-filter-conformance';
+import { watchProgressConformance } from './watch-progress-conformance';
 
 /** A store for one subtest. Its clock must advance on its own. */
 export interface KvUnderTest {
@@ -49,6 +50,7 @@ export async function kvConformance(
   await limits(withKv);
   await watches(withKv);
   await progress(withKv);
+  await watchProgressConformance(withKv);
   await watchFilterConformance(withKv);
   await leases(withKv);
   await leaseConformance(withKv);

@@ -37,9 +37,6 @@ t.test('watches: IDs, filters, previous values, stream progress and cancellation
   t.match(await next(), { created: true, watchId: idOf(0), header: { revision: 1 } });
   call.write({ createRequest: { key, filters: [0], watchId: idOf(7) } });
   t.match(await next(), { created: true, watchId: idOf(7) });
-  // A watch from a future revision must not block progress for the others.
-  call.write({ createRequest: { key, watchId: idOf(8), startRevision: 100 as Revision } });
-  t.match(await next(), { created: true, watchId: idOf(8) });
   await put();
   t.match(await next(), {
     watchId: idOf(0),

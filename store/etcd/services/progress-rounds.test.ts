@@ -15,11 +15,11 @@ class Stream {
     answer: (revision) => this.answers.push(revision),
   });
 
-  add(name: string, isSynced: () => boolean, startRevision = 1): void {
+  add(name: string, isSynced: () => boolean): void {
     const progressAt = (): void => {
       if (isSynced()) this.tell(name);
     };
-    const watch = { startRevision: startRevision as Revision, progressAt };
+    const watch = { progressAt };
     this.watches.set(name, watch);
     this.rounds.joined(watch);
   }
@@ -75,22 +75,16 @@ t.test('progress that waited for one watch is not older than what others deliver
   }
 });
 
-t.test('progress does not wait for a watch from a future revision', async (t) => {
+t.test('progress waits for a watch that joins during the round', async (t) => {
   const stream = new Stream();
-  stream.add('future', () => false, 102);
+  stream.add('slow', () => false);
   await stream.ask();
-  t.same(stream.answers, [100]);
-  let isSynced = false;
-  stream.add('slow', () => isSynced);
-  await stream.ask();
-  stream.add('joins the round', () => false, 102);
-  isSynced = true;
+  stream.add('late', () => false);
   stream.tell('slow');
   await stream.turns();
-  t.same(stream.answers, [100, 100]);
-  stream.add('next', () => false, 101);
-  await stream.ask();
-  t.same(stream.answers, [100, 100], 'the next revision is not one of the future');
+  t.same(stream.answers, []);
+  stream.tell('late');
+  t.same(stream.answers, [100]);
 });
 
 t.test('requests that arrive during a round share the next one', async (t) => {

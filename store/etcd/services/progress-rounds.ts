@@ -3,15 +3,16 @@
  * current after the request. Every watch must have delivered everything up to it and nothing newer,
  * because clients apply it to all watches and would otherwise go backwards. Requests that arrive
  * meanwhile share the next round, so they cannot pile up.
+ *
+ * A watch from a future revision holds the response back until the store is at the revision before
+ * its start. Clients resume after the last progress, so an earlier one would lower its start (S36).
  */
 import type { Revision } from '../../kv';
 import { toGrpcError } from '../refusals';
 
 /** A watch as a round sees it. */
 export interface ProgressingWatch {
-  /** Nothing older is ever delivered. */
-  readonly startRevision: Revision;
-  /** Requests a notification once everything up to `revision` is delivered. */
+  /** Requests a notification once everything up to `revision` is delivered, and its start is due. */
   progressAt(revision: Revision): void;
 }
 
@@ -65,7 +66,7 @@ export class ProgressRounds {
 
   /** Adds a new watch to the running round, since it may still deliver older events. */
   joined(watch: ProgressingWatch): void {
-    if (this.#round === undefined || !isDue(watch, this.#round.revision)) return;
+    if (this.#round === undefined) return;
     this.#round.behind.add(watch);
     watch.progressAt(this.#round.revision);
   }
@@ -81,7 +82,7 @@ export class ProgressRounds {
     return true;
   }
 
-  /** Stops waiting for a watch that has ended. */
+  /** Stops waiting for a watch whose end was sent to the client. */
   left(watch: ProgressingWatch): void {
     if (this.#round?.behind.delete(watch) !== true || this.#round.behind.size > 0) return;
     // The others may have advanced since they reported.
@@ -89,7 +90,7 @@ export class ProgressRounds {
   }
 
   #begin(revision: Revision): void {
-    const watches = [...this.#options.watches()].filter((watch) => isDue(watch, revision));
+    const watches = [...this.#options.watches()];
     this.#round = { revision, behind: new Set(watches), first: undefined, last: undefined };
     for (const watch of watches) watch.progressAt(revision);
     if (watches.length === 0) this.#finish(true);
@@ -114,9 +115,4 @@ export class ProgressRounds {
     this.#isAskedAgain = false;
     this.ask();
   }
-}
-
-/** As in etcd, a watch from a future revision counts as up to date. */
-function isDue({ startRevision }: ProgressingWatch, revision: Revision): boolean {
-  return startRevision <= revision + 1;
 }

@@ -36,7 +36,10 @@ export interface StreamWatchOptions {
   readonly mayRead: () => boolean;
   /** Reports that all up to `revision` was sent. Returns whether a progress round awaited it. */
   readonly onProgress: (watch: StreamWatch, revision: Revision) => boolean;
-  /** Called when the watch ends without the client cancelling it. */
+  /**
+   * Called when the server has cancelled the watch. The client must be told first: this may release
+   * a progress response, which the client applies to every watch that it believes open (S34).
+   */
   readonly onEnd: (watch: StreamWatch) => void;
 }
 
@@ -55,10 +58,6 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   constructor(options: StreamWatchOptions) {
     this.#options = options;
     this.#compactRevision = options.member.store.compactRevision();
-  }
-
-  get startRevision(): Revision {
-    return this.#options.startRevision;
   }
 
   /** Opens the watch. The store may offer batches before this returns. */
@@ -91,14 +90,12 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 
   end(error: StoreError): void {
-    const { member, call, watchId, onEnd } = this.#options;
-    onEnd(this);
-    if (error.code !== 'STORE_COMPACTED') {
-      call.end(error);
+    if (error.code === 'STORE_COMPACTED') {
+      this.#cancel({ compactRevision: Number(error.details['compactRevision']) as Revision });
       return;
     }
-    const compactRevision = Number(error.details['compactRevision']) as Revision;
-    call.send({ header: headerOf(member), watchId, canceled: true, compactRevision });
+    // A progress round that waits for this watch ends with the stream, without a response.
+    this.#options.call.end(error);
   }
 
   /** The stream has room again. */
@@ -118,13 +115,16 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   /** Cancels the watch after its permission was revoked. No further event is sent (S51). */
   #refuse(): void {
-    const { member, call, watchId, onEnd } = this.#options;
     this.#isRefused = true;
     // The store must not be called back while it offers.
     void Promise.resolve().then(() => this.close());
+    this.#cancel({ cancelReason: shownByGo(refusal('permissionDenied')) });
+  }
+
+  #cancel(why: Pick<Given<WatchResponse>, 'compactRevision' | 'cancelReason'>): void {
+    const { member, call, watchId, onEnd } = this.#options;
+    call.send({ header: headerOf(member), watchId, canceled: true, ...why });
     onEnd(this);
-    const cancelReason = shownByGo(refusal('permissionDenied'));
-    call.send({ header: headerOf(member), watchId, canceled: true, cancelReason });
   }
 
   /**
