@@ -12,7 +12,7 @@ import { toGrpcError } from '../refusals';
 
 /** A watch as a round sees it. */
 export interface ProgressingWatch {
-  /** Requests a notification once everything up to `revision` is delivered, and its start is due. */
+  /** Requests a notification once it has started and has delivered everything up to `revision`. */
   progressAt(revision: Revision): void;
 }
 
