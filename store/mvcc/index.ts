@@ -63,6 +63,7 @@ export {
   emptyApplied,
   FIRST_REVISION,
   isKnownSchema,
+  LATEST_SCHEMA_VERSION,
   META_KEYS,
   putApplied,
   putClusterId,

@@ -29,9 +29,12 @@ export const SCHEMA_VERSION = 1;
 /** The layout from the first session on. Older releases cannot open it (S57). */
 export const SESSION_SCHEMA_VERSION = 2;
 
+/** The newest layout that this version writes. Releases up to 0.3.0 cannot open it. */
+export const LATEST_SCHEMA_VERSION = 3;
+
 /** Whether this version reads the layout. */
 export function isKnownSchema(schema: number): boolean {
-  return schema === SCHEMA_VERSION || schema === SESSION_SCHEMA_VERSION;
+  return schema >= SCHEMA_VERSION && schema <= LATEST_SCHEMA_VERSION;
 }
 
 /** Keys of the meta records. */

@@ -25,9 +25,8 @@ import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import type { MemberTable } from './member-table';
 import {
-  META_KEYS,
   putApplied,
-  putMetaCounter,
+  SCHEMA_VERSION,
   SESSION_SCHEMA_VERSION,
   type AppliedRecord,
   type Configuration,
@@ -72,7 +71,6 @@ export class StagedState {
   readonly sink: RecordSink;
   readonly readSet: ReadSet;
   readonly sessions: SessionTable;
-  readonly #hadSessions: boolean;
   readonly #source: StateSource;
   readonly #base: AppliedRecord;
   readonly #keys = new Map<string, StagedKey>();
@@ -81,6 +79,8 @@ export class StagedState {
   revision: Revision;
   compactRevision: Revision;
   fold: number;
+  /** The replicated layout. It never falls. */
+  schema: number;
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
@@ -89,6 +89,7 @@ export class StagedState {
 
   constructor(options: {
     readonly base: AppliedRecord;
+    readonly schema?: number;
     readonly source: StateSource;
     readonly readSet: ReadSet;
     readonly sink: RecordSink;
@@ -108,7 +109,7 @@ export class StagedState {
     this.auth = options.source.auth();
     this.#hashedAuth = this.auth;
     this.sessions = options.source.sessions();
-    this.#hadSessions = this.sessions.size > 0;
+    this.schema = options.schema ?? SCHEMA_VERSION;
   }
 
   /** The key as it is now. */
@@ -306,8 +307,7 @@ export class StagedState {
   #finishSessions(): void {
     this.#hashSessions();
     this.sessions.writeChanges(this.sink);
-    if (this.#hadSessions || this.sessions.size === 0) return;
-    putMetaCounter(this.encoders.writer, this.sink, META_KEYS.schema, SESSION_SCHEMA_VERSION);
+    if (this.sessions.size > 0) this.schema = Math.max(this.schema, SESSION_SCHEMA_VERSION);
   }
 
   #finishMembers(): void {

@@ -55,6 +55,7 @@ export type ServedState = Pick<
   | 'ranges'
   | 'read'
   | 'revision'
+  | 'schema'
   | 'sessionCount'
   | 'sizeBytes'
 >;
@@ -148,6 +149,14 @@ export class ReplicaState implements ServedState, StateSnapshots {
 
   auth(): AuthTable {
     return this.#current.auth();
+  }
+
+  schema(): number {
+    return this.#current.schema();
+  }
+
+  storedSchema(): number {
+    return this.#current.storedSchema();
   }
 
   sessionCount(): number {

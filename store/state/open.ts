@@ -22,6 +22,7 @@ import {
   initialConfiguration,
   initialMemberTable,
   isKnownSchema,
+  LATEST_SCHEMA_VERSION,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
@@ -32,7 +33,6 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
-  SESSION_SCHEMA_VERSION,
   SessionTable,
   type AppliedRecord,
   type FlushedRecord,
@@ -45,6 +45,7 @@ import { checkIntegrity } from './integrity/integrity';
 
 /** The parts of a state that are loaded into memory at open. */
 export interface OpenedState {
+  readonly schema: number;
   readonly applied: AppliedRecord;
   readonly flushed: FlushedRecord;
   readonly compactDone: Revision;
@@ -67,7 +68,7 @@ export async function openState(
   initialMembers: readonly NewMember[],
 ): Promise<OpenedState> {
   if (await isEmpty(engine)) return create(engine, clusterId, initialMembers);
-  checkIdentity(engine, clusterId);
+  const schema = checkIdentity(engine, clusterId);
   refuseDamaged(engine);
   const applied = decodeApplied(engine.location, required(engine, 'applied'));
   const flushed = decodeFlushed(engine.location, required(engine, 'flushed'));
@@ -83,7 +84,7 @@ export async function openState(
   const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
   const sessions = SessionTable.decode(engine.location, records);
   const memory = { leases, members, alarms, auth, sessions };
-  return { applied, flushed, compactDone: compactDone as Revision, ...memory, installed };
+  return { schema, applied, flushed, compactDone: compactDone as Revision, ...memory, installed };
 }
 
 async function isEmpty(engine: KvEngine): Promise<boolean> {
@@ -116,17 +117,18 @@ async function create(
   const leases = new Map<string, LeaseRecord>();
   const sessions = new SessionTable();
   const memory = { leases, members, alarms: [], auth: EMPTY_AUTH_TABLE, sessions };
-  return { applied, flushed, compactDone, ...memory, installed: undefined };
+  return { schema: SCHEMA_VERSION, applied, flushed, compactDone, ...memory, installed: undefined };
 }
 
-function checkIdentity(engine: KvEngine, clusterId: string): void {
+/** Returns the layout on disk. */
+function checkIdentity(engine: KvEngine, clusterId: string): number {
   const { location } = engine;
   const schema = decodeMetaCounter(location, META_KEYS.schema, required(engine, 'schema'));
   if (!isKnownSchema(schema)) {
     throw storeError(
       'STORE_INVALID',
       `The store in ${location} has unsupported layout version ${String(schema)} (supported: ` +
-        `up to ${String(SESSION_SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
+        `up to ${String(LATEST_SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
     );
   }
   const found = decodeClusterId(location, required(engine, 'clusterId'));
@@ -138,6 +140,7 @@ function checkIdentity(engine: KvEngine, clusterId: string): void {
       { details: { location, found, clusterId } },
     );
   }
+  return schema;
 }
 
 /** Corruption found at run time must survive a restart: the open check would miss it (S7). */

@@ -18,6 +18,7 @@ import {
   makeEncoders,
   StagedState,
   META_KEYS,
+  putMetaCounter,
   type AppliedRecord,
   type Configuration,
   type LeaseRecord,
@@ -92,6 +93,7 @@ export class StateStore {
   readonly #serial = new Serial();
   #syncEveryBatch: boolean;
   #applied: AppliedRecord;
+  #schema: number;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
   readonly #exports = new Set<StateExport>();
@@ -119,6 +121,7 @@ export class StateStore {
     const { engine, cacheBytes, faults } = this.#options;
     this.#engine = engine;
     this.#applied = opened.applied;
+    this.#schema = opened.schema;
     this.#syncEveryBatch = this.#options.syncEveryBatch;
     this.#leases = opened.leases;
     this.#members = opened.members;
@@ -212,6 +215,16 @@ export class StateStore {
   /** The number of client sessions. Above 0, every member has agreed to layout 2 (S57). */
   sessionCount(): number {
     return this.#source.sessions().size;
+  }
+
+  /** The layout that the log has moved this state to: the same on all members. */
+  schema(): number {
+    return this.#schema;
+  }
+
+  /** The layout on this member's disk. */
+  storedSchema(): number {
+    return this.#schema;
   }
 
   /** Sets whether each batch is synced (S6). */
@@ -326,6 +339,7 @@ export class StateStore {
     const batch = this.#engine.batch();
     const staged = new StagedState({
       base: this.#applied,
+      schema: this.#schema,
       source: this.#source,
       readSet,
       sink: batch,
@@ -340,6 +354,9 @@ export class StateStore {
       configuration,
       changeCount: () => batch.length,
     });
+    if (staged.schema !== this.#schema) {
+      putMetaCounter(this.#encoders.writer, batch, META_KEYS.schema, staged.schema);
+    }
     await this.#options.faults('applyBeforeBatch');
     this.#views.beginWrite();
     await batch.write({ sync: this.#syncEveryBatch });
@@ -364,6 +381,7 @@ export class StateStore {
     this.#members = staged.members;
     this.#alarms = staged.alarms;
     this.#auth = staged.auth;
+    this.#schema = staged.schema;
     this.#sessionsHash.set(staged.sessions.hash);
     this.#applied = applied;
     this.#views.endWrite();

@@ -43,7 +43,7 @@ export class StateImport {
     if (found.clusterId !== clusterId || !isKnownSchema(found.schema)) {
       throw storeError(
         'STORE_INVALID',
-        `Snapshot mismatch: expected cluster ${clusterId} with layout 1 or 2, got ` +
+        `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to 3, got ` +
           `cluster ${found.clusterId} with layout ${found.schema}`,
       );
     }
