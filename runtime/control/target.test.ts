@@ -79,19 +79,34 @@ t.test('a kubeconfig is read as client-go reads it', (t) => {
   t.end();
 });
 
+t.test('an unused field beside a certificate or a token is ignored', (t) => {
+  const find = finder(t.testdir());
+  for (const user of ['token: a', 'client-certificate-data: Q0E=, client-key-data: Q0E=']) {
+    const plain = find(withUser(user));
+    for (const unused of ['username: b, password: c', 'auth-provider: { name: oidc }']) {
+      t.strictSame(find(withUser(`${user}, ${unused}`)), plain);
+    }
+    const { unreachableHint, ...direct } = find(withUser(user, 'proxy-url: "http://a.test"'));
+    t.strictSame({ ...direct, unreachableHint: undefined }, plain);
+    t.match(unreachableHint, /ignores the kubeconfig's proxy-url/);
+  }
+  t.end();
+});
+
 t.test('a field that cannot be honoured is rejected by name', (t) => {
   const find = finder(t.testdir());
   const cases: [string, RegExp][] = [
     ['token: a, as: no', /users\[0\]\.user\.as must be a string/],
     ['token: a, as-groups: [g]', /as is required with/],
     ['token: a, as: b, as-groups: g', /as-groups must be a list/],
-    ['token: a, username: b', /username is not supported/],
-    ['token: a, auth-provider: { name: oidc }', /auth-provider is not supported/],
+    ['username: b, exec: { command: login }', /username is not supported/],
+    ['auth-provider: { name: oidc }', /auth-provider is not supported/],
     ['client-certificate-data: DATA+OMITTED', /client-certificate-data is redacted.*--raw/],
     ['client-certificate-data: Q0E=', /client-key or client-key-data is required/],
   ];
   for (const [user, message] of cases) t.throws(() => find(withUser(user)), message);
-  t.throws(() => find(withUser('token: a', 'proxy-url: "http://a.test"')), /proxy-url is not/);
+  const unverified = 'proxy-url: "http://a.test", insecure-skip-tls-verify: true';
+  t.throws(() => find(withUser('token: a', unverified)), /proxy-url is not supported with/);
   t.throws(() => find(`${withUser('token: a')}- name: u\n`), /more than one user "u"/);
   t.end();
 });

@@ -24,6 +24,8 @@ export interface FoundTarget extends ControlTarget {
   readonly backendContexts: readonly string[];
 }
 
+const PROXY_HINT = "keelson connects directly, and ignores the kubeconfig's proxy-url.";
+
 /** Throws a `CommandError` if there is no usable kubeconfig. */
 export function findControlTarget(options: TargetOptions): FoundTarget {
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
@@ -53,7 +55,10 @@ function targetOf(config: Section, contextName: string, directory: string): Foun
     .filter((name) => name.startsWith(`${context.text('cluster')}-apiserver-`));
   return {
     ...connectionOf({ cluster, user, directory }),
-    unreachableHint: otherContextsHint(config, contextName, context.text('user')),
+    unreachableHint:
+      cluster.text('proxy-url') !== ''
+        ? PROXY_HINT
+        : otherContextsHint(config, contextName, context.text('user')),
     context: contextName,
     backendContexts,
   };

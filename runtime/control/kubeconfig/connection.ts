@@ -18,29 +18,31 @@ export interface ContextEntries {
 const UNSUPPORTED_USER_FIELDS = ['username', 'password', 'auth-provider'];
 const EXEC_EXTENSION = 'client.authentication.k8s.io/exec';
 
-/** Rejects what it cannot honour: ignoring a field could mean acting as another user. */
+/** Rejects a field that it cannot honour, if ignoring it could change the user or the server. */
 export function connectionOf(entries: ContextEntries): ControlTarget {
   const { cluster, user, directory } = entries;
   const url = cluster.text('server');
   if (!/^https:\/\//i.test(url) || !URL.canParse(url)) {
     throw new Error(`server "${url}" is not an https URL`);
   }
-  if (cluster.text('proxy-url') !== '') throw cluster.error('proxy-url', 'is not supported');
-  const unsupported = UNSUPPORTED_USER_FIELDS.find((name) => (user.value(name) ?? '') !== '');
-  if (unsupported !== undefined) {
-    throw user.error(unsupported, 'is not supported; use a client certificate, a token or exec');
-  }
   const headers = impersonationHeaders(user);
   const servername = cluster.text('tls-server-name');
   const authority = pemOf(cluster, 'certificate-authority', directory);
   const rejectUnauthorized = !cluster.flag('insecure-skip-tls-verify');
+  // The connection is direct. Without the proxy, the same address may be another server.
+  if (cluster.text('proxy-url') !== '' && !rejectUnauthorized) {
+    throw cluster.error('proxy-url', 'is not supported with insecure-skip-tls-verify');
+  }
   const { token, cert, key } = credentialsOf(entries, authority);
   const ca = authority === undefined ? undefined : trustAnchors(authority, Date.now());
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername !== '' && { servername }) };
   return { url, tls, token, headers };
 }
 
-/** As in client-go, a plugin runs only for a user without credentials of its own. */
+/**
+ * A certificate or token decides who the user is, whatever else the entry has. As in client-go, a
+ * plugin runs only for a user without credentials of its own.
+ */
 function credentialsOf(entries: ContextEntries, authority: string | undefined): Credentials {
   const { cluster, user, directory } = entries;
   const token = tokenOf(user, directory);
@@ -50,6 +52,10 @@ function credentialsOf(entries: ContextEntries, authority: string | undefined): 
     throw user.error('client-key', 'or client-key-data is required with a client certificate');
   }
   if (token !== undefined || cert !== undefined) return { token, cert, key };
+  const unsupported = UNSUPPORTED_USER_FIELDS.find((name) => (user.value(name) ?? '') !== '');
+  if (unsupported !== undefined) {
+    throw user.error(unsupported, 'is not supported; use a client certificate, a token or exec');
+  }
   if (user.value('exec') === undefined) {
     throw new Error('the user of the context has no client certificate, token or exec plugin');
   }
