@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { freePorts } from '../harness/processes';
@@ -39,7 +40,7 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
   const [row] = JSON.parse((await run('status', '-o', 'json')).stdout) as { backups: unknown }[];
   t.match(row?.backups, { directory, keep: 2, latest: { file: directory } });
 
-  await t.test('snapshot save replaces only a snapshot or an empty file', async (t) => {
+  await t.test('snapshot save replaces only a backup or an empty file', async (t) => {
     const file = join(root, 'notes.txt');
     writeFileSync(file, 'my notes');
     const save = (...args: string[]) => run('snapshot', 'save', ...args);
@@ -47,6 +48,11 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
     t.equal(readFileSync(file, 'utf8'), 'my notes');
     t.equal((await save(file, '--force')).exitCode, 0);
     t.equal((await save(file)).exitCode, 0, 'an earlier backup');
+    writeFileSync(file, gzipSync(readFileSync(file)));
+    t.equal((await save(file)).exitCode, 0, 'a compressed one');
+    writeFileSync(file, 'Salted__');
+    t.match(await save(file), { exitCode: 0, stderr: /kept as .*notes.txt.replaced/ });
+    t.equal(readFileSync(`${file}.replaced`, 'utf8'), 'Salted__');
     writeFileSync(file, '');
     t.equal((await save(file)).exitCode, 0, 'as from mktemp');
     t.match((await save(root, '--force')).stderr, /not a regular file/);

@@ -1,17 +1,11 @@
 /** Saves and inspects snapshot files. */
-import { statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
-import {
-  checkSnapshotFile,
-  isKeelsonSnapshot,
-  openSnapshotFile,
-} from '../../store/backup/snapshot-file';
+import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../store-access';
+import { prepareTarget } from './snapshot-target';
 
 /** What `-o json` prints of a snapshot. */
 export interface SnapshotSummary {
@@ -23,6 +17,8 @@ export interface SnapshotSummary {
   /** ISO 8601. */
   readonly made: string;
   readonly clusterId: string;
+  /** The new name of the file that was there, if it may not have been a backup. */
+  readonly kept?: string;
 }
 
 /** Saves a snapshot of a running store to `path`. Only `force` replaces an unrelated file. */
@@ -32,13 +28,18 @@ export async function saveSnapshot(
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
-  await checkTarget(path, options.force === true);
+  const kept = await prepareTarget(path, options.force === true);
   const { network, endpoints } = openStoreAccess(options);
   const { serializable = false } = options;
   const clock = new RealClock();
-  return summaryOf(
-    await downloadSnapshot(path, { network, clock, endpoints, serializable, onProgress }),
-  );
+  const saved = await downloadSnapshot(path, {
+    network,
+    clock,
+    endpoints,
+    serializable,
+    onProgress,
+  });
+  return { ...summaryOf(saved), ...(kept !== undefined && { kept }) };
 }
 
 /** Verifies a whole snapshot file; throws if it is corrupt. */
@@ -49,22 +50,6 @@ export async function inspectSnapshot(
   installNativeCrc32();
   const file = await openSnapshotFile(path);
   return summaryOf({ file, check: await checkSnapshotFile(file, onProgress) });
-}
-
-/** Scripts save over their previous backup, or over the empty file that `mktemp` made. */
-async function checkTarget(path: string, force: boolean): Promise<void> {
-  const existing = statSync(path, { throwIfNoEntry: false });
-  if (existing === undefined) {
-    const directory = dirname(resolve(path));
-    if (statSync(directory, { throwIfNoEntry: false }) !== undefined) return;
-    throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
-  }
-  if (!existing.isFile()) throw new CommandError(`Cannot save to ${path}: not a regular file.`);
-  if (force || existing.size === 0 || (await isKeelsonSnapshot(path))) return;
-  throw new CommandError(
-    `${path} exists and is not a keelson snapshot. Choose another name, or pass --force to ` +
-      'replace it.',
-  );
 }
 
 function summaryOf({ file, check }: CheckedSnapshot): SnapshotSummary {

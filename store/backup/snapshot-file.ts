@@ -25,7 +25,8 @@ import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
 import type { OnProgress } from './progress';
 
-const MAGIC = utf8('keelsnap');
+/** The first bytes of a snapshot file. */
+export const MAGIC = utf8('keelsnap');
 /** In the first meta page of a bbolt database, after the page header. */
 const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
 const VERSION = 1;
@@ -105,11 +106,6 @@ export async function* snapshotBytes(
 /** Whether a file starts like a snapshot of etcd. */
 export function isEtcdSnapshot(path: string): Promise<boolean> {
   return withFile(path, async (file) => isBbolt(await read(file, 0, FIXED_BYTES)));
-}
-
-/** Whether a file starts like a snapshot of keelson. The rest may be corrupt. */
-export function isKeelsonSnapshot(path: string): Promise<boolean> {
-  return withFile(path, async (file) => equalBytes(await read(file, 0, MAGIC.length), MAGIC));
 }
 
 function isBbolt(start: Uint8Array): boolean {

@@ -19,7 +19,8 @@ export function registerSnapshot(program: Command): void {
     .description(
       'Save a snapshot of a running store.\n\n' +
         'It includes every write acknowledged before the command started. The file appears only ' +
-        'once it is complete and verified. It replaces an earlier snapshot or an empty file.',
+        'once it is complete and verified. It replaces an empty file or an earlier snapshot, ' +
+        'also a compressed or encrypted one.',
     )
     .option('--force', 'replace the file even if it is not a snapshot')
     .option('--serializable', 'read from one replica without quorum; may be stale')

@@ -20,7 +20,13 @@ export interface SnapshotSaveFlags extends StoreOptions, SnapshotOutputFlags {
 
 /** Saves a snapshot and prints its summary. */
 export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): Promise<void> {
-  printSummary(await withProgress((show) => saveSnapshot(path, flags, show)), flags, 'saved');
+  const summary = await withProgress((show) => saveSnapshot(path, flags, show));
+  if (summary.kept !== undefined) {
+    process.stderr.write(
+      `Cannot tell whether ${path} was only a backup: kept as ${summary.kept}\n`,
+    );
+  }
+  printSummary(summary, flags, 'saved');
 }
 
 /** Verifies a snapshot and prints its summary. */

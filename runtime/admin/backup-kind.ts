@@ -1,0 +1,75 @@
+/** Tells from a file's first bytes whether it could be a backup that a script has packed. */
+import { isUtf8 } from 'node:buffer';
+import { constants, gunzipSync, inflateRawSync } from 'node:zlib';
+import { MAGIC } from '../../store/backup/snapshot-file';
+
+/** An `opaque` file is compressed, encrypted or an archive, and may hold other data. */
+export type BackupKind = 'snapshot' | 'opaque' | 'other';
+
+/** How much of a file {@link backupKindOf} needs. It inflates to at most 8 MiB. */
+export const HEAD_BYTES = 8192;
+
+const SNAPSHOT = Buffer.from(MAGIC).toString('latin1');
+const GZIP = '\x1f\x8b';
+const ZIP = 'PK\x03\x04';
+const PARTIAL = { finishFlush: constants.Z_SYNC_FLUSH };
+const TAR_BLOCK_BYTES = 512;
+const OPAQUE_SIGNATURES = [
+  '\xfd7zXZ\0',
+  '\x28\xb5\x2f\xfd', // zstd
+  '\x04\x22\x4d\x18', // lz4
+  '7z\xbc\xaf',
+  'BZh',
+  'Salted__', // openssl enc
+  'U2FsdGVkX1', // the same in base64
+  'age-encryption.org/',
+  '-----BEGIN AGE ENCRYPTED FILE-----',
+  '-----BEGIN PGP MESSAGE-----',
+];
+
+/** Classifies a file that is not empty. */
+export function backupKindOf(head: Buffer): BackupKind {
+  const text = head.toString('latin1');
+  if (text.startsWith(SNAPSHOT)) return 'snapshot';
+  if (text.startsWith(GZIP)) {
+    const content = inflated(() => gunzipSync(head, PARTIAL));
+    if (content.startsWith(SNAPSHOT)) return 'snapshot';
+    return isTarOfSnapshot(content) ? 'opaque' : 'other';
+  }
+  if (text.startsWith(ZIP)) return firstZipEntry(head).startsWith(SNAPSHOT) ? 'opaque' : 'other';
+  const isKnown = OPAQUE_SIGNATURES.some((signature) => text.startsWith(signature));
+  return isKnown || isTarOfSnapshot(text) || looksRandom(head) ? 'opaque' : 'other';
+}
+
+/** Empty if the data is corrupt. */
+function inflated(inflate: () => Buffer): string {
+  try {
+    return inflate().toString('latin1', 0, HEAD_BYTES);
+  } catch {
+    return '';
+  }
+}
+
+function isTarOfSnapshot(text: string): boolean {
+  return text.startsWith('ustar', 257) && text.indexOf(SNAPSHOT) % TAR_BLOCK_BYTES === 0;
+}
+
+/** A local file header has 30 bytes, and ends with the lengths of the two fields that follow it. */
+function firstZipEntry(head: Buffer): string {
+  return inflated(() => {
+    const data = head.subarray(30 + head.readUInt16LE(26) + head.readUInt16LE(28));
+    const isStored = head.readUInt16LE(8) === 0;
+    return isStored ? data : inflateRawSync(data, PARTIAL);
+  });
+}
+
+/**
+ * Finds ciphertext without a signature, such as GnuPG's. Among 256 random bytes, one value occurs
+ * more than 12 times in one case of 10^8. Text and the headers of other formats repeat more.
+ */
+function looksRandom(head: Buffer): boolean {
+  const sample = head.subarray(0, 256);
+  const counts = new Map<number, number>();
+  for (const byte of sample) counts.set(byte, (counts.get(byte) ?? 0) + 1);
+  return sample.length >= 128 && !isUtf8(sample) && Math.max(...counts.values()) <= 12;
+}

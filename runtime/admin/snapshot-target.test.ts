@@ -1,0 +1,58 @@
+/** Which files `snapshot save` replaces. */
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { zipSync } from 'fflate';
+import t from 'tap';
+import { prepareTarget } from './snapshot-target';
+
+const noise = createHash('shake256', { outputLength: 50_000 }).digest();
+const withNoise = (start: string) => Buffer.concat([Buffer.from(start, 'latin1'), noise]);
+const snapshot = withNoise('keelsnap');
+const tarOf = (content: Buffer) =>
+  Buffer.concat([Buffer.from(`${'\0'.repeat(257)}ustar`.padEnd(512, '\0')), content]);
+
+t.test('a snapshot is replaced, also in gzip', async (t) => {
+  const folder = t.testdir({ plain: snapshot, packed: gzipSync(snapshot), empty: '' });
+  const names = readdirSync(folder);
+  for (const name of names) t.equal(await prepareTarget(join(folder, name), false), undefined);
+  t.strictSame(readdirSync(folder), names);
+});
+
+t.test('of the files that may hold a snapshot, the first is kept', async (t) => {
+  const files = {
+    xz: Buffer.from('\xfd7zXZ\0\0', 'latin1'),
+    openssl: withNoise('Salted__'),
+    age: withNoise('age-encryption.org/v1\n'),
+    cipher: noise,
+    tgz: gzipSync(tarOf(snapshot)),
+    zip: Buffer.from(zipSync({ backup: snapshot })),
+  };
+  const folder = t.testdir(files);
+  for (const [name, content] of Object.entries(files)) {
+    const path = join(folder, name);
+    t.equal(await prepareTarget(path, false), `${path}.replaced`);
+    writeFileSync(`${path}.new`, withNoise('Salted__later'));
+    renameSync(`${path}.new`, path);
+    t.equal(await prepareTarget(path, false), undefined);
+    t.ok(readFileSync(`${path}.replaced`).equals(content), name);
+  }
+});
+
+t.test('any other file needs --force', async (t) => {
+  const notes = Buffer.from('Die Größe der Sicherung. '.repeat(50), 'latin1');
+  const folder = t.testdir({
+    notes,
+    key: noise.toString('base64'),
+    gz: gzipSync(notes),
+    tgz: gzipSync(tarOf(noise)),
+    zip: Buffer.from(zipSync({ notes })),
+    truncated: 'PK\x03\x04',
+    png: withNoise('\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\x01\0\0\0\x01\0\x08\x02\0\0\0'),
+  });
+  for (const name of readdirSync(folder)) {
+    await t.rejects(prepareTarget(join(folder, name), false), /not a keelson snapshot/, name);
+    t.equal(await prepareTarget(join(folder, name), true), undefined);
+  }
+});

@@ -1,0 +1,55 @@
+/** Decides whether `snapshot save` may replace a file. */
+import { constants, existsSync, statSync } from 'node:fs';
+import { copyFile, link, open } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { backupKindOf, HEAD_BYTES } from './backup-kind';
+
+/**
+ * Scripts save over their previous backup, which they may have compressed or encrypted, or over the
+ * empty file that `mktemp` made. Throws for any other file, unless `force` is set. Returns the
+ * name under which it has kept the file, if it has.
+ */
+export async function prepareTarget(path: string, force: boolean): Promise<string | undefined> {
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (existing === undefined) {
+    const directory = dirname(resolve(path));
+    if (statSync(directory, { throwIfNoEntry: false }) !== undefined) return undefined;
+    throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
+  }
+  if (!existing.isFile()) throw new CommandError(`Cannot save to ${path}: not a regular file.`);
+  if (force || existing.size === 0) return undefined;
+  switch (backupKindOf(await headOf(path))) {
+    case 'snapshot':
+      return undefined;
+    case 'opaque':
+      return keepFirst(path);
+    case 'other':
+      throw new CommandError(
+        `${path} exists and is not a keelson snapshot. Choose another name, or pass --force to ` +
+          'replace it.',
+      );
+  }
+}
+
+async function headOf(path: string): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES));
+    return buffer.subarray(0, bytesRead);
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * The first such file may be there by a mistake in the name. Later ones come from the script that
+ * saves under this name, and keeping each would fill the disk.
+ */
+async function keepFirst(path: string): Promise<string | undefined> {
+  const kept = `${path}.replaced`;
+  if (existsSync(kept)) return undefined;
+  // Not every file system has hard links.
+  await link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
+  return kept;
+}
