@@ -25,10 +25,16 @@ t.test('bad options are rejected by name', (t) => {
   t.end();
 });
 
-t.test('storeError rejects what is not a code or an option', (t) => {
+t.test('an empty TLS option counts as absent', (t) => {
+  const options = { endpoints: ['127.0.0.1:1'], insecurePlaintext: true, ca: '', cert: null };
+  t.doesNotThrow(() => connectStore(options as never).close());
+  t.end();
+});
+
+t.test('storeError rejects what is not a code, and ignores extra fields', (t) => {
   t.match(storeError('STORE_TIMEOUT', 'late'), { retriable: true, outcome: 'unknown' });
   t.throws(() => storeError('TIMEOUT' as never, 'late'), /"code" must be a key of STORE_ERRORS/);
-  t.throws(() => storeError('STORE_TIMEOUT', 7 as never), /"message" must be a string/);
-  t.throws(() => storeError('STORE_TIMEOUT', 'late', { detail: {} } as never), /"detail"/);
+  const options = { retriable: false, status: 503 };
+  t.equal(storeError('STORE_TIMEOUT', 'late', options as never).retriable, false);
   t.end();
 });

@@ -1,5 +1,6 @@
 /** A store client for programs: the real network and clock, wired from plain options. */
-import { BOOLEAN, checkFields, isRecord, STRING, type Rule } from '../base/arguments/check-fields';
+import { BOOLEAN, isRecord, STRING } from '../base/arguments/check-fields';
+import { orFalsy, readExactFields, type LenientRule } from '../base/arguments/read-fields';
 import { parseAddress, RealClock, systemRandom } from '../base/node';
 import { StoreClient } from '../store/client';
 import { createKvClient } from '../store/wire';
@@ -24,17 +25,17 @@ export interface ConnectStoreOptions {
   readonly requestTimeoutMs?: number;
 }
 
-const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
+const OPTION_RULES: Record<keyof ConnectStoreOptions, LenientRule> = {
   dataDir: STRING,
   endpoints: {
     expected: 'a non-empty array of "host:port"',
     accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
   },
-  ca: STRING,
-  cert: STRING,
-  key: STRING,
-  peerName: STRING,
-  insecurePlaintext: BOOLEAN,
+  ca: orFalsy(STRING),
+  cert: orFalsy(STRING),
+  key: orFalsy(STRING),
+  peerName: orFalsy(STRING),
+  insecurePlaintext: orFalsy(BOOLEAN),
   requestTimeoutMs: {
     expected: 'a positive number',
     accepts: (value) => Number.isFinite(value) && Number(value) > 0,
@@ -45,8 +46,8 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
  * A client of a cluster's replicas. It connects at its first request, fails over, and follows
  * membership changes. Close it when done, or declare it with `await using`.
  */
-export function connectStore(options: ConnectStoreOptions = {}): StoreClient {
-  checkOptions(options);
+export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
+  const options = readOptions(given);
   const { dataDir = '', requestTimeoutMs } = options;
   const { network, endpoints } = openStoreAccess({ ...options, dataDir });
   const clock = new RealClock();
@@ -61,20 +62,21 @@ export function connectStore(options: ConnectStoreOptions = {}): StoreClient {
   return new StoreClient(kv, clock);
 }
 
-function checkOptions(options: ConnectStoreOptions): void {
+function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
   // First, because the other messages show the value, which may be a private key.
-  if (isRecord(options)) rejectPem(options);
-  checkFields('connectStore', options, OPTION_RULES);
+  if (isRecord(given)) rejectPem(given);
+  const options = readExactFields('connectStore', given, OPTION_RULES);
   const { dataDir, endpoints, ca, cert, key, peerName } = options;
   if ((dataDir === undefined) === (endpoints === undefined)) {
     throw new TypeError('connectStore: pass either dataDir or endpoints');
   }
-  if (endpoints === undefined || options.insecurePlaintext === true) return;
+  if (endpoints === undefined || options.insecurePlaintext === true) return options;
   if ([ca, cert, key, peerName].includes(undefined)) {
     throw new TypeError(
       'connectStore: endpoints requires ca, cert, key and peerName, or insecurePlaintext',
     );
   }
+  return options;
 }
 
 function rejectPem(options: Readonly<Record<string, unknown>>): void {

@@ -9,6 +9,7 @@ import {
   PORT,
   STRING,
   STRINGS,
+  type Rule,
 } from '../base/arguments/check-fields';
 import {
   offeredBy,
@@ -53,6 +54,22 @@ export interface UserOptions {
 /** The rules of {@link ApiOptions}. */
 export const API_OPTION_RULES = { ...rulesOf(offeredBy(API_SETTINGS, 'kit')), port: PORT };
 
+/** The rules of {@link KeelsonOptions}. */
+export const OPTION_RULES: Record<keyof KeelsonOptions, Rule> = {
+  manifests: {
+    expected: 'an array of paths, YAML strings and objects',
+    accepts: (value) =>
+      Array.isArray(value) &&
+      value.every((each) => STRING.accepts(each) || each instanceof URL || isOptions(each)),
+  },
+  webhooks: {
+    expected: 'a boolean or { host, port }',
+    accepts: (value) => typeof value === 'boolean' || isRecord(value),
+  },
+  ...API_OPTION_RULES,
+  log: FUNCTION,
+};
+
 /** Throws a `TypeError` for an option that is set without the one that it requires. */
 export function checkRequirements(caller: string, options: ApiOptions): void {
   const unmet = unmetRequirement(API_SETTINGS, options);
@@ -62,20 +79,7 @@ export function checkRequirements(caller: string, options: ApiOptions): void {
 
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(options: KeelsonOptions): string {
-  checkFields('startKeelson', options, {
-    manifests: {
-      expected: 'an array of paths, YAML strings and objects',
-      accepts: (value) =>
-        Array.isArray(value) &&
-        value.every((each) => STRING.accepts(each) || each instanceof URL || isOptions(each)),
-    },
-    webhooks: {
-      expected: 'a boolean or { host, port }',
-      accepts: (value) => typeof value === 'boolean' || isRecord(value),
-    },
-    ...API_OPTION_RULES,
-    log: FUNCTION,
-  });
+  checkFields('startKeelson', options, OPTION_RULES);
   checkRequirements('startKeelson', options);
   if (typeof options.webhooks === 'object') {
     checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });

@@ -1,11 +1,18 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../runtime/control/client';
-import { checkFields, isRecord } from '../base/arguments/check-fields';
+import { isOptions, isRecord } from '../base/arguments/check-fields';
+import { readFields } from '../base/arguments/read-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
 import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
-import { checkUser, encodeOptions, type KeelsonOptions, type WebhookOptions } from './options';
+import {
+  checkUser,
+  encodeOptions,
+  OPTION_RULES,
+  type KeelsonOptions,
+  type WebhookOptions,
+} from './options';
 import { ServerThread, type Reservation } from './server-thread';
 import type { ServerInfo } from './worker/protocol';
 
@@ -89,9 +96,10 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
       checkRunning('reset');
       await thread.call('reset', id, snapshotId(snapshot));
     },
-    fork: async (options: object = {}) => {
+    fork: async (given?: unknown) => {
       checkRunning('fork');
-      checkFields('fork', options, {});
+      // A fork has the options of its original.
+      if (isOptions(given)) readFields<object>('fork', given, {}, Object.keys(OPTION_RULES));
       return launch(thread, { log, isFork: true }, (forkId) => thread.call('fork', forkId, id));
     },
     stop,

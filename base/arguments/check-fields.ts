@@ -9,6 +9,9 @@ export interface Rule {
   readonly isRequired?: boolean;
 }
 
+/** Whatever is given. */
+export const ANY: Rule = { expected: 'any value', accepts: () => true };
+
 /** A string that is not empty. */
 export const STRING: Rule = {
   expected: 'a non-empty string',

@@ -39,6 +39,16 @@ t.test('with only a store and a plugin, it serves the API under RBAC', async (t)
   await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
 });
 
+t.test('parsed flags may come along with what they configure', async (t) => {
+  await using store = await openMemoryStore();
+  const flags = { port: 0, anonymousAuth: false, encryption: null, limits: { retired: 1 } };
+  await using api = createApiServer({ ...flags, kv: store.kv, allowAnonymous: 0 } as never);
+  await api.start();
+  const { url, ca } = await api.listen();
+  const target = { port: Number(new URL(url).port), authority: ca };
+  t.equal((await get1(target, { path: '/api' })).status, 401);
+});
+
 t.test('a wrong option is a TypeError that names it', async (t) => {
   await using store = await openMemoryStore();
   for (const [extra, message] of [
@@ -49,8 +59,8 @@ t.test('a wrong option is a TypeError that names it', async (t) => {
     [{ authenticators: [] }, /"authenticators" must be a function/],
     [{ controllers: ['*'] }, /"controllers" must be an array of/],
     [{ limits: { requestTimeoutMs: '5s' } }, /limits: "requestTimeoutMs" must be a number/],
-    [{ cacheLimits: { history: 1 } }, /cacheLimits: unknown option "history"/],
-    [{ control: { faults: 'yes' } }, /control: "faults" must be/],
+    [{ authoriser: () => undefined }, /unknown option "authoriser"/],
+    [{ control: { faults: 'no' } }, /control: "faults" must be/],
     [{ undecodable: true }, /"undecodable" must be 'reject' or 'report' or 'allow'/],
   ] as const) {
     const options = { kv: store.kv, ...extra };

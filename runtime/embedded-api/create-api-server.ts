@@ -8,7 +8,8 @@ import {
   unionAuthorizer,
   X509Authenticator,
 } from '../../apiserver/auth';
-import { checkFields, STRINGS } from '../../base/arguments/check-fields';
+import { STRINGS } from '../../base/arguments/check-fields';
+import { essential, readFields } from '../../base/arguments/read-fields';
 import {
   isCertificate,
   readApiFile,
@@ -19,7 +20,7 @@ import {
 import { nullLogger } from '../../base/ports/logger';
 import { serviceAccountTokens } from '../memory/start-memory-server';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
-import { checkOptions, type CreateApiServerOptions } from './options';
+import { readOptions, type CreateApiServerOptions } from './options';
 
 /** An API server that can open its own ports. `close` closes them. */
 export interface ListeningApiServer extends apiserver.ApiServer {
@@ -35,15 +36,12 @@ export function standardPlugins(
   parts: AdmissionParts & Partial<PluginParts>,
   selection: apiserver.PluginSelection = {},
 ): readonly AdmissionPlugin[] {
-  // Other keys pass: callers hand in larger objects, such as their parsed flags.
-  const { enableAdmissionPlugins, disableAdmissionPlugins } = selection;
-  checkFields(
-    'standardPlugins',
-    { enableAdmissionPlugins, disableAdmissionPlugins },
-    { enableAdmissionPlugins: STRINGS, disableAdmissionPlugins: STRINGS },
-  );
+  const names = readFields('standardPlugins', selection, {
+    enableAdmissionPlugins: essential(STRINGS),
+    disableAdmissionPlugins: essential(STRINGS),
+  });
   const { certificates = { isCertificate, requestedOrganizations } } = parts;
-  return apiserver.standardPlugins({ ...parts, certificates }, selection);
+  return apiserver.standardPlugins({ ...parts, certificates }, names);
 }
 
 /**
@@ -52,8 +50,7 @@ export function standardPlugins(
  * plugins and all controllers.
  */
 export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
-  checkOptions(given);
-  const options = withDefaults(given);
+  const options = withDefaults(readOptions(given));
   const api = apiserver.createApiServer(options);
   const ports: apiserver.ApiHttpServer[] = [];
   const close = async (): Promise<void> => {

@@ -2,16 +2,15 @@
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerOptions } from '../../apiserver';
 import { DEFAULT_CACHER_LIMITS } from '../../apiserver/cacher';
 import { CONTROLLER_NAMES } from '../../apiserver/controllers';
+import { FUNCTION, isRecord, oneOf, required, type Rule } from '../../base/arguments/check-fields';
 import {
-  BOOLEAN,
-  checkFields,
-  FUNCTION,
-  isRecord,
-  oneOf,
-  required,
-  STRING,
-  type Rule,
-} from '../../base/arguments/check-fields';
+  essential,
+  FLAG,
+  orDigits,
+  orFalsy,
+  readFields,
+  type LenientRule,
+} from '../../base/arguments/read-fields';
 import { offeredBy, rulesOf } from '../../base/arguments/settings';
 import { API_SETTINGS } from '../settings';
 
@@ -19,12 +18,12 @@ import { API_SETTINGS } from '../settings';
 export type CreateApiServerOptions = Pick<ApiServerOptions, 'kv'> & Partial<ApiServerOptions>;
 
 const CALLER = 'createApiServer';
-const OBJECT: Rule = { expected: 'an object', accepts: isRecord };
+const OBJECT = orFalsy({ expected: 'an object', accepts: isRecord });
 const TEXT: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' };
-const AMOUNT: Rule = {
+const AMOUNT = orDigits({
   expected: 'a number that is not negative',
   accepts: (value) => typeof value === 'number' && value >= 0,
-};
+});
 
 function withMethods(what: string, ...names: readonly string[]): Rule {
   return {
@@ -43,27 +42,28 @@ function arrayOf(...values: readonly string[]): Rule {
 
 const CLOCK = withMethods('a clock', 'monotonicMs', 'wallMs', 'after');
 
-const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
+/** The aliases are flags of `keelson up`. Parsed flags may come along with what they configure. */
+const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
   kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'watch')),
   clock: CLOCK,
   clusterClock: CLOCK,
   random: withMethods('a random source', 'fork'),
   logger: withMethods('a logger', 'debug', 'info', 'warn', 'error'),
   readApiFile: FUNCTION,
-  authenticators: FUNCTION,
-  allowAnonymous: BOOLEAN,
-  authorizer: FUNCTION,
+  authenticators: essential(FUNCTION, 'tokenFile', 'clientCa'),
+  allowAnonymous: essential(FLAG, 'anonymousAuth', 'anonymous'),
+  authorizer: essential(FUNCTION, 'authorizationMode'),
   serviceAccountTokens: OBJECT,
-  admissionPlugins: FUNCTION,
+  admissionPlugins: essential(FUNCTION, 'enableAdmissionPlugins', 'disableAdmissionPlugins'),
   control: OBJECT,
   limits: OBJECT,
   cacheLimits: OBJECT,
-  keyPrefix: TEXT,
-  name: STRING,
+  keyPrefix: essential(TEXT),
+  name: TEXT,
   authorities: OBJECT,
   frontProxy: OBJECT,
-  emptyNamespaces: BOOLEAN,
-  controllers: arrayOf(...CONTROLLER_NAMES),
+  emptyNamespaces: FLAG,
+  controllers: essential(arrayOf(...CONTROLLER_NAMES)),
   workloads: {
     expected: 'a boolean or an object',
     accepts: (value) => typeof value === 'boolean' || isRecord(value),
@@ -73,26 +73,34 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   bootstrap: arrayOf('defaults', 'keptObjects'),
   https: OBJECT,
   apiserverCount: AMOUNT,
-  withoutCache: BOOLEAN,
-  encryption: OBJECT,
+  withoutCache: FLAG,
+  encryption: essential(OBJECT, 'encryptionProviderConfig'),
   undecodable: oneOf('reject', 'report', 'allow'),
-  auditLog: OBJECT,
+  auditLog: essential(OBJECT, 'auditLogPath'),
   flags: OBJECT,
   ...rulesOf(offeredBy(API_SETTINGS, 'library')),
 };
 
-/** Throws a `TypeError` that names the first wrong option. */
-export function checkOptions(options: CreateApiServerOptions): void {
-  checkFields(CALLER, options, RULES);
-  const { limits = {}, cacheLimits = {}, control = {}, authorities = {} } = options;
-  checkFields(`${CALLER}: limits`, limits, amounts(DEFAULT_API_SERVER_LIMITS));
-  checkFields(`${CALLER}: cacheLimits`, cacheLimits, amounts(DEFAULT_CACHER_LIMITS));
-  checkFields(`${CALLER}: authorities`, authorities, { clients: TEXT, serving: TEXT });
-  const controlRules = { faults: BOOLEAN, members: OBJECT, routes: FUNCTION, onWrite: FUNCTION };
-  checkFields(`${CALLER}: control`, control, controlRules);
+/** The rules of the options that are objects of options. */
+const NESTED_RULES = {
+  limits: amounts(DEFAULT_API_SERVER_LIMITS),
+  cacheLimits: amounts(DEFAULT_CACHER_LIMITS),
+  authorities: { clients: TEXT, serving: TEXT },
+  control: { faults: FLAG, members: OBJECT, routes: FUNCTION, onWrite: FUNCTION },
+};
+
+/** Returns the known options. Throws a `TypeError` that names the first wrong one. */
+export function readOptions(given: CreateApiServerOptions): CreateApiServerOptions {
+  const options = readFields(CALLER, given, RULES);
+  const nested = Object.entries(NESTED_RULES)
+    .filter(([name]) => name in options)
+    .map(([name, rules]) => {
+      const fields = options[name as keyof typeof NESTED_RULES] as object;
+      return [name, readFields(`${CALLER}: ${name}`, fields, rules)] as const;
+    });
+  return { ...options, ...Object.fromEntries(nested) };
 }
 
-function amounts<Limits extends object>(defaults: Limits): Record<keyof Limits, Rule> {
-  const entries = Object.keys(defaults).map((name) => [name, AMOUNT]);
-  return Object.fromEntries(entries) as Record<keyof Limits, Rule>;
+function amounts(defaults: object): Record<string, LenientRule> {
+  return Object.fromEntries(Object.keys(defaults).map((name) => [name, AMOUNT]));
 }

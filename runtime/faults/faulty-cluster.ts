@@ -99,6 +99,15 @@ export class FaultyCluster {
     this.#partitions.push({ group, lift: this.#links.impose(directions, { isHeld: true }) });
   }
 
+  /** The members that are dead, paused or in the group of a partition. */
+  get faulty(): readonly string[] {
+    return this.#names.filter((name) => {
+      const child = this.#cluster.child(name);
+      const isDown = child !== undefined && (child.pid === undefined || child.isPaused);
+      return isDown || this.#partitions.some(({ group }) => group.includes(name));
+    });
+  }
+
   /** Lifts all partitions, resumes the paused processes and restarts the dead ones. */
   async heal(timeoutMs: number): Promise<void> {
     for (const { lift } of this.#partitions.splice(0)) lift();

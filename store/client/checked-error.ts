@@ -1,5 +1,6 @@
 /** `storeError` for users, who build failures for their own tests and `Kv` implementations. */
-import { checkArgument, checkFields, isRecord } from '../../base/arguments/check-fields';
+import { ANY, checkArgument, oneOf } from '../../base/arguments/check-fields';
+import { FLAG, readFields } from '../../base/arguments/read-fields';
 import type { KeelsonErrorOptions } from '../../base/error';
 import { STORE_ERRORS, storeError, type StoreError, type StoreErrorCode } from '../errors';
 
@@ -13,13 +14,11 @@ export function checkedStoreError(
     expected: 'a key of STORE_ERRORS',
     accepts: (value) => typeof value === 'string' && Object.hasOwn(STORE_ERRORS, value),
   });
-  checkArgument('storeError', 'message', message, {
-    expected: 'a string',
-    accepts: (value) => typeof value === 'string',
+  const fields = readFields<Partial<KeelsonErrorOptions>>('storeError', options, {
+    cause: ANY,
+    details: ANY,
+    retriable: FLAG,
+    outcome: oneOf('none', 'unknown'),
   });
-  checkFields('storeError', options, {
-    cause: { expected: 'any value', accepts: () => true },
-    details: { expected: 'an object', accepts: isRecord },
-  });
-  return storeError(code, message, options);
+  return storeError(code, message, fields);
 }

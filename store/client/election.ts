@@ -1,5 +1,6 @@
 /** A leader election: a lock whose holder publishes a value, which any client can observe. */
-import { checkFields, SIGNAL } from '../../base/arguments/check-fields';
+import { SIGNAL } from '../../base/arguments/check-fields';
+import { readExactFields } from '../../base/arguments/read-fields';
 import { delay } from '../../base/ports/clock';
 import { childSignal } from '../../base/async/child-signal';
 import type { KeyValue } from '../kv';
@@ -49,8 +50,8 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
     },
     leader: async () => maybeKeyValueOf((await firstEntry(host.kv, name)).first),
     observe: (options = {}) => {
-      checkFields('observe', options, { signal: SIGNAL });
-      return observe(host, name, closed, options.signal);
+      const { signal } = readExactFields('observe', options, { signal: SIGNAL });
+      return observe(host, name, closed, signal);
     },
   };
 }

@@ -1,12 +1,7 @@
 /** Converts keys, values and ranges as users write them to bytes. A mistake is a `TypeError`. */
 import { types } from 'node:util';
-import {
-  checkArgument,
-  checkFields,
-  isOptions,
-  show,
-  type Rule,
-} from '../../base/arguments/check-fields';
+import { checkArgument, isOptions, show, type Rule } from '../../base/arguments/check-fields';
+import { essential, readFields } from '../../base/arguments/read-fields';
 import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { asRange, type RangeOrKey } from '../key-range';
 import type { KeyRange } from '../kv';
@@ -27,63 +22,117 @@ export type Target = BytesInput | RangeInput;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** The rule for a {@link BytesInput}. */
-export const BYTES: Rule = {
+export const STRICT_BYTES: Rule = {
   expected: 'a well-formed string, a Buffer or a Uint8Array',
   accepts: (value) =>
     typeof value === 'string' ? !LONE_SURROGATE.test(value) : types.isUint8Array(value),
 };
 
+/** The same, or an array of bytes. */
+export const BYTES: Rule = {
+  ...STRICT_BYTES,
+  accepts: (value) => STRICT_BYTES.accepts(value) || (Array.isArray(value) && value.every(isByte)),
+};
+
+/** What other APIs call the end of a range. */
+export const END_ALIASES: readonly string[] = ['rangeEnd', 'range_end', 'endKey', 'stop', 'to'];
+
 const RANGE_RULES = {
   key: BYTES,
-  prefix: BYTES,
-  start: BYTES,
-  end: { ...BYTES, accepts: (value) => value === null || BYTES.accepts(value) },
-} satisfies Record<string, Rule>;
+  prefix: essential(BYTES),
+  start: essential(BYTES),
+  end: essential(BYTES, ...END_ALIASES),
+};
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function isByte(value: unknown): boolean {
+  return typeof value === 'number' && value === (value & 0xff);
+}
 
 /** Checks and encodes the argument `name`. */
 export function toBytes(caller: string, name: string, value: unknown): Uint8Array {
   checkArgument(caller, name, value, BYTES);
+  if (Array.isArray(value)) return Uint8Array.from(value as number[]);
   return typeof value === 'string' ? utf8(value) : (value as Uint8Array);
 }
 
-/** Checks and converts a {@link Target}. */
-export function toTarget(caller: string, target: unknown): RangeOrKey {
+/** Checks and converts a {@link Target}. It may have fields of its own, except `unsupported`. */
+export function toTarget(
+  caller: string,
+  target: unknown,
+  unsupported: readonly string[] = [],
+): RangeOrKey {
   if (!isOptions(target)) return { key: toBytes(caller, 'key', target) };
-  const { key, prefix, start, end } = target;
   const isKeyValue = 'createRevision' in target && 'modRevision' in target;
-  if (isKeyValue) return { key: toBytes(caller, 'key', key) };
-  checkFields(caller, target, RANGE_RULES);
-  const forms = [key, prefix, start].filter((each) => each !== undefined);
-  if (forms.length !== 1 || (end !== undefined && start === undefined)) {
-    throw new TypeError(
-      `${caller}: the range must be { key }, { prefix } or { start, end }, but is ${show(target)}`,
-    );
+  if (isKeyValue) return { key: toBytes(caller, 'key', target['key']) };
+  // In a range without an end, other bytes are probably that end.
+  const bounds = isOpenEnded(target) ? namesOf(target, types.isUint8Array) : [];
+  const fields = readFields(caller, target, RANGE_RULES, [...unsupported, ...bounds]);
+  const { key, prefix, start, end } = fields;
+  const isBare = Object.keys(target).every((name) => name === 'start' || name === 'end');
+  const isRange = isBare || hasBounds(target) || (start !== undefined && prefix === undefined);
+  if (isRange && key === undefined) {
+    return {
+      start: toBytes(caller, 'start', start ?? ''),
+      end: end === undefined ? undefined : toBytes(caller, 'end', end),
+    };
+  }
+  if (Object.keys(fields).length !== 1 || (key ?? prefix) === undefined) {
+    throw rangeError(caller, target);
   }
   if (key !== undefined) return { key: toBytes(caller, 'key', key) };
-  if (prefix !== undefined) {
-    const bytes = toBytes(caller, 'prefix', prefix);
-    return { start: bytes, end: prefixRangeEnd(bytes) };
-  }
-  return {
-    start: toBytes(caller, 'start', start),
-    end: end === undefined || end === null ? undefined : toBytes(caller, 'end', end),
-  };
+  const bytes = toBytes(caller, 'prefix', prefix);
+  return { start: bytes, end: prefixRangeEnd(bytes) };
 }
 
 /** Checks and converts a {@link RangeInput}. A bare string could mean a key or a prefix. */
-export function toRange(caller: string, range: unknown): KeyRange {
-  if (isOptions(range)) return asRange(toTarget(caller, range));
-  throw new TypeError(
-    `${caller}: "range" must be { key }, { prefix } or { start, end }, but is ${show(range)}`,
-  );
+export function toRange(caller: string, range: unknown = {}, unsupported?: string[]): KeyRange {
+  if (!isOptions(range)) {
+    throw new TypeError(
+      `${caller}: "range" must be { key }, { prefix } or { start, end }, but is ${show(range)}`,
+    );
+  }
+  const keys = hasBounds(range) && 'key' in range ? { ...range, key: undefined } : range;
+  return asRange(toTarget(caller, keys, unsupported));
 }
 
-/** Like {@link toTarget}, but an empty prefix, as from an unset variable, deletes nothing. */
-export function toDeleteTarget(caller: string, target: unknown): RangeOrKey {
-  const converted = toTarget(caller, target);
-  const isPrefix = isOptions(target) && target['prefix'] !== undefined;
-  if (isPrefix && asRange(converted).start.length === 0) {
+/** Like {@link toTarget}, but an unset variable or a misspelled bound deletes nothing. */
+export function toDeleteTarget(
+  caller: string,
+  target: unknown,
+  unsupported: readonly string[] = [],
+): RangeOrKey {
+  if (!isOptions(target)) return toTarget(caller, target);
+  const bounds = isOpenEnded(target) ? Object.keys(target) : [];
+  const converted = toTarget(caller, target, ['limit', ...unsupported, ...bounds]);
+  if ('key' in converted || converted.start.length > 0 || isSet(target['start'])) return converted;
+  if (isSet(target['prefix'])) {
     throw new TypeError(`${caller}: "prefix" is empty. To delete every key, pass { start: '' }.`);
   }
+  if ('start' in target || converted.end === undefined) throw rangeError(caller, target);
   return converted;
+}
+
+/** Whether both bounds are written out. They then decide, whatever other fields there are. */
+function hasBounds(target: Fields): boolean {
+  return isSet(target['start']) && 'end' in target;
+}
+
+function isOpenEnded(target: Fields): boolean {
+  return isSet(target['start']) && !('end' in target);
+}
+
+function isSet(value: unknown): boolean {
+  return value !== undefined && value !== null;
+}
+
+function namesOf(target: Fields, accepts: (value: unknown) => boolean): string[] {
+  return Object.keys(target).filter((name) => accepts(target[name]));
+}
+
+function rangeError(caller: string, target: Fields): TypeError {
+  return new TypeError(
+    `${caller}: the range must be { key }, { prefix } or { start, end }, but is ${show(target)}`,
+  );
 }

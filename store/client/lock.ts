@@ -2,7 +2,8 @@
  * A lock: an entry in the queue of `store/lock`, on a lease of its own. Releasing revokes that
  * lease, so a write of the entry that is still in flight cannot take effect afterwards.
  */
-import { checkFields, SIGNAL } from '../../base/arguments/check-fields';
+import { SIGNAL } from '../../base/arguments/check-fields';
+import { readExactFields } from '../../base/arguments/read-fields';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { delay, type Clock } from '../../base/ports/clock';
 import { storeError, type StoreError } from '../errors';
@@ -86,8 +87,8 @@ export function toName(caller: string, name: unknown): Uint8Array {
 }
 
 /** Checks the arguments of a lock. */
-export function toLockRequest(caller: string, name: unknown, options: LockOptions): LockRequest {
-  checkFields(caller, options, { ttlSeconds: INTEGER, signal: SIGNAL });
+export function toLockRequest(caller: string, name: unknown, given: LockOptions): LockRequest {
+  const options = readExactFields(caller, given, { ttlSeconds: INTEGER, signal: SIGNAL });
   return { ...options, name: toName(caller, name), value: EMPTY_BYTES };
 }
 

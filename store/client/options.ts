@@ -3,14 +3,20 @@
  * a value that is out of range, such as a negative revision, with `STORE_INVALID`.
  */
 import {
-  BOOLEAN,
   checkArgument,
-  checkFields,
   isOptions,
   oneOf,
   SIGNAL,
   type Rule,
 } from '../../base/arguments/check-fields';
+import {
+  essential,
+  FLAG,
+  orFalsy,
+  readFields,
+  TIMEOUT,
+  type LenientRule,
+} from '../../base/arguments/read-fields';
 import type { KeyValue, ListOptions, ReadOptions, Revision, Selection, WatchOptions } from '../kv';
 
 /** Options of `put`. */
@@ -59,70 +65,88 @@ export const ID: Rule = {
 };
 
 /** Of `get` and `count`. */
-export const READ_RULES: Record<keyof ReadOptions, Rule> = {
-  revision: INTEGER,
-  serializable: BOOLEAN,
+export const READ_RULES: Record<keyof ReadOptions, LenientRule> = {
+  revision: essential(INTEGER, 'rev'),
+  serializable: FLAG,
   signal: SIGNAL,
 };
 
-/** Of `list`, and of a read in a transaction. See also {@link checkSelection}. */
+/** The part of a selection that leaves keys out. */
+export const FILTER_RULES = {
+  minModRevision: essential(INTEGER),
+  maxModRevision: essential(INTEGER),
+  minCreateRevision: essential(INTEGER),
+  maxCreateRevision: essential(INTEGER),
+};
+
+const SELECTION_RULES: Record<keyof Selection, LenientRule> = {
+  sortBy: essential(
+    oneOf('key', 'version', 'createRevision', 'modRevision', 'value'),
+    'sortTarget',
+  ),
+  order: essential(oneOf('ascending', 'descending'), 'sortOrder'),
+  ...FILTER_RULES,
+};
+
+/** Of `list`, and of a read in a transaction. See also {@link withSelection}. */
 export const PAGE_RULES = {
   limit: INTEGER,
-  keysOnly: BOOLEAN,
-  selection: { expected: 'an object', accepts: isOptions },
-} satisfies Record<string, Rule>;
+  keysOnly: FLAG,
+  selection: essential(
+    orFalsy({ expected: 'an object', accepts: isOptions }),
+    ...Object.keys(SELECTION_RULES),
+  ),
+} satisfies Record<string, LenientRule>;
 
 /** Of `iterate`. */
-export const ITERATE_RULES: Record<keyof IterateOptions, Rule> = {
+export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
   ...READ_RULES,
   pageSize: INTEGER,
-  keysOnly: BOOLEAN,
+  keysOnly: FLAG,
 };
 
+/** Of a write. Without its lease, a key would never expire. */
+export const LEASE_RULES = { leaseId: essential(ID, 'lease', 'ttl', 'ttlSeconds') };
+
+/** Of `delete`, and of a write in a transaction. */
+export const PREVIOUS_RULES = { withPrevious: essential(FLAG, 'prevKv') };
+
 /** Of `put`. */
-export const PUT_RULES: Record<keyof PutOptions, Rule> = { leaseId: ID, withPrevious: BOOLEAN };
+export const PUT_RULES: Record<keyof PutOptions, LenientRule> = {
+  ...LEASE_RULES,
+  ...PREVIOUS_RULES,
+};
 
 /** Of `watch`. */
-export const WATCH_RULES: Record<keyof WatchOptions, Rule> = {
-  startRevision: INTEGER,
-  noPuts: BOOLEAN,
-  noDeletes: BOOLEAN,
-  noPrevious: BOOLEAN,
-  fragments: BOOLEAN,
+export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
+  startRevision: essential(INTEGER, 'revision', 'rev', 'fromRevision'),
+  noPuts: essential(FLAG),
+  noDeletes: essential(FLAG),
+  noPrevious: FLAG,
+  fragments: FLAG,
   signal: SIGNAL,
 };
 
-const LIST_RULES: Record<keyof ListOptions, Rule> = {
+/** Of `list`. */
+export const LIST_RULES: Record<keyof ListOptions, LenientRule> = {
   ...READ_RULES,
   ...PAGE_RULES,
-  withCount: BOOLEAN,
+  withCount: FLAG,
 };
 
-const SELECTION_RULES: Record<keyof Selection, Rule> = {
-  sortBy: oneOf('key', 'version', 'createRevision', 'modRevision', 'value'),
-  order: oneOf('ascending', 'descending'),
-  minModRevision: INTEGER,
-  maxModRevision: INTEGER,
-  minCreateRevision: INTEGER,
-  maxCreateRevision: INTEGER,
-};
-
-/** Throws a `TypeError` for an invalid `selection` option. */
-export function checkSelection(caller: string, selection: Selection | undefined): void {
-  if (selection !== undefined) checkFields(`${caller} selection`, selection, SELECTION_RULES);
+/** The same options, with their `selection` read too. */
+export function withSelection<Options extends { readonly selection?: Selection }>(
+  caller: string,
+  options: Options,
+): Options {
+  if (options.selection === undefined) return options;
+  const selection = readFields(`${caller} selection`, options.selection, SELECTION_RULES);
+  return { ...options, selection };
 }
 
-/** Throws a `TypeError` for invalid options of `list`. */
-export function checkListOptions(options: ListOptions): void {
-  checkFields('list', options, LIST_RULES);
-  checkSelection('list', options.selection);
-}
-
-/** Throws a `TypeError` for invalid options of `optimisticPut`. A whole `LeaseGrant` is valid. */
-export function checkLeaseOption(caller: string, options: { readonly leaseId?: string }): void {
-  const isGrant = isOptions(options) && 'revision' in options && 'ttlSeconds' in options;
-  if (isGrant) checkArgument(caller, 'leaseId', options.leaseId, ID);
-  else checkFields(caller, options, { leaseId: ID });
+/** Checks a timeout that is an argument of its own. */
+export function toTimeout(caller: string, timeoutMs: number | undefined): number | undefined {
+  return readFields(caller, { timeoutMs }, { timeoutMs: TIMEOUT }).timeoutMs;
 }
 
 /** Checks an expected revision. Undefined, as from `keyValue?.modRevision`, means no key. */

@@ -1,20 +1,19 @@
 /**
  * The client of `keelson/store`. It checks and converts arguments, calls `KvClient`, and returns
- * Buffers. A wrong type or an unknown option is a `TypeError`, and nothing is sent.
+ * Buffers. An argument that would be misread is a `TypeError`, and nothing is sent.
  */
+import { allowAsCallbacks } from '../../base/arguments/callbacks';
 import {
-  BOOLEAN,
   checkArgument,
   checkFields,
-  DURATION,
   FUNCTION,
   isOptions,
   STRING,
 } from '../../base/arguments/check-fields';
+import { essential, FLAG, readExactFields, readFields } from '../../base/arguments/read-fields';
 import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
 import { storeError } from '../errors';
-import { asRange } from '../key-range';
 import type {
   CountResult,
   GetResult,
@@ -41,10 +40,9 @@ import type { EndpointStatus, KvClient } from '../wire';
 import { asBuffer, keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
 import { electionOf, type Election } from './election';
 import {
+  STRICT_BYTES,
   toBytes,
   toDeleteTarget,
-  toRange,
-  toTarget,
   type BytesInput,
   type RangeInput,
   type Target,
@@ -61,15 +59,13 @@ import {
   type LockOptions,
 } from './lock';
 import {
-  checkLeaseOption,
-  checkListOptions,
   ID,
   INTEGER,
-  ITERATE_RULES,
+  LEASE_RULES,
+  PREVIOUS_RULES,
   PUT_RULES,
-  READ_RULES,
   toExpectedRevision,
-  WATCH_RULES,
+  toTimeout,
   type DeleteOptions,
   type DeleteResult,
   type IterateOptions,
@@ -77,6 +73,7 @@ import {
   type PutResult,
 } from './options';
 import { iterateRange } from './pages';
+import { toCount, toGet, toIterate, toList, toWatch } from './reads';
 import { toPut, toTxn, type TxnInput } from './txn';
 import { watchOf, type Watch } from './watch';
 
@@ -92,7 +89,13 @@ export class StoreClient implements KvClient {
   readonly #host: LockHost;
   readonly #closing = new AbortController();
 
+  static {
+    allowAsCallbacks(this.prototype, ['get', 'list', 'iterate', 'count', 'delete', 'watch']);
+    allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive', 'memberListAt']);
+  }
+
   constructor(kv: KvClient, clock: Clock) {
+    allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
     this.#host = { kv, clock, leases: new Leases(kv, clock) };
   }
@@ -102,39 +105,32 @@ export class StoreClient implements KvClient {
     key: BytesInput | { readonly key: BytesInput },
     options: ReadOptions = {},
   ): Promise<GetResult<Buffer>> {
-    const target = toTarget('get', key);
-    if (!('key' in target)) {
-      throw new TypeError('get: "key" must be one key. For a prefix or a range, use list().');
-    }
-    checkFields('get', options, READ_RULES);
-    const { revision, keyValue } = await this.#kv.get(target.key, options);
+    const { revision, keyValue } = await this.#kv.get(...toGet(key, options));
     return { revision, keyValue: maybeKeyValueOf(keyValue) };
   }
 
   /** Reads one page of a range: up to `limit` keys or 4 MiB. `iterate` reads all pages. */
   async list(range: RangeInput, options: ListOptions = {}): Promise<ListResult<Buffer>> {
-    checkListOptions(options);
-    const page = await this.#kv.list(toRange('list', range), options);
+    const page = await this.#kv.list(...toList(range, options));
     return { ...page, keyValues: page.keyValues.map(keyValueOf) };
   }
 
   /** Yields every key of a range in order, all at one revision. */
   iterate(range: RangeInput, options: IterateOptions = {}): AsyncIterable<KeyValue<Buffer>> {
-    checkFields('iterate', options, ITERATE_RULES);
-    return iterateRange(this.#kv, toRange('iterate', range), options);
+    return iterateRange(this.#kv, ...toIterate(range, options));
   }
 
   /** Counts the keys of a range. */
   async count(range: RangeInput, options: ReadOptions = {}): Promise<CountResult> {
-    checkFields('count', options, READ_RULES);
-    return this.#kv.count(toRange('count', range), options);
+    return this.#kv.count(...toCount(range, options));
   }
 
   /** Creates or overwrites a key. */
   async put(key: BytesInput, value: BytesInput, options: PutOptions = {}): Promise<PutResult> {
-    checkFields('put', options, PUT_RULES);
+    // An array could be meant as JSON.
+    checkArgument('put', 'value', value, STRICT_BYTES);
     const { revision, result } = await this.#run(
-      toPut('put', { ...options, kind: 'put', key, value }),
+      toPut('put', { ...readExactFields('put', options, PUT_RULES), kind: 'put', key, value }),
     );
     assert(result?.kind === 'put', 'a put has its result');
     return { revision, previous: result.previous };
@@ -142,11 +138,11 @@ export class StoreClient implements KvClient {
 
   /** Deletes a key, or all keys of a range in one revision. */
   async delete(target: Target, options: DeleteOptions = {}): Promise<DeleteResult> {
-    checkFields('delete', options, { withPrevious: BOOLEAN });
+    const { withPrevious = false } = readExactFields('delete', options, PREVIOUS_RULES);
     const { revision, result } = await this.#run({
       kind: 'deleteRange',
-      range: toDeleteTarget('delete', target),
-      withPrevious: options.withPrevious ?? false,
+      range: toDeleteTarget('delete', target, ['dryRun', 'modRevision', 'revision', 'version']),
+      withPrevious,
     });
     assert(result?.kind === 'deleteRange', 'a delete has its result');
     return { revision, deleted: result.deleted, previous: result.previous };
@@ -159,12 +155,11 @@ export class StoreClient implements KvClient {
     expectedModRevision: number | undefined,
     options: { readonly leaseId?: string } = {},
   ): Promise<OptimisticResult<Buffer>> {
-    checkLeaseOption('optimisticPut', options);
     const result = await this.#kv.optimisticPut(
       toBytes('optimisticPut', 'key', key),
       toBytes('optimisticPut', 'value', value),
       toExpectedRevision('optimisticPut', expectedModRevision),
-      options,
+      readFields('optimisticPut', options, LEASE_RULES),
     );
     return optimisticResultOf(result);
   }
@@ -188,8 +183,7 @@ export class StoreClient implements KvClient {
 
   /** Watches a key or a range, without gaps or repetitions across failovers. */
   watch(target: Target, options: WatchOptions = {}): Watch {
-    checkFields('watch', options, WATCH_RULES);
-    return watchOf(this.#kv.watch(asRange(toTarget('watch', target)), options));
+    return watchOf(this.#kv.watch(...toWatch(target, options)));
   }
 
   /** Grants a lease, and renews it until it is revoked or lost. */
@@ -231,8 +225,8 @@ export class StoreClient implements KvClient {
     options: { readonly leaseId?: string } = {},
   ): Promise<LeaseGrant> {
     checkArgument('grantLease', 'ttlSeconds', ttlSeconds, INTEGER);
-    checkLeaseOption('grantLease', options);
-    return this.#kv.grantLease(ttlSeconds, options);
+    const chosen = readFields('grantLease', options, { leaseId: essential(ID) });
+    return this.#kv.grantLease(ttlSeconds, chosen);
   }
 
   /** Renews a lease once. `ttlSeconds` is 0 if the lease does not exist. */
@@ -276,8 +270,7 @@ export class StoreClient implements KvClient {
 
   /** The status of each endpoint, in their order. */
   async endpointStatus(timeoutMs?: number): Promise<readonly EndpointStatus[]> {
-    checkFields('endpointStatus', { timeoutMs }, { timeoutMs: DURATION });
-    return this.#kv.endpointStatus(timeoutMs);
+    return this.#kv.endpointStatus(toTimeout('endpointStatus', timeoutMs));
   }
 
   memberList(): Promise<MemberList> {
@@ -287,8 +280,7 @@ export class StoreClient implements KvClient {
   /** The members as the replica at `address` knows them; undefined if it is unreachable. */
   async memberListAt(address: string, timeoutMs?: number): Promise<MemberList | undefined> {
     checkArgument('memberListAt', 'address', address, STRING);
-    checkFields('memberListAt', { timeoutMs }, { timeoutMs: DURATION });
-    return this.#kv.memberListAt(address, timeoutMs);
+    return this.#kv.memberListAt(address, toTimeout('memberListAt', timeoutMs));
   }
 
   /** Adds a learner. */
@@ -365,7 +357,7 @@ async function timeToLive(
   options: { readonly withKeys?: boolean } = {},
 ): Promise<LeaseTimeToLive<Buffer>> {
   checkArgument('leaseTimeToLive', 'leaseId', leaseId, ID);
-  checkFields('leaseTimeToLive', options, { withKeys: BOOLEAN });
-  const lease = await clocks.leaseTimeToLive(leaseId, options);
+  const wanted = readFields('leaseTimeToLive', options, { withKeys: essential(FLAG, 'keys') });
+  const lease = await clocks.leaseTimeToLive(leaseId, wanted);
   return { ...lease, keys: lease.keys.map(asBuffer) };
 }

@@ -1,19 +1,41 @@
 /** Checks a transaction as users write it, and fills in the defaults. */
 import {
-  BOOLEAN,
   checkArgument,
-  checkFields,
   isOptions,
   oneOf,
   required,
   show,
   type Rule,
 } from '../../base/arguments/check-fields';
+import {
+  essential,
+  FLAG,
+  readExactFields,
+  readFields,
+  type LenientRule,
+} from '../../base/arguments/read-fields';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, Operation, Revision, Selection, Txn } from '../kv';
-import { BYTES, toBytes, toDeleteTarget, toTarget, type BytesInput, type Target } from './keys';
-import { checkSelection, ID, INTEGER, PAGE_RULES, PUT_RULES, type PutOptions } from './options';
+import {
+  BYTES,
+  END_ALIASES,
+  toBytes,
+  toDeleteTarget,
+  toTarget,
+  type BytesInput,
+  type Target,
+} from './keys';
+import {
+  ID,
+  INTEGER,
+  PAGE_RULES,
+  PREVIOUS_RULES,
+  PUT_RULES,
+  READ_RULES,
+  withSelection,
+  type PutOptions,
+} from './options';
 
 /** The keys that a comparison or an operation applies to. */
 type Keys =
@@ -69,15 +91,21 @@ type Fields = Readonly<Record<string, unknown>>;
 const ARRAY: Rule = { expected: 'an array', accepts: Array.isArray };
 const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
 const KIND = oneOf('put', 'deleteRange', 'range', 'txn');
+const TXN_RULES = { compare: ARRAY, success: ARRAY, failure: ARRAY };
 const KEYS_RULES = {
   key: BYTES,
   prefix: BYTES,
-  range: { expected: 'a key or a range', accepts: (it) => isOptions(it) || BYTES.accepts(it) },
-} satisfies Record<string, Rule>;
+  range: essential(
+    { expected: 'a key or a range', accepts: (it) => isOptions(it) || BYTES.accepts(it) },
+    'start',
+    'end',
+    ...END_ALIASES,
+  ),
+};
 const TARGETS = ['value', 'leaseId', 'version', 'createRevision', 'modRevision'] as const;
-const COMPARE_RULES: Record<string, Rule> = {
+const COMPARE_RULES: Record<string, LenientRule> = {
   ...KEYS_RULES,
-  operator: oneOf('equal', 'notEqual', 'greater', 'less'),
+  operator: essential(oneOf('equal', 'notEqual', 'greater', 'less'), 'op', 'result'),
   value: BYTES,
   leaseId: ID,
   version: INTEGER,
@@ -86,17 +114,28 @@ const COMPARE_RULES: Record<string, Rule> = {
   target: oneOf(...TARGETS),
   number: INTEGER,
 };
-const OPERATION_RULES: Record<Operation['kind'], Record<string, Rule>> = {
-  put: { key: BYTES, value: BYTES, ...PUT_RULES, ignoreValue: BOOLEAN, ignoreLease: BOOLEAN },
-  deleteRange: { ...KEYS_RULES, withPrevious: BOOLEAN },
-  range: { ...KEYS_RULES, ...PAGE_RULES, revision: INTEGER, countOnly: BOOLEAN },
+const OPERATION_RULES: Record<Operation['kind'], Record<string, LenientRule>> = {
+  put: {
+    key: BYTES,
+    value: BYTES,
+    ...PUT_RULES,
+    ignoreValue: essential(FLAG),
+    ignoreLease: essential(FLAG),
+  },
+  deleteRange: { ...KEYS_RULES, ...PREVIOUS_RULES },
+  range: { ...KEYS_RULES, ...PAGE_RULES, revision: READ_RULES.revision, countOnly: FLAG },
   txn: { txn: required(OBJECT) },
 };
 
 /** Throws a `TypeError` that starts with the path of the mistake, such as `txn.success[1]`. */
 export function toTxn(path: string, txn: TxnInput): Txn {
-  checkFields(path, txn, { compare: ARRAY, success: ARRAY, failure: ARRAY });
-  const { compare = [], success = [], failure = [] } = txn;
+  if (!OBJECT.accepts(txn)) {
+    throw new TypeError(`${path}: expected an object of options, but got ${show(txn)}`);
+  }
+  // An unknown field may be the missing part under another name, such as `if` or `then`.
+  const isComplete = Object.keys(TXN_RULES).every((name) => name in txn);
+  const read = isComplete ? readFields : readExactFields;
+  const { compare = [], success = [], failure = [] } = read(path, txn, TXN_RULES);
   // Not `map`, which skips the holes of an array.
   return {
     compare: Array.from(compare, (each, i) => toCompare(`${path}.compare[${i}]`, each)),
@@ -105,9 +144,9 @@ export function toTxn(path: string, txn: TxnInput): Txn {
   };
 }
 
-function toCompare(path: string, compare: CompareInput): Compare {
+function toCompare(path: string, given: CompareInput): Compare {
+  const compare = readFields<object>(path, given, COMPARE_RULES) as CompareInput;
   const fields: Fields = compare;
-  checkFields(path, fields, COMPARE_RULES);
   const common = {
     range: toTarget(path, targetOf(path, fields)),
     operator: compare.operator ?? 'equal',
@@ -120,31 +159,32 @@ function toCompare(path: string, compare: CompareInput): Compare {
     checkArgument(path, 'leaseId', fields['leaseId'], ID);
     return { ...common, target, leaseId: fields['leaseId'] as string };
   }
-  const number = fields[target] ?? fields['number'];
+  const number = fields['number'] ?? fields[target];
   checkArgument(path, 'number', number, INTEGER);
   return { ...common, target, number: number as number };
 }
 
-/** The one field that a comparison names, directly or as its `target`. */
+/** The `target` of a comparison, or else the one field that it has. */
 function comparedField(path: string, fields: Fields): Compare['target'] {
-  const [field, ...others] = TARGETS.filter(
-    (name) => fields[name] !== undefined || fields['target'] === name,
-  );
+  if (fields['target'] !== undefined) return fields['target'] as Compare['target'];
+  const [field, ...others] = TARGETS.filter((name) => fields[name] !== undefined);
   if (field === undefined || others.length > 0) {
     throw new TypeError(`${path}: expected exactly one of ${TARGETS.join(', ')}`);
   }
-  if (fields[field] !== undefined && fields['number'] !== undefined) {
+  if (fields['number'] !== undefined) {
     throw new TypeError(`${path}: expected either "${field}" or "number"`);
   }
   return field;
 }
 
-function toOperation(path: string, operation: OperationInput): Operation {
-  if (!OBJECT.accepts(operation)) {
-    throw new TypeError(`${path}: expected an operation, but got ${show(operation)}`);
+function toOperation(path: string, given: OperationInput): Operation {
+  if (!OBJECT.accepts(given)) {
+    throw new TypeError(`${path}: expected an operation, but got ${show(given)}`);
   }
-  checkArgument(path, 'kind', operation.kind, KIND);
-  checkFields<object>(path, operation, { kind: KIND, ...OPERATION_RULES[operation.kind] });
+  checkArgument(path, 'kind', given.kind, KIND);
+  const rules = { kind: KIND, ...OPERATION_RULES[given.kind] };
+  const unsupported = given.kind === 'deleteRange' ? ['limit'] : [];
+  const operation = readFields<object>(path, given, rules, unsupported) as OperationInput;
   switch (operation.kind) {
     case 'put':
       return toPut(path, operation);
@@ -153,7 +193,7 @@ function toOperation(path: string, operation: OperationInput): Operation {
       return { kind: 'deleteRange', range, withPrevious: operation.withPrevious ?? false };
     }
     case 'range':
-      return toRead(path, operation);
+      return toRead(path, withSelection(path, operation));
     case 'txn':
       return { kind: 'txn', txn: toTxn(`${path}.txn`, operation.txn) };
   }
@@ -176,7 +216,6 @@ export function toPut(path: string, put: PutInput): Operation {
 
 function toRead(path: string, read: ReadInput): Operation {
   const { revision = 0, limit = 0, keysOnly = false, countOnly = false, selection } = read;
-  checkSelection(path, selection);
   return {
     kind: 'range',
     range: toTarget(path, targetOf(path, read)),
@@ -189,8 +228,9 @@ function toRead(path: string, read: ReadInput): Operation {
 }
 
 function targetOf(path: string, { key, prefix, range }: Fields): unknown {
-  if ([key, prefix, range].filter((each) => each !== undefined).length !== 1) {
+  if (range !== undefined) return range;
+  if ((key === undefined) === (prefix === undefined)) {
     throw new TypeError(`${path}: expected exactly one of key, prefix, range`);
   }
-  return range ?? key ?? { prefix };
+  return key ?? { prefix };
 }

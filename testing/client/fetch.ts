@@ -3,13 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { request, type Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
-import {
-  checkFields,
-  isOptions,
-  SIGNAL,
-  STRING,
-  type Rule,
-} from '../../base/arguments/check-fields';
+import { isOptions, SIGNAL, STRING } from '../../base/arguments/check-fields';
+import { essential, orFalsy, readFields, type LenientRule } from '../../base/arguments/read-fields';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
 export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {
@@ -18,38 +13,27 @@ export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'sig
 
 const BODILESS_STATUSES = [204, 205, 304];
 
-const ANY: Rule = { expected: 'any value', accepts: () => true };
-/** The other options of the global `fetch`, which a wrapper may pass on. They have no effect. */
-const IGNORED_OPTIONS = [
-  'cache',
-  'credentials',
-  'dispatcher',
-  'duplex',
-  'integrity',
-  'keepalive',
-  'mode',
-  'priority',
-  'redirect',
-  'referrer',
-  'referrerPolicy',
-  'window',
-];
-const INIT_RULES: Record<keyof FetchInit, Rule> = {
-  method: STRING,
-  // `Headers` checks them.
-  headers: ANY,
-  body: {
-    expected: 'a string, bytes, a stream or a JSON value',
-    accepts: (value) =>
-      typeof value !== 'function' &&
-      ![types.isPromise, types.isMap, types.isSet].some((is) => is(value)),
-  },
-  signal: { ...SIGNAL, accepts: (value) => value === null || SIGNAL.accepts(value) },
+const BODY: LenientRule = {
+  expected: 'a string, bytes, a stream or a JSON value',
+  accepts: (value) =>
+    typeof value !== 'function' &&
+    ![types.isPromise, types.isMap, types.isSet].some((is) => is(value)),
 };
+const INIT_RULES: Record<keyof FetchInit, LenientRule> = {
+  method: essential(orFalsy(STRING)),
+  // `Headers` checks their content.
+  headers: essential({ expected: 'an object', accepts: (value) => typeof value === 'object' }),
+  body: BODY,
+  signal: SIGNAL,
+};
+/** For a method that takes a body. With another one, `json` could be the expected response. */
+const WRITE_RULES = { ...INIT_RULES, body: essential(BODY, 'json', 'data', 'payload') };
+/** Other clients add these to the URL. Without a `dryRun` or a selector, a request does more. */
+const QUERY_OPTIONS = ['query', 'params', 'searchParams', 'qs'];
 
 /** Resolves with any response, and rejects if there is none. It follows no redirect. */
-export async function fetchThrough(agent: Agent, url: URL, init: FetchInit): Promise<Response> {
-  checkInit(init);
+export async function fetchThrough(agent: Agent, url: URL, given: FetchInit): Promise<Response> {
+  const init = readInit(url, given);
   const method = (init.method ?? 'GET').toUpperCase();
   const signal = init.signal ?? undefined;
   const body = await encodeBody(init.body ?? undefined);
@@ -84,11 +68,13 @@ function patchTypeOf(body: FetchInit['body']): string {
   return isArray ? 'application/json-patch+json' : 'application/merge-patch+json';
 }
 
-function checkInit(init: FetchInit): void {
-  if (init instanceof Request) return;
-  const isUsed = ([name]: [string, unknown]): boolean => !IGNORED_OPTIONS.includes(name);
-  const used = isOptions(init) ? Object.fromEntries(Object.entries(init).filter(isUsed)) : init;
-  checkFields<FetchInit>('fetch', used, INIT_RULES);
+function readInit(url: URL, given: FetchInit): FetchInit {
+  if (given instanceof Request) return given;
+  // As a callback of `map`, it gets an index.
+  if (typeof given === 'number') return {};
+  const isWrite = isOptions(given) && /^(POST|PUT|PATCH)$/i.test(String(given['method']));
+  const unsupported = url.search === '' ? QUERY_OPTIONS : [];
+  return readFields('fetch', given, isWrite ? WRITE_RULES : INIT_RULES, unsupported);
 }
 
 async function encodeBody(body: FetchInit['body']): Promise<string | Buffer | undefined> {

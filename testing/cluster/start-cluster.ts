@@ -55,8 +55,8 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
   const action =
     (name: Parameters<ClusterHost['act']>[0]) => async (member: string, second?: unknown) => {
       checkRunning(name);
-      // As a callback of `map`, it gets an index.
-      if (second !== undefined && typeof second !== 'number') {
+      // As a callback, it gets an index, or from a Set the same name again.
+      if (typeof second === 'string' && second !== member) {
         throw new TypeError(`${name}: expected only one argument, a member's name`);
       }
       await thread.call('act', name, memberName(name, member));
@@ -91,17 +91,21 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       const members = given.flat().map((member) => memberName('partition', member));
       await thread.call('partition', members);
     },
-    heal: async (given?: unknown) => {
+    heal: async (given?: unknown, index?: unknown) => {
       checkRunning('heal');
-      // Other arguments are ignored: as a hook, it gets the test runner's context.
-      if (typeof given === 'string' && [...info.replicas, ...info.apiservers].includes(given)) {
-        throw new TypeError('heal: it heals all members. For one, call restart() or resume().');
-      }
+      await checkHealed(thread, info, typeof index === 'number' ? undefined : given);
       await thread.call('heal');
     },
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+/** Other arguments than a name are ignored: as a hook, `heal` gets the test runner's context. */
+async function checkHealed(thread: Thread, info: ClusterInfo, given: unknown): Promise<void> {
+  if (![...info.replicas, ...info.apiservers].some((name) => name === given)) return;
+  if ((await thread.call('faulty')).every((name) => name === given)) return;
+  throw new TypeError('heal: it heals all members. For one, call restart() or resume().');
 }
 
 function memberName(method: string, member: unknown): string {

@@ -15,10 +15,12 @@ import {
   BOOLEAN,
   checkArgument,
   checkFields,
+  isOptions,
   isRecord,
   STRING,
   type Rule,
 } from '../../base/arguments/check-fields';
+import { readFields } from '../../base/arguments/read-fields';
 import { clockOf, type ClusterTime } from './clock';
 import { faultsOf, type Faults } from './faults';
 import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
@@ -105,17 +107,19 @@ export function controlApi(
       checkFields('findings', options, { acrossResets: BOOLEAN, finalizerMs: WHOLE_MS });
       return items('findings', 'findings', { ...options });
     },
-    minimalRoles: async (user, options) => {
+    minimalRoles: async (user, given) => {
       checkArgument('minimalRoles', 'user', user, STRING);
+      // As a callback of `map`, it gets an index.
+      const options = !given || typeof given === 'number' ? {} : given;
       return items('minimalRoles', 'rbac', { ...queryOf('minimalRoles', options), user });
     },
     history: async (object) => {
       if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
       return fetchHistory(clientFor('history'), { query: queryOf('history', object) });
     },
-    ui: async (options: object = {}) => {
+    ui: async (given?: unknown) => {
       checkRunning('ui');
-      checkFields('ui', options, {});
+      if (isOptions(given)) readFields<object>('ui', given, {}, ['port', 'host', 'listen']);
       return startUi();
     },
   };

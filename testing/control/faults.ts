@@ -1,6 +1,7 @@
 /** `k.faults`: fault injection through the `/keelson/v1/faults` routes. */
 import type { FaultSpec, FaultStatus, HeldRequest } from '../../apiserver/control';
 import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
+import { orDigits, readFields } from '../../base/arguments/read-fields';
 import { waitQuery, type ClientFor, type WaitOptions } from './wait-for';
 
 /** A request that a `hold` fault is holding. */
@@ -38,15 +39,17 @@ interface FaultList {
   readonly items: FaultStatus[];
 }
 
-const COUNT: Rule = { expected: 'an integer', accepts: Number.isInteger };
+const COUNT = orDigits({ expected: 'an integer', accepts: Number.isInteger });
 /** As JSON, a regular expression or a Map is `{}`, which matches every request. */
 const MATCH: Rule = {
   expected: 'an object of fields to match',
-  accepts: (value) => value === undefined || isOptions(value),
+  accepts: (value) => value === undefined || value === null || isOptions(value),
 };
 
 /** Implements {@link Faults}. */
 export function faultsOf(clientFor: ClientFor): Faults {
+  const list = async (method: string): Promise<FaultStatus[]> =>
+    (await clientFor(method).call<FaultList>('GET', 'faults')).items;
   return {
     add: async (body) => {
       checkArgument('faults.add', 'spec', body, { expected: 'an object', accepts: isOptions });
@@ -54,10 +57,11 @@ export function faultsOf(clientFor: ClientFor): Faults {
       const { id } = await clientFor('faults.add').call<FaultStatus>('POST', 'faults', { body });
       return faultOf(clientFor, id);
     },
-    list: async () => (await clientFor('faults.list').call<FaultList>('GET', 'faults')).items,
+    list: () => list('faults.list'),
     clear: async (given?: unknown) => {
+      const id = isRecord(given) && 'waitUntilFired' in given ? given['id'] : given;
       // Other arguments are ignored: as a hook, it gets the test runner's context.
-      if (typeof given === 'string' || (isRecord(given) && 'waitUntilFired' in given)) {
+      if (typeof id === 'string' && (await list('faults.clear')).some((each) => each.id !== id)) {
         throw new TypeError('faults.clear: it removes all faults. For one, call fault.remove().');
       }
       return (await clientFor('faults.clear').call<FaultList>('DELETE', 'faults')).items;
@@ -78,8 +82,8 @@ function faultOf(clientFor: ClientFor, id: string): Fault {
     id,
     status: () => status('status'),
     fired: async () => (await status('fired')).fired,
-    waitUntilFired: async (fired = 1, options) => {
-      checkArgument('waitUntilFired', 'times', fired, COUNT);
+    waitUntilFired: async (times, options) => {
+      const { times: fired = 1 } = readFields('waitUntilFired', { times }, { times: COUNT });
       await wait('waitUntilFired', { ...waitQuery('waitUntilFired', options), fired });
     },
     held: async (options) => {

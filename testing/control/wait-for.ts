@@ -2,7 +2,8 @@
 import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/control/client';
-import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
+import { isOptions } from '../../base/arguments/check-fields';
+import { readExactFields, TIMEOUT } from '../../base/arguments/read-fields';
 import {
   isNamedObject,
   targetOf,
@@ -56,8 +57,7 @@ const OBJECTS_SHOWN_MAX = 10;
 
 /** Validates the options, and returns them as query parameters. */
 export function waitQuery(method: string, options: WaitOptions = {}): { timeoutMs?: number } {
-  checkFields(method, options, { timeoutMs: DURATION });
-  return options;
+  return readExactFields(method, options, { timeoutMs: TIMEOUT });
 }
 
 /** Implements {@link WaitFor}. */
