@@ -52,6 +52,7 @@ export const INVARIANTS = {
   'a revision is the same everywhere, for ever': 8,
   'a revision rises by one': 8,
   'a watch is complete, in order, each event once': 8,
+  'watch progress never goes backwards': 8,
   'only compacted revisions are rejected': 8,
   'transactions are atomic': 8,
   // 9: leases

@@ -1,6 +1,7 @@
 /**
  * Checks watches against the timeline. Each must deliver every change in its selection from its
  * start revision on, once, in order and with the previous value, also across reconnects (S31, S32).
+ * Progress must be safe to resume after: not past a missing event, and never backwards (S34, S36).
  * With a label selector, gaining the label is an add and losing it is a delete (T5).
  */
 import {
@@ -20,7 +21,8 @@ interface RunningWatch {
   readonly opened: WatchRecord;
   /** Timeline index of the next step to check. */
   next: number;
-  last: EventRecord | undefined;
+  /** The newest event or progress notification. */
+  last: EventRecord | ProgressRecord | undefined;
 }
 
 /** What a watch has to deliver next. */
@@ -87,9 +89,21 @@ export class WatchCheck {
 
   #progress(watch: RunningWatch, progress: ProgressRecord): void {
     const due = this.#due(watch);
+    const reached = watch.last?.revision ?? watch.opened.after;
     if (due !== undefined && due.step.revision <= progress.revision) {
       this.#missing(watch, due, `the progress up to revision ${progress.revision}`, progress);
-    } else this.#order.saw(progress.atMs, progress.revision, progress);
+    } else if (progress.revision < reached) {
+      this.#breaches.add(
+        'watch progress never goes backwards',
+        `${progress.client} (${nameOf(watch.opened)}) got the progress up to revision ` +
+          `${progress.revision} when it was past revision ${reached}`,
+        [watch.opened, watch.last, progress],
+      );
+      this.#running.delete(progress.client);
+    } else {
+      watch.last = progress;
+      this.#order.saw(progress.atMs, progress.revision, progress);
+    }
   }
 
   /** Advances to the next step that the watch must deliver. */

@@ -2,6 +2,7 @@
  * The cluster under test as workloads see it: a store, API servers, and how to connect to them.
  * This interface stays valid while members join, leave, die or are partitioned.
  */
+import type { ClientHttp2Session } from 'node:http2';
 import type { KvClient } from '../../store/wire';
 
 /** An API server. Its address is stable across restarts. */
@@ -31,6 +32,8 @@ export interface RunningCluster {
    * that is given. The caller must close it.
    */
   storeClient(options?: { readonly replica?: string }): KvClient;
+  /** Connects to etcd's API at a random replica. The caller handles errors and destroys it. */
+  etcdSession(): ClientHttp2Session;
   /** Names of the replicas that belong to the cluster now. */
   readonly replicas: readonly string[];
 }

@@ -3,6 +3,7 @@
  * preloaded hook, and reaches the others through the harness's links. All keelson commands work on
  * its directory.
  */
+import { connect, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { installNativeCrc32, RealClock, systemRandom } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
@@ -144,6 +145,13 @@ export class TestCluster implements RunningCluster {
       endpoints: chosen.map(({ address }) => address),
       followsMembers: replica === undefined,
     });
+  }
+
+  etcdSession(): ClientHttp2Session {
+    const { address } = this.#random.pick(this.#cluster.members);
+    const { identity, peerName: servername } = this.#access.tls ?? {};
+    const tls = { ca: identity?.authority, cert: identity?.certificate, key: identity?.key };
+    return connect(`https://${address}`, { ...tls, servername });
   }
 
   /** The process of a replica or an API server. */

@@ -6,6 +6,7 @@ import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
 import { PACING_MUTANTS } from './pacing-mutants';
+import { PROGRESS_MUTANTS } from './progress-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INTEGRITY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,
 ];
 

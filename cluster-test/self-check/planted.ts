@@ -290,6 +290,23 @@ const WATCHES: readonly Planted[] = [
     }),
   },
   {
+    name: 'progress is below an event that came before it',
+    rule: 'watch progress never goes backwards',
+    plant: changeEvent('watch-1', (record) => {
+      const { client, atMs, revision } = record;
+      return [record, { kind: 'progress', client, atMs, revision: revision - 1 }];
+    }),
+  },
+  {
+    name: 'progress is below the start of a watch from a future revision',
+    rule: 'watch progress never goes backwards',
+    plant: changeEvent('watch-1', (record) => {
+      const [future, { revision }] = [{ client: 'future', atMs: record.atMs }, record];
+      const watch = { kind: 'watch', ...future, range: '', label: '' } as const;
+      return [record, { ...watch, after: revision + 1 }, { kind: 'progress', ...future, revision }];
+    }),
+  },
+  {
     name: 'a watch that goes on where it was leaves out an event',
     rule: WATCH,
     plant: changeEvent('watch-1', ({ client, atMs, revision }) => {

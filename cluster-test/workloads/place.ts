@@ -4,6 +4,7 @@ import type { RunningCluster } from '../harness/running-cluster';
 import { TIMELINE } from '../history/record';
 import { ApiConnection } from './api-connection';
 import { CONFIG_MAPS, NAMESPACE, type ApiResource } from './api-resources';
+import { EtcdWatchStream, type EtcdWatch } from './etcd-watch-stream';
 import { Informer } from './informer';
 import { pause, type Notebook } from './notebook';
 import { NotedApi } from './noted-api';
@@ -51,6 +52,14 @@ export class Place implements Workplace {
     this.#watches.set(client, watch);
     return watch;
   };
+
+  readonly reached = (): ReturnType<Workplace['reached']> => {
+    const revisions = [...this.#watches.values()].map(({ reached }) => reached);
+    return { slowest: Math.min(...revisions), fastest: Math.max(...revisions) };
+  };
+
+  readonly etcdWatches = (watches: readonly EtcdWatch[]): EtcdWatchStream =>
+    new EtcdWatchStream(this.#cluster.etcdSession(), this.notebook, watches);
 
   readonly informer = (client: string, resource: ApiResource, label = ''): Informer => {
     const api = this.api(client, resource);

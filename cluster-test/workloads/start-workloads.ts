@@ -3,6 +3,7 @@ import { HistoryWriter } from '../history/history-file';
 import { bank, openAccounts } from './bank';
 import { controllers } from './controllers';
 import { elections } from './elections';
+import { etcdObservers } from './etcd-observers';
 import { leases } from './leases';
 import { Notebook, pause } from './notebook';
 import { objectLocks } from './object-locks';
@@ -17,7 +18,7 @@ import type { Worker, Workload } from './workload';
 
 const WORKLOADS: readonly Workload[] = [
   ...[registers, registerLists, steadyReads, wordLists, bank, leases, observers],
-  slowObserver,
+  ...[slowObserver, etcdObservers],
   ...[objects, objectLists, objectLocks, elections, controllers],
 ];
 

@@ -1,10 +1,9 @@
 /** Watches a store range from a revision on, and records everything that is delivered. */
-import { fromUtf8 } from '../../base/encoding/bytes';
 import { isStoreError, type KvWatch, type Revision, type WatchBatch } from '../../store';
 import type { KvClient } from '../../store/wire';
 import { nowMs, pause, type Notebook } from './notebook';
 import { rangeOf } from './noted-store';
-import { storedText } from './stored-text';
+import { eventRecordOf } from './stored-text';
 
 const RETRY_MS = 200;
 
@@ -94,18 +93,7 @@ export class StoreWatch {
       notebook.add({ kind: 'progress', client, atMs, revision });
       return;
     }
-    for (const { kind, keyValue, previous } of batch.events) {
-      const key = fromUtf8(keyValue.key);
-      const isNew = keyValue.createRevision === keyValue.modRevision;
-      notebook.add({
-        ...{ kind: 'event', client, atMs, key },
-        type: kind === 'delete' ? 'deleted' : isNew ? 'added' : 'modified',
-        revision: keyValue.modRevision,
-        value: kind === 'delete' ? '' : storedText(key, keyValue.value),
-        version: kind === 'delete' ? 0 : keyValue.version,
-        previous: previous === undefined ? '' : storedText(key, previous.value),
-      });
-    }
+    for (const event of batch.events) notebook.add(eventRecordOf(client, atMs, event));
   }
 }
 

@@ -1,9 +1,9 @@
 /** Converts between stored values and their text in the history. */
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
-import type { KeyValue } from '../../store';
+import type { KeyValue, WatchEvent } from '../../store';
 import { digestOf } from '../check/complaints';
 import { LONG } from '../history/places';
-import type { Found } from '../history/record';
+import type { EventRecord, Found } from '../history/record';
 import { resourceOfKey, type ApiObject } from './api-resources';
 
 const LONG_CHARACTERS = 64 * 1024;
@@ -36,4 +36,19 @@ function shortText(text: string): string {
 export function foundOf({ key, value, modRevision, createRevision, version }: KeyValue): Found {
   const name = fromUtf8(key);
   return [name, storedText(name, value), modRevision, createRevision, version];
+}
+
+/** Converts a store's watch event to its record in the history. */
+export function eventRecordOf(client: string, atMs: number, event: WatchEvent): EventRecord {
+  const { kind, keyValue, previous } = event;
+  const key = fromUtf8(keyValue.key);
+  const isNew = keyValue.createRevision === keyValue.modRevision;
+  return {
+    ...{ kind: 'event', client, atMs, key },
+    type: kind === 'delete' ? 'deleted' : isNew ? 'added' : 'modified',
+    revision: keyValue.modRevision,
+    value: kind === 'delete' ? '' : storedText(key, keyValue.value),
+    version: kind === 'delete' ? 0 : keyValue.version,
+    previous: previous === undefined ? '' : storedText(key, previous.value),
+  };
 }

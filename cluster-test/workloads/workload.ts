@@ -1,6 +1,7 @@
 /** The interface of a workload: a set of clients, each doing one operation per call. */
 import type { Random } from '../../base/ports/random';
 import type { ApiResource } from './api-resources';
+import type { EtcdWatch, EtcdWatchStream } from './etcd-watch-stream';
 import type { Informer } from './informer';
 import type { Notebook } from './notebook';
 import type { NotedApi } from './noted-api';
@@ -27,6 +28,10 @@ export interface Workplace {
   readonly api: (client: string, resource: ApiResource) => NotedApi;
   /** Watches a store range after a revision, replacing the client's previous watch. */
   readonly watch: (client: string, range: string, after: number) => StoreWatch;
+  /** The lowest and the highest revision that those watches have reached. */
+  readonly reached: () => { readonly slowest: number; readonly fastest: number };
+  /** Opens watches on one stream of etcd's API, at any replica. The caller closes it. */
+  readonly etcdWatches: (watches: readonly EtcdWatch[]) => EtcdWatchStream;
   /** Starts an informer for all objects or one label. Its cache is checked at the end. */
   readonly informer: (client: string, resource: ApiResource, label?: string) => Informer;
 }
