@@ -30,3 +30,9 @@ export function withAlarm(alarms: Alarms, alarm: Alarm, isRaised: boolean): Alar
   if (isRaised) return [...alarms, { kind, memberId }];
   return alarms.filter((each) => each.kind !== kind || each.memberId !== memberId);
 }
+
+/**
+ * Why a full store should accept a put (S59). A `deletion` step may move the cluster to storage
+ * format 3; `upkeep` is accepted only once it is there. The caller bounds the growth.
+ */
+export type QuotaExemption = 'deletion' | 'upkeep';

@@ -9,7 +9,8 @@
  * responses. Every response carries the store revision at which it is valid.
  */
 import type { Brand } from '../base/brand';
-import type { Alarms } from './alarm';
+import type { Alarms, QuotaExemption } from './alarm';
+import type { MemberFormat } from './membership';
 
 /** Increases by one per mutating transaction. An empty store has 1; the first write makes 2. */
 export type Revision = Brand<number, 'Revision'>;
@@ -176,6 +177,13 @@ export interface LeaseGrant {
   readonly ttlSeconds: number;
 }
 
+/** Options of an optimistic put. */
+export interface OptimisticPutOptions {
+  readonly leaseId?: string;
+  /** Ignored by etcd, and by replicas up to 0.3.0. */
+  readonly quotaExemption?: QuotaExemption | undefined;
+}
+
 /** What a Kubernetes API server needs of a store. */
 export interface Kv {
   get(key: Uint8Array, options?: ReadOptions): Promise<GetResult>;
@@ -186,7 +194,7 @@ export interface Kv {
     key: Uint8Array,
     value: Uint8Array,
     expectedModRevision: Revision,
-    options?: { readonly leaseId?: string },
+    options?: OptimisticPutOptions,
   ): Promise<OptimisticResult>;
   /** Deletes if the key's modRevision is `expectedModRevision`. */
   optimisticDelete(key: Uint8Array, expectedModRevision: Revision): Promise<OptimisticResult>;
@@ -314,6 +322,8 @@ export interface MemberStatus {
   readonly alarms: Alarms;
   /** When its state was last rebuilt, in milliseconds since 1970; 0 for never. */
   readonly rebuiltMs: number;
+  /** Absent for etcd, for releases up to 0.3.0, and during a rebuild. */
+  readonly format?: MemberFormat;
 }
 
 /**

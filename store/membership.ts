@@ -56,3 +56,12 @@ export interface Membership {
   /** Changes a member's address, but not its role (R58). */
   memberMove(memberId: string, address: string): Promise<MemberList>;
 }
+
+/** The storage format of a member's data directory. */
+export interface MemberFormat {
+  readonly version: number;
+  /** Whether the member keeps the cluster from moving to a newer format (S60). */
+  readonly isHeld: boolean;
+  /** The oldest keelson release that can open it, such as `0.3.0`. */
+  readonly oldestRelease: string;
+}

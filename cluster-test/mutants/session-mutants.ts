@@ -82,7 +82,11 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   {
     name: 'session: one opens before all members support it',
     rule: 'S57',
-    patches: patch('store/replica/join-parts.ts', `ids.every(supports)`, `ids.some(supports)`),
+    patches: patch(
+      'store/replica/replicated-store.ts',
+      `whyBelow(SESSION_SCHEMA_VERSION)`,
+      `whyBelow(1)`,
+    ),
     killers: [FAILOVER],
   },
   {

@@ -16,13 +16,18 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
   const effect = effectOf(body);
   if (effect === undefined) return undefined;
   if (hasAlarm(alarms, 'corrupt')) return disagreement('write');
-  if (effect !== 'grows') return undefined;
+  return effect === 'grows' ? quotaExceeded(alarms) : undefined;
+}
+
+/** The error under a NOSPACE alarm. `obstacle` is what keeps an exempt write from format 3. */
+export function quotaExceeded(alarms: Alarms, obstacle?: string): StoreError {
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
-  return storeError(
-    'STORE_NO_SPACE',
+  const message =
     `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete data, and writes ` +
-      'resume within seconds, or raise --quota-bytes',
-  );
+    'resume within seconds, or raise --quota-bytes';
+  if (obstacle === undefined) return storeError('STORE_NO_SPACE', message);
+  const why = `This step of a deletion needs storage format 3, but ${obstacle}`;
+  return storeError('STORE_NO_SPACE', `${message}. ${why}`, { details: { obstacle } });
 }
 
 /** The error under a CORRUPT alarm: the members' states differ, and no majority agrees (S52). */
@@ -43,7 +48,7 @@ function effectOf(body: CommandBody): Effect {
     case 'leaseRevoke':
       return 'writes';
     case 'txn':
-      return effectOfTxn(body.txn);
+      return body.isQuotaExempt === true ? 'writes' : effectOfTxn(body.txn);
     default:
       return undefined;
   }

@@ -13,8 +13,7 @@ type ProtoBody = proto.Command['body'];
 
 /** The bytes of a command, which the caller owns. */
 export function encodeCommand(command: Command): Uint8Array {
-  const { requestId, caller, writeId } = command;
-  return proto.Command.encode({ requestId, body: bodyToProto(command), caller, writeId });
+  return proto.Command.encode(commandToProto(command.requestId, command, command));
 }
 
 /** The bytes of a command in pooled memory, after `headroom` bytes that the caller must fill. */
@@ -22,22 +21,31 @@ export function encodeCommandPooled(
   headroom: number,
   requestId: RequestId,
   body: CommandBody,
-  { caller, writeId }: CommandOrigin = {},
+  origin: CommandOrigin = {},
 ): Uint8Array {
-  const command = { requestId, body: bodyToProto(body), caller, writeId };
-  return proto.Command.encodePooled(command, headroom);
+  return proto.Command.encodePooled(commandToProto(requestId, body, origin), headroom);
 }
 
 /** Decodes from `start` on; throws a `RangeError` for anything this version does not know. */
 export function decodeCommand(bytes: Uint8Array, start = 0): Command {
   const options = { start, rejectsUnknownFields: () => true };
-  const { requestId, body, caller, writeId } = proto.Command.decode(bytes, options);
+  const { requestId, body, caller, writeId, isQuotaExempt } = proto.Command.decode(bytes, options);
   return {
     requestId,
     ...bodyFromProto(body),
     ...(caller && { caller }),
     ...(writeId && { writeId }),
+    ...(isQuotaExempt === true && { isQuotaExempt }),
   };
+}
+
+function commandToProto(
+  requestId: RequestId,
+  body: CommandBody,
+  { caller, writeId }: CommandOrigin,
+): Given<proto.Command> {
+  const isQuotaExempt = body.kind === 'txn' ? body.isQuotaExempt : undefined;
+  return { requestId, body: bodyToProto(body), caller, writeId, isQuotaExempt };
 }
 
 function bodyToProto(body: CommandBody): Given<ProtoBody> {

@@ -42,7 +42,8 @@ export type CommandBody =
       readonly withPrevious: boolean;
     }
   | { readonly kind: 'deleteRange'; readonly range: KeyRange; readonly withPrevious: boolean }
-  | { readonly kind: 'txn'; readonly txn: Txn }
+  /** `isQuotaExempt` passes the `noSpace` alarm, and moves the state to format 3 (S59). */
+  | { readonly kind: 'txn'; readonly txn: Txn; readonly isQuotaExempt?: true }
   /** Only sets the compact revision. The compactor removes the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
   /** The proposer picks a random 63-bit ID, and picks another after `STORE_LEASE_EXISTS`. */

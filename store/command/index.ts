@@ -8,7 +8,7 @@ export type {
   OfferedMember,
   RequestId,
 } from './command';
-export { disagreement, refusedByAlarms } from './alarm-refusal';
+export { disagreement, quotaExceeded, refusedByAlarms } from './alarm-refusal';
 export { decodeCommand, encodeCommand, encodeCommandPooled } from './codec';
 export { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from './optimistic';
 export { leasesOfRights, mayTxn, refusedByRights } from './rights-refusal';

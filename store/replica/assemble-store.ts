@@ -10,6 +10,7 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
 import type { Applier } from './applier';
+import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { CountKeeper } from './maintenance/count-keeper';
 import { LeaseKeeper } from './leases/lease-keeper';
@@ -48,8 +49,8 @@ export interface AssemblyOptions {
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
-  /** Whether every member is known to support client sessions (S57); true by default. */
-  readonly allSupportSessions?: () => boolean;
+  /** By default every format is accepted. */
+  readonly formatGate?: FormatGate;
   readonly sessionsMax?: number | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
@@ -135,7 +136,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),
     membership,
-    allSupportSessions: options.allSupportSessions ?? (() => true),
+    formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
   });
   const counts = new CountKeeper({ clock, counter: () => state.counter, fail });

@@ -12,7 +12,7 @@ import {
   type Wal,
 } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
-import { SCHEMA_VERSION, SESSION_SCHEMA_VERSION } from '../mvcc';
+import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type Elections } from '../wire';
 import { Applier } from './applier';
 import {
@@ -21,6 +21,7 @@ import {
   type AssembledStore,
   type AssemblyOptions,
 } from './assemble-store';
+import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
@@ -108,9 +109,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     memberId: config.memberId,
     incarnation: wal.identity.incarnation,
     electionTimeoutMs,
-    ...historyKeptBy(config),
-    ...timesOf(config),
-    ...sessionsOf(config, state, transport),
+    ...storeSettingsOf(config),
+    formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),
     commitApplyGap: gapReader(node, clock),
     askLeader: (ask) => link.ask(ask),
@@ -139,22 +139,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
 function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {
   const index = log.lastIndex();
   return { index, term: log.termAt(index) ?? 0 };
-}
-
-function sessionsOf(
-  { sessionsMax, memberId }: ReplicaConfig,
-  state: ReplicaState,
-  transport: PeerTransport,
-): Pick<AssemblyOptions, 'sessionsMax' | 'allSupportSessions'> {
-  return { sessionsMax, allSupportSessions: () => allSupportSessions(state, transport, memberId) };
-}
-
-/** Learners count too: they apply the same log. A member that has not joined yet knows of none. */
-function allSupportSessions(state: ReplicaState, transport: PeerTransport, ownId: string): boolean {
-  const ids = [...state.members().members.keys()] as MemberId[];
-  const supports = (id: MemberId): boolean =>
-    id === ownId || (transport.storeSchemaMaxOf(id) ?? 0) >= SESSION_SCHEMA_VERSION;
-  return ids.length > 0 && ids.every(supports);
 }
 
 function makeLeaderLink(
@@ -220,13 +204,6 @@ function makeMemberPeers(
   });
 }
 
-function historyKeptBy({
-  historyKeptMs = HISTORY_KEPT_MS,
-  historyKeptRevisions,
-}: ReplicaConfig): Pick<AssemblyOptions, 'historyKeptMs' | 'historyKeptRevisions'> {
-  return { historyKeptMs, historyKeptRevisions };
-}
-
 function makeUpkeep(parts: {
   readonly options: ReplicaOptions;
   readonly state: ReplicaState;
@@ -257,12 +234,16 @@ function makeUpkeep(parts: {
   });
 }
 
-/** The intervals that the configuration sets. The others keep their defaults. */
-function timesOf({
-  watchProgressMs,
-  leaseCheckpointMs,
-}: ReplicaOptions['config']): Pick<AssemblyOptions, 'watchProgressMs' | 'leaseCheckpointMs'> {
+/** The intervals that the configuration does not set keep their defaults. */
+function storeSettingsOf(
+  config: ReplicaConfig,
+): Pick<AssemblyOptions, 'historyKeptMs'> & Partial<AssemblyOptions> {
+  const { historyKeptMs = HISTORY_KEPT_MS, historyKeptRevisions, sessionsMax } = config;
+  const { watchProgressMs, leaseCheckpointMs } = config;
   return {
+    historyKeptMs,
+    historyKeptRevisions,
+    sessionsMax,
     ...(watchProgressMs !== undefined && { watchProgressMs }),
     ...(leaseCheckpointMs !== undefined && { leaseCheckpointMs }),
   };
@@ -315,7 +296,7 @@ function makeTransport(parts: {
     onUnreachable,
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: SCHEMA_VERSION,
-    storeSchemaMax: SESSION_SCHEMA_VERSION,
+    storeSchemaMax: announcedFormat(config, state),
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),

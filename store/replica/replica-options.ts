@@ -47,6 +47,8 @@ export interface ReplicaConfig {
   readonly leaseCheckpointMs?: number;
   /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
   readonly sessionsMax?: number | undefined;
+  /** Keeps the whole cluster in its current storage format (S60). Default false. */
+  readonly holdFormat?: boolean | undefined;
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */

@@ -8,6 +8,9 @@ import type { ReplicaState } from './replica-state';
 /** The minimum interval between samples of the gap, because each copies Raft's status. */
 const GAP_INTERVAL_MS = 20;
 
+/** The release that introduced each storage format. */
+const OLDEST_RELEASES: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.3.0', 3: '0.4.0' };
+
 /** Returns a rate-limited reader of the number of committed but unapplied entries (S53). */
 export function gapReader(node: RaftNode, clock: Clock): () => number {
   let atMs = Number.NEGATIVE_INFINITY;
@@ -36,12 +39,13 @@ export async function transferLeadership(
 
 /** This member as `keelson status` shows it. */
 export async function memberStatus(
-  { name, memberId, clusterId, address }: ReplicaConfig,
+  { name, memberId, clusterId, address, holdFormat = false }: ReplicaConfig,
   node: RaftNode,
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
 ): Promise<MemberStatus> {
   const databaseBytes = await state.sizeBytes();
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
+  const version = state.storedSchema();
   return {
     name,
     memberId,
@@ -57,5 +61,6 @@ export async function memberStatus(
     address,
     alarms: state.alarms(),
     rebuiltMs,
+    format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
   };
 }

@@ -33,6 +33,7 @@ import type {
   ListOptions,
   ListResult,
   MemberStatus,
+  OptimisticPutOptions,
   OptimisticResult,
   ReadOptions,
   Revision,
@@ -44,7 +45,14 @@ import type {
 import { checkLeaseId, checkLeaseTtl } from '../lease';
 import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
-import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../mvcc';
+import {
+  checkKey,
+  checkRequestBytes,
+  checkTxn,
+  isReadOnly,
+  SESSION_SCHEMA_VERSION,
+  txnBytes,
+} from '../mvcc';
 import type {
   LeasedAttempt,
   ServedStore,
@@ -53,6 +61,7 @@ import type {
   WatchHandle,
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
+import type { FormatGate } from './format-gate';
 import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
@@ -86,8 +95,7 @@ export interface ReplicatedStoreOptions {
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
-  /** Whether every member is known to support client sessions (S57). */
-  readonly allSupportSessions: () => boolean;
+  readonly formatGate: FormatGate;
   readonly sessionsMax: number;
   /** The user that commands are authorized for; absent for a trusted client. */
   readonly caller?: Caller;
@@ -105,11 +113,12 @@ export class ReplicatedStore implements ServedStore {
   constructor(options: ReplicatedStoreOptions) {
     this.#options = options;
     this.membership = options.membership;
-    const { leases, state, proposals, caller, reads } = options;
+    const { leases, state, proposals, caller, reads, formatGate } = options;
     this.#writes = new ClientWrites({
       state,
       proposals,
       caller,
+      formatGate,
       overload: () => this.#overload(),
       catchUp: () => reads.confirm(),
       checked: (read) => this.#checked(read),
@@ -139,12 +148,12 @@ export class ReplicatedStore implements ServedStore {
     key: Uint8Array,
     value: Uint8Array,
     expectedModRevision: Revision,
-    options: LeasedAttempt = {},
+    options: WriteAttempt & OptimisticPutOptions = {},
   ): Promise<OptimisticResult> {
     const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
-    return this.#writes.submit({ kind: 'txn', txn }, options).then(toOptimisticResult);
+    return this.#writes.submitPut(txn, options).then(toOptimisticResult);
   }
 
   optimisticDelete(
@@ -242,8 +251,8 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async openSession(): Promise<Session | undefined> {
-    const { state, allSupportSessions, random, sessionsMax } = this.#options;
-    if (state.sessionCount() === 0 && !allSupportSessions()) return undefined;
+    const { random, sessionsMax } = this.#options;
+    if ((await this.#writes.whyBelow(SESSION_SCHEMA_VERSION)) !== undefined) return undefined;
     const token = random.below(2 ** 32);
     return pick(
       await this.#writes.submit({ kind: 'openSession', token, sessionsMax }),

@@ -2,6 +2,7 @@
  * What travels between a client and a replica, as values. `codec/` maps them to the messages of
  * `kv-wire.proto` and back.
  */
+import type { QuotaExemption } from '../alarm';
 import type {
   KeyRange,
   KeyValue,
@@ -50,6 +51,7 @@ export type ClientBody =
       readonly value: Uint8Array;
       readonly expectedModRevision: Revision;
       readonly leaseId: string;
+      readonly quotaExemption?: QuotaExemption | undefined;
     }
   | {
       readonly kind: 'optimisticDelete';

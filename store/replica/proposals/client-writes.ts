@@ -1,13 +1,18 @@
 /** Takes the commands of clients into the log, or rejects those that apply would reject anyway. */
+import { hasAlarm } from '../../alarm';
 import type { Caller } from '../../auth';
 import {
+  quotaExceeded,
   refusedByAlarms,
   sessionExpired,
   type CommandBody,
   type CommandResult,
 } from '../../command';
 import type { StoreError } from '../../errors';
+import type { OptimisticPutOptions, Txn } from '../../kv';
+import { LATEST_SCHEMA_VERSION } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
+import type { FormatGate } from '../format-gate';
 import type { ServedState } from '../replica-state';
 import { originalResult } from './original-result';
 import type { PendingProposals } from './pending-proposals';
@@ -18,6 +23,7 @@ export interface ClientWritesOptions {
   readonly proposals: PendingProposals;
   /** Whose permissions apply; absent for a trusted client. */
   readonly caller?: Caller | undefined;
+  readonly formatGate: FormatGate;
   /** The rejection while too many entries wait to be applied. */
   readonly overload: () => StoreError | undefined;
   /** Resolves when the state includes all that was committed before the call. */
@@ -26,7 +32,7 @@ export interface ClientWritesOptions {
   readonly checked: <T>(read: Promise<T>) => Promise<T>;
 }
 
-/** The write path of a store. No method is `async`, which would cost each write a promise. */
+/** The write path of a store. The usual one is not `async`, which would cost a promise. */
 export class ClientWrites {
   readonly #options: ClientWritesOptions;
 
@@ -50,6 +56,43 @@ export class ClientWrites {
       .then((result) =>
         result.kind === 'repeat' ? checked(originalResult(body, result.outcome, state)) : result,
       );
+  }
+
+  /** Submits an optimistic put. Its exemption enters the log only under the alarm (S59). */
+  submitPut(txn: Txn, attempt: WriteAttempt & OptimisticPutOptions): Promise<CommandResult> {
+    if (attempt.quotaExemption !== undefined && this.#isFull()) {
+      if (this.#options.state.schema() >= LATEST_SCHEMA_VERSION) {
+        return this.submit({ kind: 'txn', txn, isQuotaExempt: true }, attempt);
+      }
+      if (attempt.quotaExemption === 'deletion') return this.#submitFirstExempt(txn, attempt);
+    }
+    return this.submit({ kind: 'txn', txn }, attempt);
+  }
+
+  /** Why no entry of `format` may be proposed, or undefined if one may (S57, S60). */
+  async whyBelow(format: number): Promise<string | undefined> {
+    const { state, formatGate, catchUp } = this.#options;
+    const check = (): string | undefined =>
+      state.schema() >= format ? undefined : formatGate(format);
+    if (state.schema() >= format || check() !== undefined) return check();
+    // The move is final, and a member that lags may not know of one that has joined.
+    await catchUp();
+    return check();
+  }
+
+  async #submitFirstExempt(txn: Txn, attempt: WriteAttempt): Promise<CommandResult> {
+    const reason = await this.whyBelow(LATEST_SCHEMA_VERSION);
+    const body = { kind: 'txn', txn } as const;
+    if (!this.#isFull()) return this.submit(body, attempt);
+    if (reason === undefined) return this.submit({ ...body, isQuotaExempt: true }, attempt);
+    if (attempt.isRepeat === true) return this.submit(body, attempt);
+    throw quotaExceeded(this.#options.state.alarms(), reason);
+  }
+
+  /** Under a `corrupt` alarm no write is accepted, so none may move the format. */
+  #isFull(): boolean {
+    const alarms = this.#options.state.alarms();
+    return hasAlarm(alarms, 'noSpace') && !hasAlarm(alarms, 'corrupt');
   }
 
   /** This member may lag behind the one that opened the session. */

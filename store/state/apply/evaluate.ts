@@ -21,6 +21,7 @@ import {
   checkReadRevision,
   compactedError,
   evaluateTxn,
+  LATEST_SCHEMA_VERSION,
   leaseNotFound,
   WriteTxn,
   type Configuration,
@@ -73,6 +74,7 @@ export function evaluateCommand(
   { index, term }: { readonly index: number; readonly term: number },
   changes: RevisionEvents[],
 ): CommandResult {
+  if (command.kind === 'txn' && command.isQuotaExempt) state.schema = LATEST_SCHEMA_VERSION;
   const refusal = refusedByAlarms(state.alarms, command) ?? refusedToCaller(state, command);
   if (refusal !== undefined) return failed(state, refusal);
   switch (command.kind) {

@@ -19,6 +19,7 @@ import type {
   ListOptions,
   ListResult,
   MemberStatus,
+  OptimisticPutOptions,
   OptimisticResult,
   ReadOptions,
   Revision,
@@ -112,11 +113,11 @@ class WireClient implements KvClient {
     key: Uint8Array,
     value: Uint8Array,
     expectedModRevision: Revision,
-    { leaseId = NO_ID }: { readonly leaseId?: string } = {},
+    { leaseId = NO_ID, quotaExemption }: OptimisticPutOptions = {},
   ): Promise<OptimisticResult> {
     return optimisticResult(
       await this.#write(
-        { kind: 'optimisticPut', key, value, expectedModRevision, leaseId },
+        { kind: 'optimisticPut', key, value, expectedModRevision, leaseId, quotaExemption },
         'optimistic',
       ),
     );

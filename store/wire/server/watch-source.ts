@@ -14,6 +14,7 @@ import type {
   LeaseGrant,
   ListOptions,
   ListResult,
+  OptimisticPutOptions,
   OptimisticResult,
   Revision,
   TransferResult,
@@ -75,7 +76,7 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
     key: Uint8Array,
     value: Uint8Array,
     expectedModRevision: Revision,
-    options?: LeasedAttempt,
+    options?: WriteAttempt & OptimisticPutOptions,
   ): Promise<OptimisticResult>;
   optimisticDelete(
     key: Uint8Array,

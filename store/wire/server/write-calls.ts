@@ -23,10 +23,9 @@ export function callWrite(
   const { writeId, isRepeat } = attempt;
   switch (body.kind) {
     case 'optimisticPut': {
-      const { key, value, expectedModRevision, leaseId } = body;
-      return store
-        .optimisticPut(key, value, expectedModRevision, { leaseId, writeId, isRepeat })
-        .then(optimisticResponse);
+      const { key, value, expectedModRevision, leaseId, quotaExemption } = body;
+      const options = { leaseId, quotaExemption, writeId, isRepeat };
+      return store.optimisticPut(key, value, expectedModRevision, options).then(optimisticResponse);
     }
     case 'optimisticDelete':
       return store

@@ -1,0 +1,119 @@
+/**
+ * Goal: a full store accepts the steps of a deletion, and the format that they need is entered only
+ * with the consent of every member (S59, S60).
+ * Method: three replicas on simulated time, and a fourth that can join.
+ */
+import { deepEqual } from 'node:assert';
+import t, { type Test } from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import type { QuotaExemption } from '../alarm';
+import type { Revision } from '../kv';
+import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+
+const HOLD = { holdFormat: true };
+const ACCEPTED = 'accepted';
+
+async function setUp(t: Test, seed: string, { isHeld = false } = {}) {
+  const cluster = new SimReplicas(seed, 4, { quotaBytes: 50_000 }, { initial: 3 });
+  const { simulator } = cluster;
+  const [a, b, c, joiner] = cluster.members as [SimMember, SimMember, SimMember, SimMember];
+  for (const member of [a, b, c]) await cluster.start(member, isHeld && member === c ? HOLD : {});
+  t.teardown(() => deepEqual(cluster.failures, []));
+  const settle = () => simulator.runFor(3_000);
+  await settle();
+  const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise);
+  let keys = 0;
+  /** Returns `ACCEPTED`, or the error's message. */
+  const put = (via: SimMember, quotaExemption?: QuotaExemption, bytes = 10): Promise<string> => {
+    const { kv } = cluster.client([via.address]);
+    const [key, value] = [utf8(`k${++keys}`), new Uint8Array(bytes)];
+    const write = kv.optimisticPut(key, value, 0 as Revision, { quotaExemption });
+    return run(write.then(() => ACCEPTED).catch((error: unknown) => String(error)));
+  };
+  const fill = async () => {
+    await put(a, undefined, 60_000);
+    await settle();
+  };
+  const formats = async () => {
+    await settle();
+    return (await cluster.statuses()).map(({ format }) => format?.version);
+  };
+  const restart = async (member: SimMember, config = {}) => {
+    await cluster.stop(member);
+    await cluster.start(member, config);
+    await settle();
+  };
+  return { cluster, a, b, c, joiner, run, settle, put, fill, formats, restart };
+}
+
+t.test('only a deletion under the alarm moves the cluster to format 3 (S59)', async (t) => {
+  const { cluster, a, b, c, put, fill, formats, restart } = await setUp(t, 'exempt');
+  t.equal(await put(a, 'deletion'), ACCEPTED);
+  await fill();
+  t.match(await put(a, 'upkeep'), /NOSPACE/);
+  t.strictSame(await formats(), [2, 2, 2]);
+  t.equal(await put(a, 'deletion'), ACCEPTED);
+  t.strictSame(await formats(), [3, 3, 3]);
+  t.equal(await put(b, 'upkeep'), ACCEPTED);
+  t.match(await put(b), /NOSPACE/);
+  await restart(a, HOLD);
+  cluster.kill(c);
+  t.strictSame(await formats(), [3, 3], 'for good');
+  t.equal(await put(a, 'deletion'), ACCEPTED, 'and nobody is asked again');
+});
+
+t.test('one member holds the cluster at format 1, and then at 2 (S60)', async (t) => {
+  const world = await setUp(t, 'hold', { isHeld: true });
+  const { cluster, a, b, c, put, fill, formats, restart } = world;
+  for (const member of [a, b, c]) t.equal(await put(member), ACCEPTED, 'without a session');
+  t.strictSame(await formats(), [1, 1, 1]);
+  t.strictSame((await cluster.statuses())[2]?.format, {
+    version: 1,
+    isHeld: true,
+    oldestRelease: '0.1.0',
+  });
+  await restart(c);
+  await fill();
+  await restart(c, HOLD);
+  for (const member of [a, b, c]) {
+    t.match(await put(member, 'deletion'), /NOSPACE.*format 3, but r3 runs with --hold-format/);
+  }
+  t.strictSame(await formats(), [2, 2, 2]);
+  await restart(c);
+  t.equal(await put(a, 'deletion'), ACCEPTED);
+});
+
+t.test('a member that is down may come back with a hold (S60)', async (t) => {
+  const { cluster, a, c, put, fill, formats, settle } = await setUp(t, 'down');
+  await fill();
+  cluster.kill(c);
+  await settle();
+  t.match(await put(a, 'deletion'), /format 3, but r3 is not connected/);
+  t.strictSame(await formats(), [2, 2]);
+});
+
+t.test('a learner holds the cluster, before and after its snapshot (S60)', async (t) => {
+  const { cluster, a, joiner, run, put, fill, formats } = await setUp(t, 'joiner');
+  await fill();
+  const { memberId, name, address } = joiner;
+  await run(cluster.client([a.address]).kv.memberAdd({ memberId, name, address }));
+  await formats();
+  t.match(await put(a, 'deletion'), /r4 is not connected/);
+  await cluster.start(joiner, HOLD);
+  t.strictSame(await formats(), [2, 2, 2, 2]);
+  t.match(await put(a, 'deletion'), /r4 runs with --hold-format/);
+});
+
+t.test('a member that lags catches up before it moves the format (S60)', async (t) => {
+  const world = await setUp(t, 'lag', { isHeld: true });
+  const { cluster, a, b, c, joiner, run, formats, restart } = world;
+  await restart(c);
+  const leader = await cluster.leader();
+  const follower = [a, b, c].find((member) => member !== leader)!;
+  const { memberId, name, address } = joiner;
+  await run(leader.replica!.kv.membership.memberAdd({ memberId, name, address }));
+  const { members } = await run(follower.replica!.kv.membership.memberList());
+  t.equal(members.length, 3, 'the follower has not heard of the fourth');
+  t.equal(await run(follower.replica!.kv.openSession()), undefined);
+  t.strictSame(await formats(), [1, 1, 1]);
+});

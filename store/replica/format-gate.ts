@@ -1,0 +1,47 @@
+/**
+ * Decides whether an entry may move the cluster to a newer storage format (S57, S60). Each member
+ * announces in its handshake the newest format that it accepts.
+ */
+import type { MemberId, PeerTransport } from '../../raft';
+import { LATEST_SCHEMA_VERSION } from '../mvcc';
+import type { ReplicaConfig } from './replica-options';
+import type { ServedState } from './replica-state';
+
+/** Why the cluster must stay below `format`, or undefined if every member accepts it. */
+export type FormatGate = (format: number) => string | undefined;
+
+/** What the gate consults. */
+export interface FormatGateParts {
+  readonly config: Pick<ReplicaConfig, 'memberId' | 'holdFormat'>;
+  readonly state: Pick<ServedState, 'members' | 'schema'>;
+  readonly transport: Pick<PeerTransport, 'peers' | 'storeSchemaMaxOf'>;
+}
+
+/** The newest format that a member accepts. */
+export function announcedFormat(
+  { holdFormat }: FormatGateParts['config'],
+  state: FormatGateParts['state'],
+): number {
+  return holdFormat === true ? state.schema() : LATEST_SCHEMA_VERSION;
+}
+
+/**
+ * Learners count too: they apply the same log. An announcement counts only while its member is
+ * connected, because the member may since have restarted with a hold or an older release.
+ */
+export function formatGate({ config, state, transport }: FormatGateParts): FormatGate {
+  return (format) => {
+    const { members } = state.members();
+    if (members.size === 0) return 'this member has not joined yet';
+    const connected = transport.peers().flatMap(({ id, isConnected }) => (isConnected ? id : []));
+    for (const [id, { name }] of members) {
+      const isOwn = id === config.memberId;
+      if (!isOwn && !connected.includes(id as MemberId)) return `${name} is not connected`;
+      const accepted = isOwn
+        ? announcedFormat(config, state)
+        : (transport.storeSchemaMaxOf(id as MemberId) ?? 0);
+      if (accepted < format) return `${name} runs with --hold-format or is an older release`;
+    }
+    return undefined;
+  };
+}
