@@ -11,7 +11,7 @@ import type { Clock } from '../base/ports/clock';
 import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-options';
 import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
-import { bootstrap } from './bootstrap';
+import { bootstrap, resumeBootstrap } from './bootstrap';
 import { Control, type ControlOptions } from './control';
 import {
   CONTROLLER_NAMES,
@@ -26,7 +26,7 @@ import type { ApiHandler } from './machinery/api-handler';
 import { MeteredKv } from './metered-kv';
 import {
   builtinResources,
-  keptObjects,
+  keptObjects as allKeptObjects,
   newUid,
   parseClusterIpRanges,
   type ClusterIpRanges,
@@ -114,9 +114,9 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   loopback.connect(handle);
   const running = new AbortController();
   const background = new Background();
-  const kept = keptObjectsOf(options, clusterIpRanges);
-  const forControllers = { client: loopback, keptObjects: kept, resources, types };
-  const controllers = createControllers(given, forControllers);
+  const keptObjects = keptObjectsOf(options, clusterIpRanges);
+  const toCreate = { ...options, steps: options.bootstrap, loopback, keptObjects, definitions };
+  const controllers = createControllers(given, { client: loopback, keptObjects, resources, types });
   return {
     handle,
     metrics,
@@ -131,8 +131,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       await storages.whenReady();
       checkDecodable(storages, options);
       for (const loop of loops) background.add(loop(running.signal));
-      const toCreate = { steps: options.bootstrap, loopback, keptObjects: kept, definitions };
-      await bootstrap({ ...options, ...toCreate }, running.signal);
+      const isComplete = await bootstrap(toCreate, running.signal);
+      if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));
       background.add(controllers.run(address));
       state.isStarted = true;
     },
@@ -214,7 +214,7 @@ function createControllers(
 }
 
 function keptObjectsOf(options: ApiServerOptions, [range]: ClusterIpRanges): readonly KeptObject[] {
-  const all = keptObjects(options.authorities ?? {}, range, options.frontProxy?.requestHeader);
+  const all = allKeptObjects(options.authorities ?? {}, range, options.frontProxy?.requestHeader);
   if (options.emptyNamespaces !== true) return all;
   return all.filter(({ object }) => object.metadata.namespace !== undefined);
 }

@@ -13,6 +13,7 @@ import {
   BOOTSTRAP_PRIORITY_LEVELS,
   builtinApiServices,
   createMissing,
+  isQuotaAlarm,
   type KeptObject,
   type ResourceDefinition,
 } from './registry';
@@ -37,24 +38,42 @@ export interface BootstrapParts {
 
 /** Delay between attempts while the store accepts no writes. */
 const RETRY_MS = 500;
+const FULL_RETRY_MS = 5_000;
 /** Status reasons of transient failures. */
 const PASSING: readonly string[] = ['Timeout', 'ServiceUnavailable', 'TooManyRequests'];
 
 const FLOW_CONTROL = '/apis/flowcontrol.apiserver.k8s.io/v1';
 
-/** Retries until all objects exist, so that a server waits for the store to elect a leader. */
-export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
+/**
+ * Retries until all objects exist, so that a server waits for the store to elect a leader. Returns
+ * false if the store is full: the server must start all the same, since it serves the deletes.
+ */
+export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<boolean> {
   for (;;) {
     try {
       if (parts.steps?.includes('defaults') ?? true) await createDefaults(parts, signal);
       if (parts.steps?.includes('keptObjects') ?? true) await createKept(parts, signal);
-      return;
+      return true;
     } catch (error) {
+      if (isQuotaAlarm(error)) return false;
       if (signal.aborted || !isApiError(error) || !PASSING.includes(error.reason)) throw error;
       const cause = error.message;
       parts.logger.warn('cannot create the bootstrap objects; retrying', { cause });
       await delay(parts.clock, RETRY_MS, signal);
     }
+  }
+}
+
+/** Completes a bootstrap that a full store has interrupted, or ends when the signal aborts. */
+export async function resumeBootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
+  parts.logger.warn('the store is full; missing bootstrap objects are created once it has room');
+  try {
+    do await delay(parts.clock, FULL_RETRY_MS, signal);
+    while (!signal.aborted && !(await bootstrap(parts, signal)));
+  } catch (error) {
+    if (signal.aborted) return;
+    const cause = error instanceof Error ? error.message : String(error);
+    parts.logger.warn('cannot create the bootstrap objects', { cause });
   }
 }
 

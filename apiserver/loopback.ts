@@ -11,6 +11,7 @@ import {
   type UserInfo,
 } from './auth';
 import type { ApiHandler, ApiRequest, ApiResponse } from './machinery/api-handler';
+import { textAt } from './machinery/fields';
 import { encodeJson, parseTrustedJson } from './machinery/json';
 import type { Json, KubernetesObject } from './machinery/object';
 import { ApiError, type Status } from './machinery/status';
@@ -21,6 +22,8 @@ const PATCH_TYPES = {
   json: 'application/json-patch+json',
   apply: 'application/apply-patch+yaml',
 } as const;
+
+const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 /** The format of a patch. */
 export type PatchType = keyof typeof PATCH_TYPES;
@@ -33,6 +36,8 @@ export interface LoopbackRequest {
   readonly body?: Json;
   /** Of a PATCH; `merge` by default. */
   readonly patchType?: PatchType;
+  /** Of a collection: the response has only the metadata of its items. */
+  readonly isMetadataOnly?: boolean;
   /** The controller that sends it. The user agent and field manager are `keelson-` and its name. */
   readonly controller?: string;
   /**
@@ -133,7 +138,11 @@ export class Loopback implements Authenticator {
       method,
       path,
       query: new URLSearchParams(query),
-      headers: { 'user-agent': `keelson-${controller}`, 'content-type': type },
+      headers: {
+        'user-agent': `keelson-${controller}`,
+        'content-type': type,
+        ...(options.isMetadataOnly === true && { accept: METADATA_LIST }),
+      },
       certificate: undefined,
       remoteAddress: 'loopback',
       readBody: () => Promise.resolve(bytes),
@@ -158,11 +167,13 @@ function failureOf({ status: code, headers }: ApiResponse, body: Uint8Array): Ap
 }
 
 function errorOf(status: Status): ApiError {
+  const continueToken = textAt(status, 'metadata', 'continue');
   return new ApiError({
     code: status.code ?? 500,
     reason: status.reason ?? '',
     message: status.message ?? '',
     ...(status.details === undefined ? {} : { details: status.details }),
+    ...(continueToken === '' ? {} : { continueToken }),
   });
 }
 

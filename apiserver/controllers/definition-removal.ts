@@ -9,6 +9,7 @@
 import { hasCondition } from '../crd/schema';
 import { groupResourceName } from '../machinery/object';
 import { DEFINITION_FINALIZER, type ResourceDefinition } from '../registry';
+import { deleteInPages, readMetadata } from './collection-pages';
 import { DEFINITIONS } from './definitions';
 import {
   keyOf,
@@ -17,7 +18,7 @@ import {
   type Controller,
   type ControllerContext,
 } from './framework';
-import { collectionPath, laneOf, UNCONVERTED } from './resource-table';
+import { collectionPath, laneOf } from './resource-table';
 
 /** Objects are often deleted in bursts, so one delayed check covers a whole burst. */
 const LOOK_AGAIN_MS = 50;
@@ -69,11 +70,20 @@ export function definitionRemoval(context: ControllerContext): Controller {
 
 /** Deletes all objects, namespace by namespace. Returns true if none is left. */
 async function deleteObjects(client: Client, resource: ResourceDefinition): Promise<boolean> {
-  const objects = await client.items(collectionPath(resource), UNCONVERTED);
-  for (const namespace of new Set(objects.map(({ metadata }) => metadata.namespace))) {
-    const path = collectionPath(resource, namespace);
-    await client.send({ method: 'DELETE', path, query: { unadmitted: 'true' } });
+  const namespaces = await namespacesWithObjects(client, resource);
+  for (const namespace of namespaces) {
+    await deleteInPages(client, collectionPath(resource, namespace), { unadmitted: 'true' });
   }
-  if (objects.length === 0) return true;
-  return (await client.items(collectionPath(resource), UNCONVERTED)).length === 0;
+  return namespaces.size === 0 || (await namespacesWithObjects(client, resource)).size === 0;
+}
+
+async function namespacesWithObjects(
+  client: Client,
+  resource: ResourceDefinition,
+): Promise<ReadonlySet<string | undefined>> {
+  const found = new Set<string | undefined>();
+  await readMetadata(client, collectionPath(resource), ({ metadata }) =>
+    found.add(metadata.namespace),
+  );
+  return found;
 }

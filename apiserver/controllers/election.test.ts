@@ -17,7 +17,7 @@ class World {
   lease: KubernetesObject | undefined;
   writes = 0;
   /** Affects the server `a` only. */
-  fault: 'slow' | 'unreachable' | 'responseLost' | 'writesFail' | undefined;
+  fault: 'slow' | 'unreachable' | 'responseLost' | 'writesFail' | 'full' | undefined;
 
   start(name: string): void {
     const client = { send: (request: LoopbackRequest) => this.#send(name, request) };
@@ -47,6 +47,7 @@ class World {
     if (this.lease === undefined && method !== 'POST') throw notFound(LEASES, 'lease');
     if (method === 'GET') return this.lease!;
     if (fault === 'writesFail') throw internalError(fault);
+    if (fault === 'full') throw internalError('Storage quota exceeded (NOSPACE alarm on 1)');
     const { metadata, ...rest } = body as KubernetesObject;
     if (metadata.resourceVersion !== this.lease?.metadata.resourceVersion) {
       throw objectModified(LEASES, 'lease');
@@ -100,4 +101,23 @@ t.test('a lone server rarely writes, yet a successor waits only 5 s (K87)', asyn
   world.start('b');
   await world.run(5_000);
   t.same(world.events, ['a leads', 'b leads']);
+});
+
+t.test('a server leads on a full store, and writes its Lease later or yields (S59)', async (t) => {
+  for (const holder of [undefined, '', 'a_0']) {
+    for (const hasRival of [false, true]) {
+      const world = new World();
+      const metadata = { resourceVersion: '0' };
+      if (holder !== undefined) world.lease = { metadata, spec: { holderIdentity: holder } };
+      world.fault = 'full';
+      world.start('a');
+      await world.run(30_000);
+      t.strictSame(world.events.splice(0), ['a leads']);
+      if (hasRival) world.start('b');
+      else world.fault = undefined;
+      await world.run(10_000);
+      t.strictSame(world.events, hasRival ? ['b leads', 'a stops', 'a warns'] : []);
+      t.match(world.lease, { spec: { holderIdentity: hasRival ? 'b_1' : 'a_1' } });
+    }
+  }
 });

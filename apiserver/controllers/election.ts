@@ -14,15 +14,19 @@
  * everything, which an overloaded machine can least afford. So two may lead until the slow one
  * reaches the store again. Their updates have preconditions, so one of them gets a conflict. A
  * create with `generateName` has none: both may create a Pod, and the surplus one is deleted again.
+ *
+ * A full store may reject the Lease (S59), yet only the controllers can finish the deletions that
+ * empty it. So a server leads if it would have taken the Lease, and writes it when it can.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Loopback } from '../loopback';
 import { isJsonObject } from '../machinery/json';
-import type { JsonObject, KubernetesObject } from '../machinery/object';
+import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { formatMicroTime } from '../machinery/time';
+import { isQuotaAlarm } from '../registry';
 
 /** Dependencies of the election, and this server's identity in it. */
 export interface ElectionOptions {
@@ -49,7 +53,7 @@ const FROM_CACHE = { resourceVersion: '0' };
 export class Election {
   readonly #options: ElectionOptions;
   readonly #identity: string;
-  /** The Lease as this server wrote it last. */
+  /** The Lease as this server wrote it last, or tried to in a full store. */
   #own: KubernetesObject | undefined;
   #renewedMs = 0;
   /** When the current version of another server's Lease was first observed. */
@@ -109,7 +113,10 @@ export class Election {
       // Even a conflict proves nothing: an earlier renewal may have timed out and yet been applied.
       const current = await this.#read({}, signal);
       if (current === undefined) return this.#create(signal);
-      return this.#isOwn(current) ? this.#extend(current, signal) : undefined;
+      if (this.#isOwn(current)) return this.#extend(current, signal);
+      if (current.metadata.resourceVersion !== own.metadata.resourceVersion) return undefined;
+      // A full store has not taken this server's claim yet, nor any other.
+      throw error;
     }
   }
 
@@ -136,13 +143,25 @@ export class Election {
       return undefined;
     }
     const { leaseTransitions = 0 } = specOf(lease);
-    return this.#put(lease, this.#newSpec(leaseTransitions + 1), signal);
+    const spec = this.#newSpec(leaseTransitions + 1);
+    return this.#claim({ ...lease, spec }, this.#put(lease, spec, signal));
   }
 
   async #create(signal: AbortSignal): Promise<KubernetesObject> {
     const body = { metadata: { name: LEASE_NAME }, spec: this.#newSpec(0) };
     const options = { method: 'POST', path: LEASES, body, signal };
-    return (await this.#options.client.send(options)) as KubernetesObject;
+    return this.#claim(body, this.#options.client.send(options));
+  }
+
+  /** The Lease that `write` stores. In a full store, the claim itself, due for renewal. */
+  async #claim(claim: KubernetesObject, write: Promise<Json>): Promise<KubernetesObject> {
+    try {
+      return (await write) as KubernetesObject;
+    } catch (error) {
+      if (!isQuotaAlarm(error)) throw error;
+      this.#renewedMs = Number.NEGATIVE_INFINITY;
+      return claim;
+    }
   }
 
   #newSpec(leaseTransitions: number): LeaseSpec {

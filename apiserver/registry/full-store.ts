@@ -1,6 +1,6 @@
 /**
- * Deletion while the store is over its quota (S27). The store then accepts deletes but no puts, so
- * an object cannot be marked with a deletionTimestamp.
+ * Deletion while the store is over its quota (S27). Marking an object is a put, which a full store
+ * accepts only in format 3 (S59), and an external etcd never.
  */
 import { hasCode } from '../../base/error';
 import type { KubernetesObject } from '../machinery/object';
@@ -13,15 +13,22 @@ export function isStoreFull(error: unknown): error is ApiError {
   return isApiError(error) && hasCode(error.cause, 'STORE_NO_SPACE');
 }
 
+/** Whether keelson's own store rejected a loopback request as full. Such an error has no cause. */
+export function isQuotaAlarm(error: unknown): boolean {
+  return isApiError(error) && error.message.includes('(NOSPACE alarm on ');
+}
+
 /** The error for an object that cannot be deleted without being marked, with what to do instead. */
 export function cannotMark(
   definition: ResourceDefinition,
   marked: KubernetesObject,
   { cause }: ApiError,
 ): ApiError {
+  const obstacle = hasCode(cause, 'STORE_NO_SPACE') ? cause.details['obstacle'] : undefined;
+  const why = typeof obstacle === 'string' ? `, which needs storage format 3, but ${obstacle}` : '';
   return internalError(
     `Storage quota exceeded (NOSPACE alarm), and deleting ${definition.kind} ` +
-      `"${marked.metadata.name ?? ''}" needs a write. ${remedy(definition, marked)}. ` +
+      `"${marked.metadata.name ?? ''}" needs a write${why}. ${remedy(definition, marked)}. ` +
       'Writes resume seconds after enough is deleted, or after a restart with a larger quota',
     cause,
   );

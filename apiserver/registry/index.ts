@@ -52,3 +52,4 @@ export { containerNames } from './resources/workloads/pod/container-lists';
 export { scalePrinter } from './resources/printers/scale';
 export { isExcusable } from './validate-object';
 export { conversionCaErrors } from './resources';
+export { isQuotaAlarm } from './full-store';

@@ -9,7 +9,8 @@
  */
 import { hasCode } from '../../base/error';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { OptimisticResult } from '../../store/index';
+import type { OptimisticResult, QuotaExemption } from '../../store/index';
+import type { KubernetesObject } from '../machinery/object';
 import {
   notFound,
   objectModified,
@@ -21,6 +22,7 @@ import { translated } from './errors';
 import { decodePair, type KvResource } from './kv-resource';
 import { encodeForStore, writtenObject, type EncodedObject } from './object-codec';
 import { nameOfPath } from './object-key';
+import { quotaExemptionOf } from './quota-exemption';
 import { NO_REVISION } from './resource-version';
 import type { Preconditions, StoredObject, UpdateFunction, WriteOptions } from './storage';
 
@@ -85,19 +87,25 @@ async function afterFailure(
 /** Writes a value; a lease that expired meanwhile is replaced once. */
 export async function putValue(
   resource: KvResource,
-  write: { readonly path: string; readonly value: Uint8Array; readonly expected: number },
+  write: {
+    readonly path: string;
+    readonly value: Uint8Array;
+    readonly expected: number;
+    readonly quotaExemption?: QuotaExemption | undefined;
+  },
   ttlSeconds: number | undefined,
 ): Promise<OptimisticResult> {
   const key = resource.keys.keyOf(write.path);
   const expected = write.expected as typeof NO_REVISION;
   const value = resource.transformer.toStore(key, write.value);
   const { kv, leases } = resource;
+  const { quotaExemption } = write;
   if (ttlSeconds === undefined || ttlSeconds <= 0) {
-    return translated(kv.optimisticPut(key, value, expected, { leaseId: NO_ID }));
+    return translated(kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption }));
   }
   const put = async (): Promise<OptimisticResult> => {
     const leaseId = await leases.leaseFor(ttlSeconds);
-    return kv.optimisticPut(key, value, expected, { leaseId });
+    return kv.optimisticPut(key, value, expected, { leaseId, quotaExemption });
   };
   try {
     return await put();
@@ -106,6 +114,16 @@ export async function putValue(
     leases.forget(ttlSeconds);
     return translated(put());
   }
+}
+
+function exemptionOf(
+  { resource }: KvResource,
+  current: EncodedObject,
+  next: KubernetesObject,
+  value: Uint8Array,
+): QuotaExemption | undefined {
+  const { object: previous, jsonLength: previousBytes } = current;
+  return quotaExemptionOf({ resource, previous, next, previousBytes, nextBytes: value.length });
 }
 
 /** The arguments of {@link guaranteedUpdate}. */
@@ -166,7 +184,8 @@ export async function guaranteedUpdate(
       const pending = writtenObject(path, value, expected, resource.format);
       await options.gate({ resource, path, previous: current, current: pending });
     }
-    const written = await putValue(resource, { path, value, expected }, ttlSeconds);
+    const quotaExemption = current && exemptionOf(resource, current, result.object, value);
+    const written = await putValue(resource, { path, value, expected, quotaExemption }, ttlSeconds);
     if (written.succeeded) {
       return observed(current, writtenObject(path, value, written.revision, resource.format));
     }

@@ -2,6 +2,7 @@
 import { AUTH_MUTANTS } from './auth-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
+import { FORMAT_MUTANTS } from './format-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,
+  ...FORMAT_MUTANTS,
 ];
 
 /** The mutants that a minute of `keelson cluster-test` must kill on its own. */

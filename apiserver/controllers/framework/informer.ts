@@ -62,6 +62,8 @@ export interface InformerParts {
 
 /** Objects per list page. A large page would delay all other requests. */
 const PAGE_SIZE = 500;
+/** The kinds without a lister include those whose objects can have a megabyte each. */
+const UNCACHED_PAGE_SIZE = 64;
 /** A watch that ends costs a list if the resource was busy meanwhile. */
 const WATCH_SECONDS = 24 * 60 * 60;
 const RETRY_MS = 100;
@@ -201,9 +203,10 @@ export class Informer {
   /** Returns the resourceVersion of the state that it has read. */
   async #readPages(signal: AbortSignal, take: (object: KubernetesObject) => void): Promise<string> {
     const path = collectionPath(this.#resource);
+    const limit = String(this.#cached === undefined ? UNCACHED_PAGE_SIZE : PAGE_SIZE);
     let page: ObjectMeta = {};
     do {
-      const query = { ...UNCONVERTED, limit: String(PAGE_SIZE), ...continueOf(page) };
+      const query = { ...UNCONVERTED, limit, ...continueOf(page) };
       const request = { method: 'GET', path, query, controller: CONTROLLER, signal };
       const list = await this.#parts.loopback.send(request);
       if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);

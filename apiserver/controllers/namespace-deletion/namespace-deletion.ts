@@ -13,6 +13,7 @@ import { inParallel } from '../../../base/async/in-parallel';
 import type { KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
+import { deleteInPages, readMetadata } from '../collection-pages';
 import {
   NAMESPACES,
   watchChanges,
@@ -129,14 +130,19 @@ export class NamespaceDeletion implements Controller, Observer {
     return remaining;
   }
 
-  /** Returns the objects that are still there. */
+  /** Returns the objects that are still there, reduced to their finalizers. */
   async #deleteObjects(
     resource: ResourceDefinition,
     namespace: string,
   ): Promise<readonly KubernetesObject[]> {
     const path = collectionPath(resource, namespace);
-    await this.#context.client.send({ method: 'DELETE', path });
-    return this.#context.client.items(path, UNCONVERTED);
+    const { client } = this.#context;
+    await deleteInPages(client, path);
+    const left: KubernetesObject[] = [];
+    await readMetadata(client, path, ({ metadata: { finalizers = [] } }) => {
+      left.push({ metadata: { finalizers } });
+    });
+    return left;
   }
 
   async #finalize(namespace: Namespace): Promise<void> {

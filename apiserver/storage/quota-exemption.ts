@@ -1,0 +1,69 @@
+/**
+ * Selects the updates that a full store still accepts (S59): the steps of a deletion, and the
+ * renewals of the Leases under which controllers and operators take those steps.
+ *
+ * Such a write may grow its object only a little. A step that can be repeated also has a ceiling,
+ * or many small writes to a terminating object would get around the quota.
+ */
+import type { QuotaExemption } from '../../store/index';
+import { isJsonObject } from '../machinery/json';
+import type { GroupResource, KubernetesObject } from '../machinery/object';
+
+/** Room for a mark, a few conditions and their managedFields. */
+const GROWTH_BYTES_MAX = 4 * 1024;
+/** Up to this size, a Lease may grow, and so may each note of a terminating object. */
+const NOTE_BYTES_MAX = 16 * 1024;
+
+/** An update of a stored object. */
+export interface Replacement {
+  readonly resource: GroupResource;
+  readonly previous: KubernetesObject;
+  readonly next: KubernetesObject;
+  readonly previousBytes: number;
+  readonly nextBytes: number;
+}
+
+/** The exemption that an update may claim, if any. */
+export function quotaExemptionOf(update: Replacement): QuotaExemption | undefined {
+  const { resource, previous, next, previousBytes, nextBytes } = update;
+  if (nextBytes - previousBytes > GROWTH_BYTES_MAX) return undefined;
+  if (isTerminating(next) && !isTerminating(previous)) return 'deletion';
+  if (holdsOf(next) < holdsOf(previous)) return 'deletion';
+  if (isTerminating(next)) return growsOnlyNotes(previous, next) ? 'deletion' : undefined;
+  const isLease = resource.group === 'coordination.k8s.io' && resource.resource === 'leases';
+  return isLease && nextBytes <= NOTE_BYTES_MAX ? 'upkeep' : undefined;
+}
+
+function isTerminating({ metadata }: KubernetesObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}
+
+/** Counts what a deletion may wait for: finalizers, owner references, and blocking ones again. */
+function holdsOf({ metadata }: KubernetesObject): number {
+  const { finalizers = [], ownerReferences } = metadata;
+  const owners = Array.isArray(ownerReferences) ? ownerReferences.filter(isJsonObject) : [];
+  const blocking = owners.filter((owner) => owner['blockOwnerDeletion'] === true);
+  return finalizers.length + owners.length + blocking.length;
+}
+
+function growsOnlyNotes(previous: KubernetesObject, next: KubernetesObject): boolean {
+  const [before, after] = [sizesOf(previous), sizesOf(next)];
+  return (
+    after.content <= before.content &&
+    after.notes.every((bytes, at) => bytes <= Math.max(before.notes[at] ?? 0, NOTE_BYTES_MAX))
+  );
+}
+
+/** The notes are where controllers report progress: status, managedFields and other metadata. */
+function sizesOf({ status, metadata, ...content }: KubernetesObject): {
+  readonly content: number;
+  readonly notes: readonly number[];
+} {
+  const others = { ...metadata, managedFields: undefined, resourceVersion: undefined };
+  const notes = [status, metadata['managedFields'], others];
+  return { content: bytesOf(content), notes: notes.map(bytesOf) };
+}
+
+function bytesOf(value: unknown): number {
+  return Buffer.byteLength(JSON.stringify(value ?? null));
+}
