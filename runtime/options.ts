@@ -16,7 +16,7 @@ export interface LogOptions {
   readonly logFormat: LogFormat;
 }
 
-/** A replica's storage quota and history retention. */
+/** A replica's storage quota, history retention and storage format. */
 export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
 
 /** One API server's identity, address and credentials. */

@@ -12,7 +12,7 @@ import type { Settings } from '../base/arguments/settings';
 /** The API server's port, as other local clusters have it. */
 export const DEFAULT_API_PORT = 6443;
 
-/** A replica's storage quota and history retention. */
+/** A replica's storage quota, history retention and storage format. */
 export const RETENTION_SETTINGS = {
   quotaBytes: {
     kind: 'bytes',
@@ -30,6 +30,10 @@ export const RETENTION_SETTINGS = {
     kind: 'interval',
     placeholder: '<time>',
     help: 'how often idle watches of the store get a progress notification (default: 5s)',
+  },
+  holdFormat: {
+    kind: 'switch',
+    help: 'keep the cluster in its current storage format, so that an upgrade can be undone',
   },
 } as const satisfies Settings;
 

@@ -11,6 +11,7 @@ import { open1, type Http1Request } from '../../apiserver/test-support/tls-clien
 import { builtPath } from '../../base/node/package-info';
 import type { UpFile } from '../../runtime/cluster/up-file';
 import type { SupervisedProcess } from '../../runtime/supervisor/supervisor';
+import type { MemberFormat } from '../../store';
 import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl';
 
 /** The built command; tests run what users run. */
@@ -27,6 +28,7 @@ export interface StatusRow {
   readonly databaseBytes: number;
   readonly address: string;
   readonly rebuilt: string | null;
+  readonly format: MemberFormat | null;
 }
 
 /** Runs a `keelson` command to completion. */

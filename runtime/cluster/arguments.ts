@@ -5,7 +5,7 @@ import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { RetentionOptions } from '../options';
 import { API_SETTINGS, RETENTION_SETTINGS } from '../settings';
 
-/** Quota and compaction arguments of a replica. */
+/** Quota, compaction and format arguments of a replica. */
 export function retentionArguments(options: RetentionOptions): string[] {
   return argumentsOf(RETENTION_SETTINGS, options);
 }

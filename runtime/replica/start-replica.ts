@@ -188,14 +188,16 @@ function openNetwork(
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
 function keptBy({
+  holdFormat,
   quotaBytes,
   compactionKeepRevisions,
   watchProgressNotifyInterval = DEFAULT_WATCH_PROGRESS_MS,
 }: RetentionOptions): Pick<
   ReplicaConfig,
-  'quotaBytes' | 'historyKeptRevisions' | 'watchProgressMs'
+  'holdFormat' | 'quotaBytes' | 'historyKeptRevisions' | 'watchProgressMs'
 > {
   return {
+    holdFormat,
     watchProgressMs: watchProgressNotifyInterval,
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...(compactionKeepRevisions !== undefined && {

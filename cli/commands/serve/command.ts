@@ -33,7 +33,7 @@ export function registerServe(program: Command): void {
   addOptionGroups(command, {
     Replica: replicaNetworkOptions(),
     Backups: backupOptions(),
-    'Quota and history': retentionOptions(),
+    'Quota, history and format': retentionOptions(),
     ...apiOptionGroups(),
     Logging: logOptions(),
   });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { alarmLines, backupLines } from './status';
+import { alarmLines, backupLines, formatLines } from './status';
 
 function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
   const figures = {
@@ -70,6 +70,21 @@ t.test('replicas with the same backups share a line', (t) => {
   t.same(backupLines(rows), [
     'Backups of r0, r3: latest is /b/1',
     'Backups of r1: FAILED at 11:00: ENOSPC; none yet in /b',
+  ]);
+  t.end();
+});
+
+t.test('members with the same format share a line (S60)', (t) => {
+  const format = { version: 2, isHeld: true, oldestRelease: '0.3.0' };
+  const rows = [
+    { name: 'r1', format },
+    { name: 'r2', format: { ...format, isHeld: false } },
+    { name: 'r3', format },
+    { name: 'old', format: null },
+  ];
+  t.strictSame(formatLines(rows), [
+    'Format of r1, r3: 2, held; opens with keelson 0.3.0 or newer',
+    'Format of r2: 2, not held; opens with keelson 0.3.0 or newer',
   ]);
   t.end();
 });

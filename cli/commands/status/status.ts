@@ -5,7 +5,7 @@ import type { BackupStatus } from '../../../runtime/backups/status';
 import { undecodableObjects } from '../../../runtime/control/undecodable';
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
-import type { Alarm, Alarms } from '../../../store';
+import type { Alarm, Alarms, MemberFormat } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
 import { undecodableLines } from '../../output/undecodable';
@@ -29,6 +29,8 @@ export interface StatusRow {
   readonly alarms: Alarms;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
   readonly rebuilt: string | null;
+  /** Null for etcd, for releases up to 0.3.0, and during a rebuild. */
+  readonly format: MemberFormat | null;
   /** The scheduled backups of its `keelson up` or `keelson serve`; null without any. */
   readonly backups: BackupStatus | null;
   /** Why it cannot be reached. */
@@ -67,7 +69,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     for (const { name, address, reason = '' } of lost) {
       print(`${name} (${address}) is unreachable: ${reason}`);
     }
-    for (const line of backupLines(rows)) print(line);
+    for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
     for (const line of alarmLines(responses)) print(line);
     if (flags.endpoints === undefined && isServed(responses)) {
       const { dataDir } = flags;
@@ -91,17 +93,36 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   }
 }
 
+/** The storage format of each member that reports one. */
+export function formatLines(
+  rows: readonly Pick<StatusRow, 'name' | 'format'>[],
+): readonly string[] {
+  return groupedLines('Format', rows, ({ format }) => format && describeFormat(format));
+}
+
+function describeFormat({ version, isHeld, oldestRelease }: MemberFormat): string {
+  return `${version}, ${isHeld ? 'held' : 'not held'}; opens with keelson ${oldestRelease} or newer`;
+}
+
 /** The state of each backup schedule. The replicas of one `keelson up` share theirs. */
 export function backupLines(
   rows: readonly Pick<StatusRow, 'name' | 'backups'>[],
 ): readonly string[] {
+  return groupedLines('Backups', rows, ({ backups }) => backups && describeBackups(backups));
+}
+
+/** One line for all members that have the same state. */
+function groupedLines<Row extends { readonly name: string }>(
+  subject: string,
+  rows: readonly Row[],
+  stateOf: (row: Row) => string | null,
+): readonly string[] {
   const namesByState = new Map<string, readonly string[]>();
-  for (const { name, backups } of rows) {
-    if (backups === null) continue;
-    const state = describeBackups(backups);
-    namesByState.set(state, [...(namesByState.get(state) ?? []), name]);
+  for (const row of rows) {
+    const state = stateOf(row);
+    if (state !== null) namesByState.set(state, [...(namesByState.get(state) ?? []), row.name]);
   }
-  return [...namesByState].map(([state, names]) => `Backups of ${names.join(', ')}: ${state}`);
+  return [...namesByState].map(([state, names]) => `${subject} of ${names.join(', ')}: ${state}`);
 }
 
 function describeBackups({ directory, latest, failure }: BackupStatus): string {
@@ -141,11 +162,12 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
       address: response.address,
       alarms: [],
       rebuilt: null,
+      format: null,
       reason: response.reason,
     };
   }
   const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
-  const { rebuiltMs } = response.status;
+  const { rebuiltMs, format = null } = response.status;
   return {
     name: response.status.name,
     role,
@@ -157,5 +179,6 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
     address: response.address,
     alarms: response.status.alarms,
     rebuilt: rebuiltMs === 0 ? null : new Date(rebuiltMs).toISOString(),
+    format,
   };
 }

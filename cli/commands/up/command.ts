@@ -60,7 +60,7 @@ export function registerUp(program: Command): void {
   addOptionGroups(command, {
     'In memory': memoryOptions(),
     Backups: backupOptions(),
-    'Quota and history': retentionOptions(),
+    'Quota, history and format': retentionOptions(),
     ...apiOptionGroups(),
     'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: logOptions(),
