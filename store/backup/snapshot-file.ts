@@ -15,8 +15,8 @@
  * leaves a file under the final name.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { open, readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
@@ -52,6 +52,10 @@ export interface SnapshotFile extends SnapshotFileHead {
   readonly paddingBytes: number;
 }
 
+const PARTIAL = /^(.+)\.[0-9a-f]{16}\.partial$/;
+/** A running writer appends far more often, or gives up. */
+const ABANDONED_MS = 10 * 60_000;
+
 /** Writes a snapshot file atomically, and resolves with its size once it is durable. */
 export async function writeSnapshotFile(
   path: string,
@@ -62,6 +66,7 @@ export async function writeSnapshotFile(
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
   const file = await open(partial, 'w', 0o600);
   try {
+    await removeAbandonedPartials(path, (await stat(partial)).mtimeMs);
     let bytes = 0;
     for await (const piece of snapshotBytes(head, pieces)) {
       await file.writeFile(piece);
@@ -76,6 +81,19 @@ export async function writeSnapshotFile(
     await file.close();
     await rm(partial, { force: true });
     throw error;
+  }
+}
+
+/** Deletes what killed writers of `path` left, since it holds the store's secrets. */
+async function removeAbandonedPartials(path: string, nowMs: number): Promise<void> {
+  const directory = dirname(path);
+  // A drop box cannot be listed, and another writer may remove a file first. Neither is an error.
+  for (const name of await readdir(directory).catch(() => [])) {
+    if (PARTIAL.exec(name)?.[1] !== basename(path)) continue;
+    const file = join(directory, name);
+    await stat(file)
+      .then(({ mtimeMs }) => (nowMs - mtimeMs > ABANDONED_MS ? rm(file) : undefined))
+      .catch(() => undefined);
   }
 }
 

@@ -1,6 +1,6 @@
 /** `keelson snapshot` on files: what is damaged is named, and what is restored opens (S7). */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { truncateSync, writeFileSync } from 'node:fs';
+import { truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -124,6 +124,18 @@ t.test('a transfer that breaks leaves nothing that looks whole', async (t) => {
   );
   await t.rejects(broken, /the line went dead/);
   t.same(readdirSync(root), ['backup']);
+});
+
+t.test('a backup removes what a killed backup to the same file left', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  const [killed, other] = ['again.0123456789abcdef.partial', 'other.0123456789abcdef.partial'];
+  for (const name of [killed, other]) {
+    writeFileSync(join(root, name), 'secrets');
+    utimesSync(join(root, name), 1, 1);
+  }
+  const file = await openSnapshotFile(path);
+  await writeSnapshotFile(join(root, 'again'), file, readState(file));
+  t.same(readdirSync(root).sort(), ['again', 'backup', other]);
 });
 
 t.test('of two backups to one file at once, the last one stays, and is whole', async (t) => {
