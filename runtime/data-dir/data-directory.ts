@@ -18,14 +18,16 @@ import {
   openSync,
   readFileSync,
   renameSync,
+  rmSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
 import { formatAddress, systemCode, withFileLock } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
+import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 
 /** A member as `cluster.json` names it. */
 export interface ClusterMember {
@@ -117,9 +119,15 @@ export function makePrivateDirectory(path: string): void {
  * name: else a power cut could leave the name with nothing behind it.
  */
 export function writePrivateFile(path: string, text: string): void {
-  const aside = `${path}.${process.pid}.tmp`;
-  writeFileSync(aside, text, { mode: 0o600, flush: true });
-  renameSync(aside, path);
+  const aside = temporaryOf(path);
+  removeAbandonedFiles(dirname(path), basename(path));
+  try {
+    writeFileSync(aside, text, { mode: 0o600, flush: true });
+    renameSync(aside, path);
+  } catch (error) {
+    rmSync(aside, { force: true });
+    throw error;
+  }
   const directory = openSync(dirname(path), 'r');
   fsyncSync(directory);
   closeSync(directory);

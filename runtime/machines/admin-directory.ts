@@ -130,7 +130,7 @@ export async function issueCredentials(
       apiNames: [...hosts, ...(machines?.tlsSan ?? [])],
     });
   }
-  const issued = await issuer.write();
+  const issued = issuer.write();
   for (const member of members) copySharedFiles(paths.pki, pkiOf(member));
   writeAdminKubeconfig(paths, cluster);
   return issued;

@@ -2,10 +2,10 @@
  * Issues a batch of certificates, and writes them only once all were issued. Leaves last a year and
  * are renewed in their last third. A CA is renewed, key kept, when it could not outlive a new leaf.
  */
-import { basename, dirname } from 'node:path';
-import { utf8 } from '../../base/encoding/bytes';
-import { certificateFault, issueCertificate, RealDisk, type CertifiedKey } from '../../base/node';
-import { readOptionalFile } from '../data-dir/data-directory';
+import { dirname } from 'node:path';
+import { certificateFault, issueCertificate, type CertifiedKey } from '../../base/node';
+import { removeAbandonedFiles } from '../data-dir/abandoned-files';
+import { readOptionalFile, writePrivateFile } from '../data-dir/data-directory';
 import { loadAuthority, type CertificatePaths } from './authority';
 import type { LeafProfile } from './profiles';
 
@@ -23,6 +23,8 @@ export interface IssuerOptions {
 export class Issuer {
   readonly #options: IssuerOptions;
   readonly #pending: { readonly path: CertificatePaths; readonly pair: CertifiedKey }[] = [];
+  /** Where its leaves are, including those that are still good. */
+  readonly #directories = new Set<string>();
 
   constructor(options: IssuerOptions) {
     this.#options = options;
@@ -41,6 +43,7 @@ export class Issuer {
   /** Issues a leaf, unless the one at `path` is still good. */
   async leaf(path: CertificatePaths, authority: CertifiedKey, profile: LeafProfile): Promise<void> {
     const { nowMs, renewAll = false } = this.#options;
+    this.#directories.add(dirname(path.key));
     const existing = renewAll ? undefined : readPair(path);
     const demand = {
       ...profile,
@@ -54,16 +57,14 @@ export class Issuer {
   }
 
   /** Writes the batch, and returns the paths of its certificates. */
-  write(): Promise<readonly string[]> {
-    return Promise.all(
-      this.#pending.splice(0).map(async ({ path, pair }) => {
-        const disk = new RealDisk(dirname(path.key));
-        // Key first: a crash between the two leaves a pair that does not match and is reissued.
-        await disk.replaceFile(basename(path.key), utf8(pair.key));
-        await disk.replaceFile(basename(path.certificate), utf8(pair.certificate));
-        return path.certificate;
-      }),
-    );
+  write(): readonly string[] {
+    for (const directory of this.#directories) removeAbandonedFiles(directory);
+    return this.#pending.splice(0).map(({ path, pair }) => {
+      // Key first: a crash between the two leaves a pair that does not match and is reissued.
+      writePrivateFile(path.key, pair.key);
+      writePrivateFile(path.certificate, pair.certificate);
+      return path.certificate;
+    });
   }
 }
 

@@ -147,7 +147,7 @@ export async function ensureMemberCertificate(options: {
   const commonName = authorityNames(clusterId).storeAuthority;
   const authority = await issuer.authority(paths.storeAuthority, commonName);
   await issuer.leaf(paths.member(member.name), authority, memberProfile(clusterId, member));
-  await issuer.write();
+  issuer.write();
 }
 
 /** Reads a PEM file that must be there. */
