@@ -1,10 +1,14 @@
-/** `examples/` against the packed tarball, as its README runs them. Needs the npm registry. */
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+/**
+ * `examples/`, and those of each release, against the packed tarball, as their README runs them.
+ * Needs the npm registry.
+ */
+import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { packageRoot, packageVersion } from '../../base/node/package-info';
 import { npm } from '../fixtures/cache';
+import { ALL_RELEASES, releaseManual, whyUnavailable } from '../upgrade/release';
 import { findHelm, findKubectl, newestKubectl, run } from './kubectl';
 
 t.test('the examples pass on the packed tarball', async (t) => {
@@ -17,8 +21,25 @@ t.test('the examples pass on the packed tarball', async (t) => {
   symlinkSync(findKubectl(), join(project, 'node_modules', '.bin', 'kubectl'));
   symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 
-  const result = await run('npm', ['--prefix', project, 'test'], { ms: 300_000 });
-  t.equal(result.exitCode, 0, `${result.stdout}${result.stderr}`);
-  t.match(result.stdout, /\bpass 12\b/);
-  t.match(result.stdout, 'configmaps "settings" not found', 'the shell script ran to its end');
+  t.match(await runExamples(t, project), /\bpass 12\b/);
+
+  for (const release of ALL_RELEASES) {
+    const skip = whyUnavailable(release);
+    if (skip === false && !existsSync(join(releaseManual(release), 'examples'))) continue;
+    await t.test(`those of ${release}`, { skip }, async (t) => {
+      const examples = join(releaseManual(release), 'examples');
+      // Inside the project, so that they find its packages and commands.
+      cpSync(examples, join(project, release), { recursive: true });
+      t.match(await runExamples(t, join(project, release)), /\bpass [1-9]/);
+    });
+  }
 });
+
+async function runExamples(t: Test, folder: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await run('npm', ['--prefix', folder, 'test'], {
+    ms: 300_000,
+  });
+  t.equal(exitCode, 0, `${stdout}${stderr}`);
+  t.match(stdout, 'configmaps "settings" not found', 'the shell script ran to its end');
+  return stdout;
+}

@@ -55,7 +55,12 @@ function unpackProgram(program: 'helm' | 'kubectl', release: KubectlRelease): st
 export function run(
   file: string,
   args: readonly string[],
-  options: { readonly input?: string; readonly env?: NodeJS.ProcessEnv; readonly ms?: number } = {},
+  options: {
+    readonly input?: string;
+    readonly env?: NodeJS.ProcessEnv;
+    readonly ms?: number;
+    readonly cwd?: string;
+  } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve) => {
     const child = execFile(
@@ -63,6 +68,7 @@ export function run(
       args,
       {
         env: { ...process.env, ...options.env },
+        cwd: options.cwd,
         timeout: options.ms ?? 60_000,
         maxBuffer: 64 * 1024 * 1024,
       },

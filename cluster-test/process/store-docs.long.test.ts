@@ -1,10 +1,13 @@
-/** The samples of docs/store-client.md compile against the built declarations, and run. */
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+/**
+ * The samples of docs/store-client.md, and of that page in each release, compile against the built
+ * declarations. `upgrade/samples.long.test.ts` runs them.
+ */
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../base/node/package-info';
-import { startCluster } from '../../testing';
 import { npm } from '../fixtures/cache';
+import { readPages } from '../upgrade/samples/pages';
 import { run } from './kubectl';
 
 /** Programs against the types of earlier releases, and mistakes that must not compile. */
@@ -34,15 +37,15 @@ const TYPE_CHECKS = `
     return found;
   }`;
 
-t.test('the samples compile, and print what their comments say', async (t) => {
-  const page = readFileSync(join(packageRoot(), 'docs', 'store-client.md'), 'utf8');
-  const [first = '', ...others] = page.match(/(?<=^```ts\n)[^]*?(?=^```)/gm) ?? [];
-  const program = first + others.map((sample) => `{\n${sample}}\n`).join('');
-  const printed = [...program.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map((match) => match[1]);
-
+t.test('the samples compile', async (t) => {
   const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
-  const dataDir = join(project, '.keelson');
-  writeFileSync(join(project, 'main.mts'), program.replace("'.keelson'", JSON.stringify(dataDir)));
+  const pages = readPages().filter(({ path }) => path === 'docs/store-client.md');
+  t.ok(pages.length > 0);
+  for (const { version, programs } of pages) {
+    const [first = '', ...others] = programs;
+    const program = first + others.map((sample) => `{\n${sample}}\n`).join('');
+    writeFileSync(join(project, `${version}.mts`), program);
+  }
   mkdirSync(join(project, 'node_modules'));
   symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
   const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: ['node'] };
@@ -52,10 +55,4 @@ t.test('the samples compile, and print what their comments say', async (t) => {
   npm(packageRoot(), 'run', 'build');
   const tsc = await run(process.execPath, [require.resolve('typescript/bin/tsc'), '-p', project]);
   t.equal(tsc.exitCode, 0, tsc.stdout);
-
-  await using cluster = await startCluster({ replicas: 1, dataDir, controllers: false });
-  const { stdout, stderr, exitCode } = await run(process.execPath, [join(project, 'main.mjs')]);
-  t.equal(exitCode, 0, stderr);
-  t.same(stdout.trim().split('\n'), printed);
-  await cluster.stop();
 });

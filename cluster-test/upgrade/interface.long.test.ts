@@ -7,9 +7,8 @@ import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
 import { KEELSON } from '../process/process-cluster';
 import { outputOf } from './command';
-import { releasedCommand, releaseFolder } from './release';
+import { LAST_RELEASE, releasedCommand, releaseFolder } from './release';
 
-const RELEASE = '0.2.0';
 const ENTRIES = ['keelson', 'keelson/raft', 'keelson/store', 'keelson/testing'];
 
 const missing = (before: string[], now: string[]) => before.filter((name) => !now.includes(name));
@@ -58,8 +57,8 @@ async function commandLines(command: string, path: string[] = []): Promise<strin
 
 for (const entry of ENTRIES) {
   t.test(`${entry} exports all that it did`, (t) => {
-    const values = exportedValues(releaseFolder(RELEASE), entry);
-    const types = exportedTypes(releaseFolder(RELEASE), entry);
+    const values = exportedValues(releaseFolder(LAST_RELEASE), entry);
+    const types = exportedTypes(releaseFolder(LAST_RELEASE), entry);
     t.ok(values.length > 1 && types.length > 10, `${values.length} values, ${types.length} types`);
     t.strictSame(missing(values, exportedValues(packageRoot(), entry)), []);
     t.strictSame(missing(types, exportedTypes(packageRoot(), entry)), []);
@@ -68,7 +67,7 @@ for (const entry of ENTRIES) {
 }
 
 t.test('the command line has all commands and flags that it had', async (t) => {
-  const released = await commandLines(releasedCommand(RELEASE));
+  const released = await commandLines(releasedCommand(LAST_RELEASE));
   t.ok(released.includes('kv put --lease'), `${released.length} flags`);
   t.strictSame(missing(released, await commandLines(KEELSON)), []);
 });

@@ -7,14 +7,21 @@ import { cachedFolder, npm } from '../fixtures/cache';
 
 type Versions = Readonly<Record<string, string>>;
 
-/** The commit of each release. */
-export const RELEASES = { '0.1.0': '9639e47', '0.2.0': 'fa82535f' } as const;
+/** The commit of each release, oldest first. Every test of a release follows from its line. */
+export const RELEASES = {
+  '0.1.0': '9639e47',
+  '0.2.0': 'fa82535f',
+  '0.3.0': 'ee17a937',
+} as const;
 
 /** A released version. */
 export type Release = keyof typeof RELEASES;
 
 /** The released versions, oldest first. */
 export const ALL_RELEASES = Object.keys(RELEASES) as readonly Release[];
+
+/** The newest release. */
+export const LAST_RELEASE = ALL_RELEASES.at(-1) as Release;
 
 /** Why a test of this release must be skipped, as in a shallow clone, or false. */
 export function whyUnavailable(release: Release): string | false {
@@ -28,9 +35,7 @@ export function releaseFolder(release: Release): string {
   const commit = RELEASES[release];
   const sharesPackages = usesCurrentPackages(commit);
   return cachedFolder(`release-${commit}${sharesPackages ? '-linked' : ''}`, (folder) => {
-    const archive = join(folder, 'source.tar');
-    git('archive', '--output', archive, commit, '--', '.', ':!*.test.ts');
-    execFileSync('tar', ['-xf', archive], { cwd: folder });
+    unpack(commit, folder, '.', ':!*.test.ts');
     if (sharesPackages) {
       symlinkSync(join(packageRoot(), 'node_modules'), join(folder, 'node_modules'));
     } else {
@@ -39,6 +44,15 @@ export function releaseFolder(release: Release): string {
     // 0.1.0 cannot skip its declarations, which take most of a build.
     const flags = release === '0.1.0' ? [] : ['--no-declarations'];
     execFileSync('npm', ['run', 'build', '--', ...flags], { cwd: folder });
+  });
+}
+
+/** A folder with the README, `docs/` and `examples/` of a release, which need no build. */
+export function releaseManual(release: Release): string {
+  const commit = RELEASES[release];
+  return cachedFolder(`manual-${commit}`, (folder) => {
+    const listed = git('ls-tree', '--name-only', commit, 'README.md', 'docs', 'examples');
+    unpack(commit, folder, ...listed.trim().split('\n'));
   });
 }
 
@@ -52,6 +66,12 @@ function usesCurrentPackages(commit: string): boolean {
   const current = packagesOf(readFileSync(join(packageRoot(), 'package.json'), 'utf8'));
   const wanted = packagesOf(git('show', `${commit}:package.json`));
   return Object.entries(wanted).every(([name, version]) => current[name] === version);
+}
+
+function unpack(commit: string, folder: string, ...paths: readonly string[]): void {
+  const archive = join(folder, 'source.tar');
+  git('archive', '--output', archive, commit, '--', ...paths);
+  execFileSync('tar', ['-xf', archive], { cwd: folder });
 }
 
 function packagesOf(manifest: string): Versions {

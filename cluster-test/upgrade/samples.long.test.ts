@@ -1,0 +1,97 @@
+/**
+ * Goal: what the README and `docs/` of each release show still works with the current build.
+ * Method: the code blocks come from git. Programs and local shell commands run in a copy of
+ * `samples/project`. `cli/documented-commands.test.ts` also covers those that cannot run here.
+ * A sample that several versions share runs once, under the name of the oldest.
+ */
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import t, { type Test } from 'tap';
+import { builtPath, packageRoot } from '../../base/node/package-info';
+import { freePorts } from '../harness/processes';
+import { findHelm, findKubectl, newestKubectl, run } from '../process/kubectl';
+import { KEELSON, keelson } from '../process/process-cluster';
+import { ALL_RELEASES, whyUnavailable } from './release';
+import { scriptsOf, setUpOf } from './samples/commands';
+import { distinct, readPages } from './samples/pages';
+import { moduleOf, portsOf, promisedOutput } from './samples/programs';
+
+const TIMEOUT_MS = 180_000;
+/** The reader's own programs. */
+const STUBS = {
+  'bin/pytest': '#!/bin/sh\nkubectl get namespaces\n',
+  'bin/cargo': '#!/bin/sh\nkubectl get namespaces\n',
+  'bin/go': '#!/bin/sh\n"$KUBEBUILDER_ASSETS/kube-apiserver" --help\n',
+  'operator.mjs': `import { spawnSync } from 'node:child_process';
+    const kubectl = (line, input) => spawnSync('kubectl', line.split(' '), { input }).status === 0;
+    const path = '/api/v1/namespaces/default/configmaps';
+    const create = () => kubectl('create -f - --raw ' + path, '{"metadata": {"name": "made"}}');
+    while (!kubectl('get --raw ' + path + '/made')) create();
+    setInterval(() => {}, 1000);`,
+};
+
+const pages = readPages();
+
+/** Runs a program in a new project, and stops the clusters that it leaves. Returns its output. */
+async function runInProject(t: Test, files: Record<string, string>, ...command: string[]) {
+  const project = fs.mkdtempSync(join(tmpdir(), 'keelson-sample-'));
+  fs.cpSync(join(packageRoot(), 'cluster-test/upgrade/samples/project'), project, {
+    recursive: true,
+  });
+  for (const folder of ['bin', 'node_modules', 'tmp']) fs.mkdirSync(join(project, folder));
+  fs.symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
+  for (const [name, text] of Object.entries({ ...STUBS, ...files })) {
+    fs.writeFileSync(join(project, name), text, { mode: 0o755 });
+  }
+  const programs = [process.execPath, findKubectl(), findHelm(newestKubectl)].map(dirname);
+  const PATH = [join(project, 'bin'), ...programs, process.env['PATH']].join(delimiter);
+  const env = { PATH, TMPDIR: join(project, 'tmp'), NODE: process.execPath, KEELSON };
+  const [file = '', ...args] = command;
+  const { exitCode, stdout, stderr } = await run(file, args, { cwd: project, env, ms: TIMEOUT_MS });
+  for (const name of fs.readdirSync(project)) {
+    const dataDir = join(project, name);
+    if (fs.existsSync(join(dataDir, 'up.json'))) await keelson(['down', '--data-dir', dataDir]);
+  }
+  fs.rmSync(project, { recursive: true, force: true });
+  t.equal(exitCode, 0, 'it succeeds', { stdout, stderr });
+  return stdout;
+}
+
+for (const release of ALL_RELEASES) {
+  t.test(`${release} has samples`, { skip: whyUnavailable(release) }, (t) => {
+    const blocks = pages
+      .filter(({ version }) => version === release)
+      .flatMap((page) => page.transcripts);
+    t.ok(blocks.flatMap(scriptsOf).length >= 5);
+    t.end();
+  });
+}
+
+for (const [where, samples] of distinct(pages, ({ programs }) =>
+  programs.length > 0 ? [programs] : [],
+)) {
+  t.test(`${where}: the programs run`, async (t) => {
+    const fixed = portsOf(samples);
+    const free = await freePorts(fixed.length);
+    const ports = new Map(fixed.map((port, i) => [port, free[i]]));
+    const files = Object.fromEntries(samples.map((code, i) => [`${i}.mjs`, moduleOf(code, ports)]));
+    const main = builtPath('cluster-test/upgrade/samples/main.ts');
+    const stdout = await runInProject(t, files, process.execPath, main, ...Object.keys(files));
+    const promised = samples.flatMap(promisedOutput);
+    t.strictSame(
+      stdout.split('\n').filter((line) => promised.includes(line)),
+      promised,
+    );
+  });
+}
+
+const hasEtcdTools = ['etcdctl', 'jq'].every((name) => !spawnSync(name, ['--help']).error);
+
+for (const [where, script] of distinct(pages, (page) => page.transcripts.flatMap(scriptsOf))) {
+  const skip = script.includes('etcdctl') && !hasEtcdTools && 'needs etcdctl and jq';
+  t.test(`${where}: ${script.split('\n')[0]}`, { skip }, async (t) => {
+    await runInProject(t, {}, 'bash', '-c', `. ./prelude.sh\n${setUpOf(script)}\n${script}`);
+  });
+}

@@ -1,0 +1,53 @@
+/** The code blocks in the README and `docs/` of each release, and of the working tree. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../../base/node/package-info';
+import { ALL_RELEASES, releaseManual, whyUnavailable } from '../release';
+
+/** One page of one version. */
+export interface Page {
+  /** A release, or `current`. */
+  readonly version: string;
+  readonly path: string;
+  /** The JavaScript and TypeScript blocks. */
+  readonly programs: readonly string[];
+  /** The blocks that may hold shell commands. */
+  readonly transcripts: readonly string[];
+}
+
+/** Oldest version first. The working tree is included, since it becomes the next release. */
+export function readPages(): readonly Page[] {
+  const releases = ALL_RELEASES.filter((release) => whyUnavailable(release) === false);
+  return [
+    ...releases.flatMap((release) => pagesOf(release, releaseManual(release))),
+    ...pagesOf('current', packageRoot()),
+  ];
+}
+
+/** Each distinct sample, with the first page that has it. */
+export function distinct<T>(
+  pages: readonly Page[],
+  samplesOf: (page: Page) => readonly T[],
+): (readonly [string, T])[] {
+  const found = new Map<string, readonly [string, T]>();
+  for (const page of pages) {
+    for (const sample of samplesOf(page)) {
+      const key = JSON.stringify(sample);
+      if (!found.has(key)) found.set(key, [`${page.version} ${page.path}`, sample]);
+    }
+  }
+  return [...found.values()];
+}
+
+function pagesOf(version: string, root: string): Page[] {
+  const docs = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+  return ['README.md', ...docs.map((name) => `docs/${name}`)].map((path) => {
+    const blocks = [...readFileSync(join(root, path), 'utf8').matchAll(/^```(\w*)\n([^]*?)^```/gm)];
+    const written = (...languages: string[]): string[] =>
+      blocks
+        .filter(([, language = '']) => languages.includes(language))
+        .map(([, , code = '']) => code);
+    const transcripts = written('', 'sh', 'bash', 'console');
+    return { version, path, programs: written('js', 'ts'), transcripts };
+  });
+}

@@ -1,0 +1,28 @@
+/** Turns a JavaScript or TypeScript sample into a module that checks what its comments say. */
+import * as ts from 'typescript';
+
+const PORT = /(?<=127\.0\.0\.1:|\bport: )\d{4,5}/g;
+
+/** The distinct fixed ports in the samples of a page. */
+export function portsOf(samples: readonly string[]): string[] {
+  return [...new Set(samples.join('\n').match(PORT))];
+}
+
+/** The module. `ports` maps each fixed port to a free one. */
+export function moduleOf(sample: string, ports: ReadonlyMap<string, unknown>): string {
+  const checked = sample
+    .replace(
+      /^(await .*); \/\/ rejects with status (\d+)$/gm,
+      (_all, call: string, status: string) =>
+        `await assert.rejects(async () => ${call}, { status: ${status} });`,
+    )
+    .replace(/^((?:await |\().*); +\/\/ (\d+)(?::.*)?$/gm, 'assert.equal($1, $2);')
+    .replace(PORT, (port) => String(ports.get(port)));
+  const compilerOptions = { target: ts.ScriptTarget.ES2022, verbatimModuleSyntax: true };
+  return ts.transpileModule(checked, { compilerOptions, fileName: 'sample.mts' }).outputText;
+}
+
+/** The lines that the comments after `console.log` promise. */
+export function promisedOutput(sample: string): string[] {
+  return [...sample.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map(([, line = '']) => line);
+}

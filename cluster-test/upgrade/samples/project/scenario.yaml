@@ -1,0 +1,2 @@
+steps:
+  - apply: app.yaml
